@@ -15,7 +15,7 @@ import {
   AppendStreamResponseSchema,
   Permission,
 } from '@millrace/proto'
-import { MillraceError, validateTopicName } from '@millrace/record'
+import { Condition, MillraceError, validateTopicName } from '@millrace/record'
 import type { AppendDone, Appended, Partition } from '@millrace/topics'
 import type { CallAccess } from '../access/call-access.ts'
 import { checkPartition, findTopic, localPartition } from '../catalogue/topic-lookup.ts'
@@ -76,9 +76,8 @@ export class AppendStream {
   #unansweredBytes = 0
   #pumpEnded = false
   #pumpError: unknown
-  /** Resolve the promises that the generator and the pump wait for. */
-  #wakeSender: (() => void) | undefined
-  #wakePump: (() => void) | undefined
+  /** The generator waits for results, and the pump for room. */
+  readonly #changed = new Condition()
 
   /** @param signal fires when the call is over or the node stops */
   constructor(context: BrokerContext, signal: AbortSignal, access: CallAccess) {
@@ -88,8 +87,8 @@ export class AppendStream {
   }
 
   async *run(requests: AsyncIterable<IncomingAppend>): AsyncGenerator<AppendStreamResponse> {
-    const abort = () => this.#wakeBoth()
-    this.#signal.addEventListener('abort', abort, { once: true })
+    // One listener for the whole stream: one for each wait would cost more than the wait.
+    this.#signal.addEventListener('abort', this.#changed.notify, { once: true })
     this.#context.counters.appendStreams++
     try {
       // At once: the response headers are sent with the first message, and the client waits for its limit.
@@ -98,12 +97,10 @@ export class AppendStream {
       while (!this.#signal.aborted) {
         if (this.#ready.length > 0) {
           yield create(AppendStreamResponseSchema, { results: this.#take() })
-        } else if (this.#pumpEnded && this.#unansweredBytes === 0) {
+        } else if (this.#isAnswered) {
           break
         } else {
-          await new Promise<void>(resolve => {
-            this.#wakeSender = resolve
-          })
+          await this.#changed.until(() => this.#ready.length > 0 || this.#isAnswered || this.#signal.aborted)
         }
       }
       if (this.#context.stopping.aborted) throw new MillraceError('SHUTTING_DOWN', 'the node is stopping')
@@ -111,8 +108,13 @@ export class AppendStream {
       if (this.#pumpError !== undefined) throw this.#pumpError
     } finally {
       this.#context.counters.appendStreams--
-      this.#signal.removeEventListener('abort', abort)
+      this.#signal.removeEventListener('abort', this.#changed.notify)
     }
+  }
+
+  /** Whether no request will come any more, and all results are sent. */
+  get #isAnswered(): boolean {
+    return this.#pumpEnded && this.#unansweredBytes === 0
   }
 
   /** Takes all results that are ready, and frees their share of the limit. */
@@ -121,12 +123,13 @@ export class AppendStream {
     this.#ready = []
     this.#unansweredBytes -= this.#readyCost
     this.#readyCost = 0
-    this.#wakePump?.()
+    this.#changed.notify()
     return results
   }
 
   async #pump(requests: AsyncIterable<IncomingAppend>): Promise<void> {
     const { streamInflightBytesMax } = this.#context.settings.limits
+    const mayRead = (): boolean => this.#unansweredBytes < streamInflightBytesMax || this.#signal.aborted
     try {
       for await (const { request, owned } of requests) {
         if (this.#signal.aborted) break
@@ -134,18 +137,14 @@ export class AppendStream {
           await this.#accept(request, owned)
           if (this.#access.isLimited) await this.#access.pace(request.recordSet.length, 1)
         }
-        while (this.#unansweredBytes >= streamInflightBytesMax && !this.#signal.aborted) {
-          await new Promise<void>(resolve => {
-            this.#wakePump = resolve
-          })
-        }
+        if (!mayRead()) await this.#changed.until(mayRead)
       }
     } catch (error) {
       // The client disconnected, or sent an invalid request: the stream ends, and appends in flight continue.
       if (!this.#signal.aborted) this.#pumpError = error
     } finally {
       this.#pumpEnded = true
-      this.#wakeSender?.()
+      this.#changed.notify()
     }
   }
 
@@ -207,11 +206,6 @@ export class AppendStream {
       this.#readyCost += done.cost
     }
     if (lane?.length === 0) this.#lanes.delete(key)
-    if (this.#ready.length > 0) this.#wakeSender?.()
-  }
-
-  #wakeBoth(): void {
-    this.#wakeSender?.()
-    this.#wakePump?.()
+    if (this.#ready.length > 0) this.#changed.notify()
   }
 }

@@ -20,8 +20,8 @@ import {
   SettledAs,
   type SettledRecords,
 } from '@millrace/proto'
-import { MillraceError } from '@millrace/record'
-import { clearTimeout, setTimeout, wallMs } from '@millrace/record/real-timers'
+import { Condition, MillraceError } from '@millrace/record'
+import { wallMs } from '@millrace/record/real-timers'
 import type { ConsumerHost, MemberChannel, Partition, TopicInfo } from '@millrace/topics'
 import {
   CONSUMER_LIMITS,
@@ -146,7 +146,7 @@ class MemberStream {
   #hasLeft = false
   #isOver = false
   #error: unknown
-  #wake: (() => void) | undefined
+  readonly #changed = new Condition()
 
   constructor(
     context: BrokerContext,
@@ -167,8 +167,9 @@ class MemberStream {
   }
 
   async *run(first: ConsumeRequest, incoming: AsyncIterator<ConsumeRequest>): AsyncGenerator<ConsumeResponse> {
-    const abort = (): void => this.#wake?.()
-    this.#signal.addEventListener('abort', abort, { once: true })
+    const hasWork = (): boolean => this.#hasNews || this.#isOver || this.#signal.aborted
+    // One listener for the whole stream: one for each wait would cost more than the wait.
+    this.#signal.addEventListener('abort', this.#changed.notify, { once: true })
     try {
       yield create(ConsumeResponseSchema, { hello: serverHello(this.#context), groupId: BigInt(this.#group.id) })
       void this.#pump(first, incoming)
@@ -176,11 +177,12 @@ class MemberStream {
         yield* this.#responses()
         if (this.#hasNews) continue
         if (this.#isOver) break
-        await this.#rest()
+        // Without news, a sign of life is due after this time.
+        await this.#changed.until(hasWork, { ms: this.#context.settings.readIdleMs })
       }
       if (this.#error !== undefined && !this.#signal.aborted) throw this.#error
     } finally {
-      this.#signal.removeEventListener('abort', abort)
+      this.#signal.removeEventListener('abort', this.#changed.notify)
       for (const link of this.#links.values()) link.host.leave(this.#group.id, link, this.#hasLeft)
       this.#links.clear()
     }
@@ -192,7 +194,7 @@ class MemberStream {
 
   send(partition: Partition, message: Message): void {
     this.#queue.push({ partition: partition.partition, term: partition.term, message })
-    this.#wake?.()
+    this.#changed.notify()
   }
 
   /** The member no longer takes part in a partition. */
@@ -200,18 +202,7 @@ class MemberStream {
     const link = this.#links.get(partition)
     this.#links.delete(partition)
     this.#queue.push({ partition, term: link?.partition.term ?? 0, message: { type: 'left', error } })
-    this.#wake?.()
-  }
-
-  /** Resolves when there is something to send, and at the latest when a sign of life is due. */
-  async #rest(): Promise<void> {
-    let timer: ReturnType<typeof setTimeout> | undefined
-    await new Promise<void>(resolve => {
-      this.#wake = resolve
-      timer = setTimeout(resolve, this.#context.settings.readIdleMs)
-    })
-    this.#wake = undefined
-    clearTimeout(timer)
+    this.#changed.notify()
   }
 
   async #pump(first: ConsumeRequest, incoming: AsyncIterator<ConsumeRequest>): Promise<void> {
@@ -223,7 +214,7 @@ class MemberStream {
       this.#error = error
     } finally {
       this.#isOver = true
-      this.#wake?.()
+      this.#changed.notify()
     }
   }
 
@@ -250,7 +241,7 @@ class MemberStream {
       this.#hasLeft = true
       this.#isOver = true
     }
-    if (this.#hasNews || this.#isOver) this.#wake?.()
+    this.#changed.notify()
   }
 
   async #join(number: number, fences: readonly number[]): Promise<void> {

@@ -10,6 +10,7 @@
  *
  * The leader is told which records begin, before they do. So when a member dies, it knows which ones may be the reason.
  */
+import { Fifo } from '@millrace/record'
 import {
   type HandledAs,
   type HeldRecord,
@@ -19,7 +20,6 @@ import {
   type SettleDetails,
   type SettledRecord,
 } from './held-record.ts'
-import { RecordQueue } from './record-queue.ts'
 
 /** Records that must be handled one after the other. */
 interface Lane<R> {
@@ -44,9 +44,9 @@ export class HeldRecords<R extends HeldRecord> {
   readonly #counts = { waiting: 0, running: 0, settled: 0, announced: 0 }
   readonly #lanes = new Map<number, Lane<R>>()
   /** Records that could start when they were put here, and of which the leader does not know that they do. */
-  readonly #ready = new RecordQueue<R>()
+  readonly #ready = new Fifo<R>()
   /** The same, of those that the leader is told of. */
-  readonly #next = new RecordQueue<R>()
+  readonly #next = new Fifo<R>()
   readonly #fences = new Set<number>()
   /** Hand-outs of which the leader has not spoken since this member joined it, with their records. */
   #unconfirmed = new Map<number, R[]>()
@@ -197,7 +197,7 @@ export class HeldRecords<R extends HeldRecord> {
     return started === undefined && !ifAnnounced ? this.#takeFrom(this.#ready, false) : started
   }
 
-  #takeFrom(queue: RecordQueue<R>, ifAnnounced: boolean): R | undefined {
+  #takeFrom(queue: Fifo<R>, ifAnnounced: boolean): R | undefined {
     for (let record = queue.first; record !== undefined; record = queue.first) {
       const canStart = this.#canStart(record)
       if (canStart && ifAnnounced && record.notice?.isSent !== true) return undefined

@@ -5,7 +5,7 @@
  * Invariant: frames that are not durable are always here (pinned), so reading the end of a log never waits for them.
  * Beyond the limit, the frames that became durable first are removed first, whatever their group.
  */
-import type { Frame } from '@millrace/record'
+import { Fifo, type Frame } from '@millrace/record'
 
 /** Estimated size of the objects that belong to a frame, in addition to its bytes. */
 const FRAME_OVERHEAD_BYTES = 400
@@ -21,8 +21,7 @@ interface Run {
 export class TailCache {
   readonly #bytesMax: number
   /** Runs of durable frames, oldest first. */
-  readonly #runs: Run[] = []
-  #head = 0
+  readonly #runs = new Fifo<Run>()
   #bytes = 0
 
   constructor(bytesMax: number) {
@@ -41,25 +40,17 @@ export class TailCache {
 
   /** Marks `bytes` of frames up to `lastIndex` as durable. They may be removed when memory is short. */
   release(tail: GroupTail, lastIndex: number, bytes: number): void {
-    const newest = this.#runs.at(-1)
-    const joins =
-      this.#head < this.#runs.length &&
-      newest?.tail === tail &&
-      newest.bytes < RUN_BYTES &&
-      lastIndex > newest.lastIndex
+    const newest = this.#runs.last
+    const joins = newest?.tail === tail && newest.bytes < RUN_BYTES && lastIndex > newest.lastIndex
     if (joins) {
       newest.lastIndex = lastIndex
       newest.bytes += bytes
     } else {
       this.#runs.push({ tail, lastIndex, bytes })
     }
-    while (this.#bytes > this.#bytesMax && this.#head < this.#runs.length) {
-      const run = this.#runs[this.#head++]!
+    while (this.#bytes > this.#bytesMax && this.#runs.length > 0) {
+      const run = this.#runs.shift()!
       run.tail.forgetUpTo(run.lastIndex)
-    }
-    if (this.#head > 1_024 && this.#head * 2 > this.#runs.length) {
-      this.#runs.splice(0, this.#head)
-      this.#head = 0
     }
   }
 }

@@ -8,7 +8,7 @@
  * Never keeps a waiter that has been called: that would keep its proposal in memory too, up to megabytes each.
  */
 import type { LogIndex, Term } from '@millrace/raft-core'
-import type { Frame } from '@millrace/record'
+import { Fifo, type Frame } from '@millrace/record'
 import type { ProposalWaiter } from '../group/group-handle.ts'
 
 interface Pending {
@@ -17,15 +17,11 @@ interface Pending {
   readonly waiter: ProposalWaiter
 }
 
-const COMPACT_AT = 1_024
-
 export class ProposalWaiters {
-  /** Waiters from `#head` on; the places before it are empty. */
-  #queue: (Pending | undefined)[] = []
-  #head = 0
+  readonly #queue = new Fifo<Pending>()
 
   get size(): number {
-    return this.#queue.length - this.#head
+    return this.#queue.length
   }
 
   add(index: LogIndex, term: Term, waiter: ProposalWaiter): void {
@@ -35,14 +31,14 @@ export class ProposalWaiters {
   /** The frame has been applied with `result`: resolves its waiter, and fails those whose entries it replaced. */
   applied(frame: Frame, result: unknown): void {
     const { index, term } = frame.header
-    for (let front = this.#queue[this.#head]; front !== undefined; front = this.#queue[this.#head]) {
+    for (let front = this.#queue.first; front !== undefined; front = this.#queue.first) {
       if (front.term === term && front.index === index) {
-        this.#shift()
+        this.#queue.shift()
         front.waiter.applied(frame, result)
         return
       }
       if (front.term >= term) return
-      this.#shift()
+      this.#queue.shift()
       const replaced = `the entry of term ${term} at index ${index} was committed in its place`
       front.waiter.failed('not_stored', replaced)
     }
@@ -50,18 +46,10 @@ export class ProposalWaiters {
 
   /** Fails all waiters whose proposals were accepted in `term` or before: their outcome is unknown. */
   expire(term: Term, reason: string): void {
-    for (let front = this.#queue[this.#head]; front !== undefined; front = this.#queue[this.#head]) {
+    for (let front = this.#queue.first; front !== undefined; front = this.#queue.first) {
       if (front.term > term) return
-      this.#shift()
+      this.#queue.shift()
       front.waiter.failed('unknown', reason)
     }
-  }
-
-  #shift(): void {
-    this.#queue[this.#head] = undefined
-    this.#head += 1
-    if (this.#head < COMPACT_AT || this.#head * 2 < this.#queue.length) return
-    this.#queue = this.#queue.slice(this.#head)
-    this.#head = 0
   }
 }

@@ -1,8 +1,10 @@
+import { Fifo } from './fifo.ts'
+
 /** Lets a bounded number of tasks run at a time. The others wait, and go on in the order in which they came. */
 export class Semaphore {
   #free: number
   readonly #max: number
-  readonly #waiting: (() => void)[] = []
+  readonly #waiting = new Fifo<() => void>()
 
   constructor(max: number) {
     this.#max = max

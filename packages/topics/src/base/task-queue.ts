@@ -1,7 +1,9 @@
+import { Fifo } from '@millrace/record'
+
 /** Runs tasks in order, a bounded number at a time. A task must handle its own failures. */
 export class TaskQueue {
   readonly #runningMax: number
-  readonly #waiting: (() => Promise<void>)[] = []
+  readonly #waiting = new Fifo<() => Promise<void>>()
   readonly #running = new Set<Promise<void>>()
 
   constructor(runningMax: number) {
@@ -15,7 +17,7 @@ export class TaskQueue {
 
   /** Drops waiting tasks; resolves when the running ones have ended. */
   async close(): Promise<void> {
-    this.#waiting.length = 0
+    this.#waiting.clear()
     await Promise.all(this.#running)
   }
 

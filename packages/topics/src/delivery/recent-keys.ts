@@ -4,8 +4,7 @@
  *
  * Invariant: the batches in it follow each other without a gap.
  */
-import { type RecordSetIndex, recordSetIndex } from '@millrace/record'
-import { Fifo } from '../consumers/leader/fifo.ts'
+import { Fifo, type RecordSetIndex, recordSetIndex } from '@millrace/record'
 
 /** Records that are kept at most, apart from the last batch. */
 const RECORDS_MAX = 65_536
@@ -32,7 +31,7 @@ export function hashesFrom(batch: KeyBatch | undefined, offset: number): Uint32A
 }
 
 export class RecentKeys {
-  #batches = new Fifo<KeyBatch>()
+  readonly #batches = new Fifo<KeyBatch>()
   #records = 0
 
   /** @param payload record set of a batch that begins at `baseOffset` */
@@ -53,7 +52,7 @@ export class RecentKeys {
   }
 
   clear(): void {
-    this.#batches = new Fifo()
+    this.#batches.clear()
     this.#records = 0
   }
 }

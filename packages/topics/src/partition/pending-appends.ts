@@ -4,16 +4,15 @@
  *
  * Invariant: batches are in index order, both in the queue and in the lists per producer.
  */
+import { Fifo } from '@millrace/record'
 import type { PendingAppend } from './pending-append.ts'
 
 export class PendingAppends {
-  /** A queue whose first element is at `#head`. The free space before it is removed from time to time. */
-  #queue: (PendingAppend | undefined)[] = []
-  #head = 0
+  readonly #queue = new Fifo<PendingAppend>()
   #byProducer = new Map<string, PendingAppend[]>()
 
   get size(): number {
-    return this.#queue.length - this.#head
+    return this.#queue.length
   }
 
   push(batch: PendingAppend, index: number, baseOffset: number): void {
@@ -33,31 +32,18 @@ export class PendingAppends {
 
   /** The batch that contains `offset`. */
   covering(offset: number): PendingAppend | undefined {
-    let low = this.#head
-    let high = this.#queue.length - 1
-    while (low <= high) {
-      const middle = (low + high) >>> 1
-      const batch = this.#queue[middle]!
-      if (offset < batch.baseOffset) high = middle - 1
-      else if (offset >= batch.baseOffset + batch.count) low = middle + 1
-      else return batch
-    }
-    return undefined
+    const batch = this.#queue.lastWhere(({ baseOffset }) => baseOffset <= offset)
+    return batch !== undefined && offset < batch.baseOffset + batch.count ? batch : undefined
   }
 
   /** Removes batches up to `index`: they are applied, and part of the state now. */
   applied(index: number): void {
-    while (this.#head < this.#queue.length && this.#queue[this.#head]!.index <= index) {
-      this.#leave(this.#queue[this.#head]!)
-      this.#queue[this.#head++] = undefined
-    }
-    if (this.#head === this.#queue.length) this.#reset()
-    else if (this.#head > 1_024 && this.#head * 2 > this.#queue.length) this.#compact()
+    while (this.#queue.length > 0 && this.#queue.first!.index <= index) this.#leave(this.#queue.shift()!)
   }
 
   /** Forgets all batches. Each still gets its own answer, because it waits for its proposal. */
   drop(): void {
-    this.#reset()
+    this.#queue.clear()
     this.#byProducer = new Map()
   }
 
@@ -66,15 +52,5 @@ export class PendingAppends {
     if (own === undefined) return
     if (own.length === 1) this.#byProducer.delete(batch.key)
     else own.shift()
-  }
-
-  #reset(): void {
-    this.#queue = []
-    this.#head = 0
-  }
-
-  #compact(): void {
-    this.#queue = this.#queue.slice(this.#head)
-    this.#head = 0
   }
 }

@@ -5,6 +5,7 @@
  * stream says that they are flushed: a peer that stops reading fills its own queue and nothing else. What does not fit
  * is refused as a whole.
  */
+import { Fifo } from '@millrace/record'
 import { ALONE_BYTES_MIN } from '../outbox.ts'
 import type { GroupMessage, QuietBeat } from '../transport.ts'
 import { appendBytes } from '../wire/append-codec.ts'
@@ -26,7 +27,7 @@ const LEFT_GROUP_BYTES = 4
 
 export class SendQueue<T extends GroupMessage | QuietBeat, M extends { readonly length: number } = Buffer> {
   readonly #options: SendQueueOptions<T, M>
-  #waiting: T[] = []
+  readonly #waiting = new Fifo<T>()
   #waitingBytes = 0
   #unflushedBytes = 0
   #closed = false
@@ -53,7 +54,7 @@ export class SendQueue<T extends GroupMessage | QuietBeat, M extends { readonly 
   /** Drops everything that waits. Later callbacks have no effect. */
   close(): void {
     this.#closed = true
-    this.#waiting = []
+    this.#waiting.clear()
     this.#waitingBytes = 0
   }
 
@@ -71,18 +72,17 @@ export class SendQueue<T extends GroupMessage | QuietBeat, M extends { readonly 
   }
 
   #takeBatch(): readonly T[] {
-    let count = 0
+    const batch: T[] = []
     let bytes = 0
-    while (count < this.#waiting.length) {
-      const more = itemBytes(this.#waiting[count]!)
+    while (this.#waiting.length > 0) {
+      const more = itemBytes(this.#waiting.first!)
       if (bytes > 0 && (bytes + more > BATCH_BYTES_MAX || more >= ALONE_BYTES_MIN)) break
       bytes += more
-      count++
+      batch.push(this.#waiting.shift()!)
       if (more >= ALONE_BYTES_MIN) break
     }
     this.#waitingBytes -= bytes
-    // With a slow peer the queue may never be empty, so nothing that was taken may stay until then.
-    return this.#waiting.splice(0, count)
+    return batch
   }
 }
 

@@ -1,6 +1,6 @@
+import { Fifo } from '@millrace/record'
 import fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
-import { Fifo } from './fifo.ts'
 import { PendingOffsets } from './pending-offsets.ts'
 
 test('the lowest offset comes first, whatever the order in which they came', () => {

@@ -1,4 +1,4 @@
-import { Fifo } from './fifo.ts'
+import { Fifo } from '@millrace/record'
 
 /**
  * Offsets of one lock that can be handed out, the lowest first. Those that come again have a list of their own: when a member

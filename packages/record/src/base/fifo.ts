@@ -1,6 +1,10 @@
-/** A list that is read from its front, without moving what is behind. */
+/** Empty places at the front from which on they are removed, once they are half of all. */
+const COMPACT_AT = 1_024
+
+/** First in, first out, in constant time. Never keeps an item that was taken: it may hold megabytes. */
 export class Fifo<T> {
-  #items: T[] = []
+  /** The places before `#head` are empty. */
+  #items: (T | undefined)[] = []
   #head = 0
 
   get length(): number {
@@ -12,7 +16,7 @@ export class Fifo<T> {
   }
 
   get last(): T | undefined {
-    return this.length === 0 ? undefined : this.#items.at(-1)
+    return this.#items.at(-1)
   }
 
   push(item: T): void {
@@ -21,12 +25,18 @@ export class Fifo<T> {
 
   shift(): T | undefined {
     if (this.length === 0) return undefined
-    const item = this.#items[this.#head++]
-    if (this.#head >= 1024 && this.#head * 2 >= this.#items.length) {
+    const item = this.#items[this.#head]
+    this.#items[this.#head++] = undefined
+    if (this.#head >= COMPACT_AT && this.#head * 2 >= this.#items.length) {
       this.#items = this.#items.slice(this.#head)
       this.#head = 0
     }
     return item
+  }
+
+  clear(): void {
+    this.#items = []
+    this.#head = 0
   }
 
   /** The last item that passes the test, which all items before it must pass as well. */

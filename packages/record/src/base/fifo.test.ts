@@ -1,0 +1,51 @@
+import { expect, test, vi } from 'vitest'
+import { collectGarbage } from '../testing/index.ts'
+import { Fifo } from './fifo.ts'
+
+test('an item is found among thousands by looking at a few', () => {
+  const fifo = new Fifo<number>()
+  for (let i = 0; i < 10_000; i++) fifo.push(2 * i)
+  for (let i = 0; i < 5_000; i++) fifo.shift()
+  const find = (below: number): number | undefined => fifo.lastWhere(item => item <= below)
+  expect([9_999, 10_000, 10_001, 15_555, 19_998, 30_000].map(find)).toEqual([
+    undefined,
+    10_000,
+    10_000,
+    15_554,
+    19_998,
+    19_998,
+  ])
+  const looks = vi.fn((item: number) => item <= 12_345)
+  fifo.lastWhere(looks)
+  expect(looks.mock.calls.length).toBeLessThan(20)
+})
+
+test('items come out in their order, however many went through', () => {
+  const fifo = new Fifo<number>()
+  const taken: (number | undefined)[] = []
+  for (let i = 0; i < 9_000; i++) {
+    fifo.push(i)
+    if (i % 3 > 0) taken.push(fifo.shift())
+  }
+  expect(taken).toEqual(Array.from({ length: 6_000 }, (_, i) => i))
+  expect([fifo.length, fifo.first, fifo.last]).toEqual([3_000, 6_000, 8_999])
+  while (fifo.length > 0) fifo.shift()
+  expect([fifo.first, fifo.last, fifo.shift(), fifo.length]).toEqual([undefined, undefined, undefined, 0])
+})
+
+/** Adds items that only the queue refers to afterwards. */
+function pushWeakly(fifo: Fifo<{ readonly at: number }>, count: number): WeakRef<{ readonly at: number }>[] {
+  return Array.from({ length: count }, (_, at) => {
+    const item = { at }
+    fifo.push(item)
+    return new WeakRef(item)
+  })
+}
+
+test('an item that was taken is free at once, although others stay', async () => {
+  const fifo = new Fifo<{ readonly at: number }>()
+  const given = pushWeakly(fifo, 10)
+  for (let at = 0; at < 7; at++) expect(fifo.shift()?.at).toBe(at)
+  await collectGarbage()
+  expect(given.flatMap(item => item.deref()?.at ?? [])).toEqual([7, 8, 9])
+})
