@@ -74,13 +74,13 @@ export function toMillraceError(error: unknown): MillraceError {
 
 /**
  * Converts the error of a call to another node. Without a detail, the connection failed: if it was refused, nothing was
- * sent; otherwise the outcome is unknown.
+ * sent; otherwise the outcome is unknown. That includes Connect's `Canceled`, which is how a crash of the other node looks.
+ * A caller who did give up hears no answer.
  */
 export function fromConnectError(error: ConnectError): MillraceError {
   const [detail] = error.findDetails(ErrorDetailSchema)
   if (detail !== undefined) return fromErrorDetail(detail, error)
   const options = { cause: error }
-  if (error.code === Code.Canceled) return new MillraceError('CANCELLED', 'the call was cancelled', options)
   if (error.code === Code.DeadlineExceeded) {
     return new MillraceError('APPEND_TIMEOUT', 'the call took longer than its deadline', options)
   }
