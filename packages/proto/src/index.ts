@@ -17,5 +17,11 @@ export * from './gen/millrace/v1alpha1/schedules_pb.ts'
 export * from './gen/millrace/v1alpha1/state_pb.ts'
 export * from './gen/millrace/v1alpha1/topics_pb.ts'
 export { countOffsets, decodeOffsets, encodeOffsets } from './offset-runs.ts'
-export { decodePartitionCommand, encodePartitionCommand, type NewPartitionCommand } from './partition-command.ts'
+export {
+  decodePartitionCommand,
+  encodePartitionCommand,
+  encodeStoredCommand,
+  type NewPartitionCommand,
+} from './partition-command.ts'
 export { decodeHeaders, encodeHeaders } from './record-headers.ts'
+export { AboveLevelError, encodeStored, type StoredPart, storedLevel, storedName } from './stored-message.ts'

@@ -2,10 +2,13 @@
  * Encodes messages for logs, states and snapshots, which may hold only what all nodes of the cluster can read. The
  * options in proto/millrace/v1alpha1/levels.proto say which feature level each field and each value of an enum needs.
  */
-import type { DescEnum, DescField, DescMessage, MessageShape } from '@bufbuild/protobuf'
+import type { DescEnumValue, DescField, DescMessage, MessageShape } from '@bufbuild/protobuf'
 import { toBinary } from '@bufbuild/protobuf'
 import { type ReflectList, type ReflectMessage, reflect } from '@bufbuild/protobuf/reflect'
 import { STORED_LEVELS } from './gen/stored-levels.ts'
+
+/** A field, or a value of an enum. */
+export type StoredPart = DescField | DescEnumValue
 
 /** A message has what the cluster cannot store yet. */
 export class AboveLevelError extends Error {
@@ -42,18 +45,24 @@ export function encodeStored<Desc extends DescMessage>(
 function checkFields(message: ReflectMessage, level: number): void {
   for (const field of message.fields) {
     if (highestOfField(field) <= level || !message.isSet(field)) continue
-    check(`${message.desc.name}.${field.name}`, levelOf(message.desc, field), level)
+    check(field, level)
     const value = message.get(field)
     for (const item of field.fieldKind === 'list' ? (value as ReflectList) : [value]) {
       if (field.message) checkFields(item as ReflectMessage, level)
       const chosen = field.enum?.value[item as number]
-      if (chosen !== undefined) check(chosen.name, levelOf(chosen.parent, chosen), level)
+      if (chosen !== undefined) check(chosen, level)
     }
   }
 }
 
-function check(what: string, needed: number, level: number): void {
-  if (needed > level) throw new AboveLevelError(what, needed, level)
+function check(part: StoredPart, level: number): void {
+  const needed = storedLevel(part)
+  if (needed > level) throw new AboveLevelError(storedName(part), needed, level)
+}
+
+/** Such as `ConsumerGroupSettings.rate_per_second`. */
+export function storedName(part: StoredPart): string {
+  return part.kind === 'field' ? `${part.parent.name}.${part.name}` : part.name
 }
 
 const highestLevels = new Map<DescMessage, number>()
@@ -71,12 +80,12 @@ function highestLevel(schema: DescMessage): number {
 }
 
 function highestOfField(field: DescField): number {
-  const { parent, message, enum: values } = field
-  const ofValues = values?.values.map(value => levelOf(values, value)) ?? []
-  return Math.max(levelOf(parent, field), ...ofValues, message ? highestLevel(message) : 0)
+  const { message, enum: values } = field
+  const ofValues = values?.values.map(storedLevel) ?? []
+  return Math.max(storedLevel(field), ...ofValues, message ? highestLevel(message) : 0)
 }
 
-/** @returns Infinity for what is never stored */
-function levelOf(type: DescMessage | DescEnum, { name }: { readonly name: string }): number {
-  return STORED_LEVELS[type.typeName]?.[name] ?? Number.POSITIVE_INFINITY
+/** The feature level from which on a cluster may store it; Infinity: never. */
+export function storedLevel({ parent, name }: StoredPart): number {
+  return STORED_LEVELS[parent.typeName]?.[name] ?? Number.POSITIVE_INFINITY
 }

@@ -1,4 +1,5 @@
 export type { GroupBackup } from './backup/group-backup.ts'
+export { ClusterLevel, type NodeLevel } from './base/cluster-level.ts'
 export {
   type CreateIdentity,
   type GrantedPermission,
@@ -21,7 +22,7 @@ export {
 export { foundCatalogue } from './catalogue/catalogue-founding.ts'
 export type { Identities } from './catalogue/cluster-identities.ts'
 export type { ClusterMembers, JoiningNode, MemberGroup, MemberNode } from './catalogue/cluster-members.ts'
-export { JOBS_LEVEL, type NodeLevel } from './catalogue/feature-levels.ts'
+export { JOBS_LEVEL } from './catalogue/feature-levels.ts'
 export type { ReplicaPlan } from './catalogue/wanted-replicas.ts'
 export { openLmdbStateStore } from './checkpoints/lmdb-state-store.ts'
 export type { Checkpoint, StateEntry, StateStore, StateStoreErrorCode, StoredState } from './checkpoints/state-store.ts'
@@ -29,9 +30,10 @@ export { StateStoreError } from './checkpoints/state-store.ts'
 export type { MemberChannel } from './delivery/active-group.ts'
 export type { ConsumerGroups, GroupProgress, NewConsumerGroup } from './delivery/consumer-groups.ts'
 export type { ConsumerHost } from './delivery/consumer-host.ts'
+export { batchRefusal } from './partition/batch-level.ts'
 export type { IdAnswer, IdQuestion } from './partition/identified-appends.ts'
 export * from './partition/partition.ts'
-export { isKafkaProducer, kafkaProducerId } from './partition/producer-sequence.ts'
+export { kafkaProducerId } from './partition/producer-sequence.ts'
 export type { BalanceTiming } from './replicas/leader-balancer.ts'
 export { type FinalMembers, finalMembers } from './replicas/left-replicas.ts'
 export type { FailedReplica } from './replicas/replica-set.ts'

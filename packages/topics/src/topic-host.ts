@@ -4,13 +4,16 @@
  * Never creates a catalogue: a data folder without one is refused. Groups are only changed because of committed entries
  * of the catalogue, never because of what this node alone assumes.
  */
+
 import type { LogStore, SnapshotStores } from '@millrace/log-store'
 import { LogError } from '@millrace/log-store'
+import { TopicConfigSchema } from '@millrace/proto'
 import type { Clock, GroupHandle, KnownLevel, NodeEvent, RaftNode } from '@millrace/raft-node'
 import { definedOnly, FEATURE_LEVEL, MillraceError } from '@millrace/record'
 import { queueMicrotask } from '@millrace/record/real-timers'
 import type { GroupBackup } from './backup/group-backup.ts'
 import { openGroupBackup } from './backup/group-backup.ts'
+import { ClusterLevel } from './base/cluster-level.ts'
 import { type Contradiction, describeContradiction, PARTITION_PARTS, type PartitionPart } from './base/contradiction.ts'
 import { notLeading } from './base/proposal-errors.ts'
 import type { StartedGroup } from './base/started-group.ts'
@@ -19,12 +22,12 @@ import { checkChanges, resolveConfig } from './base/topic-config.ts'
 import { TOPIC_LIMITS } from './base/topic-limits.ts'
 import type { NodeInfo } from './catalogue/catalogue-command.ts'
 import { CATALOGUE_GROUP, CatalogueMachine } from './catalogue/catalogue-machine.ts'
-import { proposeToCatalogue } from './catalogue/catalogue-proposal.ts'
+import { CatalogueProposals, changesNodes } from './catalogue/catalogue-proposals.ts'
 import type { CatalogueTopicEntry } from './catalogue/catalogue-state.ts'
 import { clusterIdentities, type Identities } from './catalogue/cluster-identities.ts'
 import type { ClusterMembers } from './catalogue/cluster-members.ts'
 import { clusterMembers } from './catalogue/cluster-members.ts'
-import { assertLevel, CHANGE_LEVEL, FeatureLevels } from './catalogue/feature-levels.ts'
+import { FeatureLevels } from './catalogue/feature-levels.ts'
 import { desiredMembersByGroup, isFolderOf, type ReplicaPlan, WantedReplicas } from './catalogue/wanted-replicas.ts'
 import type { StateStore } from './checkpoints/state-store.ts'
 import { loadState } from './checkpoints/stored-state.ts'
@@ -166,6 +169,8 @@ class Host implements TopicHost {
   readonly #leftReplicas: LeftReplicas
   readonly #retention: Retention
   readonly #levels: FeatureLevels
+  readonly level: ClusterLevel
+  readonly #proposals: CatalogueProposals
   readonly contradictions: Map<PartitionPart, number> = new Map(PARTITION_PARTS.map(part => [part, 0]))
   #nodes: readonly NodeInfo[] = []
   /** The identities that were reported last, as `CatalogueIdentities.changes`; undefined: none yet. */
@@ -185,6 +190,11 @@ class Host implements TopicHost {
     this.#options = options
     this.#machine = machine
     this.#handle = handle
+    this.level = new ClusterLevel(
+      () => this.featureLevel,
+      () => this.#levels.nodes(),
+    )
+    this.#proposals = new CatalogueProposals(handle, this.level)
     this.#openedAt = handle.status().commit
     const hasSpace = (): boolean => options.logStore.acceptsAppends
     const peerRoom = new PeerRoom(clock, options.peerHasRoom)
@@ -199,7 +209,7 @@ class Host implements TopicHost {
     const stores = {
       ...options,
       ages,
-      featureLevel: () => this.featureLevel,
+      level: this.level,
       others: {
         placesOf: (topic: string) => this.schedules.placesOfIds(topic),
         ask: (topic: string, question: IdQuestion) => this.schedules.askIds!(topic, question),
@@ -208,14 +218,13 @@ class Host implements TopicHost {
     }
     this.#replicas = new ReplicaSet(stores, clock, noticed, replica => this.schedules.host(replica))
     this.#levels = this.#createFeatureLevels()
-    this.members = clusterMembers(machine, handle, this.#levels)
-    this.identities = clusterIdentities(machine, handle, this.#levels, () => time.wallMs())
+    this.members = clusterMembers(machine, handle, this.#proposals, this.#levels)
+    this.identities = clusterIdentities(machine, this.#proposals, () => time.wallMs())
     this.consumers = new ConsumerGroups({
       clock,
       timeMs: () => time.wallMs(),
       machine,
-      handle,
-      levels: this.#levels,
+      proposals: this.#proposals,
       hasSpace,
       replicas: () => Array.from(this.#replicas.open(), ({ replica }) => replica),
       log: options.log,
@@ -224,7 +233,7 @@ class Host implements TopicHost {
       clock,
       time,
       machine,
-      levels: this.#levels,
+      level: this.level,
       hasSpace,
       replicas: () => Array.from(this.#replicas.open(), ({ replica }) => replica),
       recordsMax: options.scheduledRecordsMax ?? TOPIC_LIMITS.scheduledRecordsMax,
@@ -336,7 +345,7 @@ class Host implements TopicHost {
       currentLevel: () => this.featureLevel,
       isEmpty: () => this.#machine.state.counters.nextTopicId === 1,
       leads: () => this.#handle.leading,
-      propose: level => proposeToCatalogue(this.#handle, { type: 'raiseFeatureLevel', level }),
+      propose: level => this.#proposals.propose({ type: 'raiseFeatureLevel', level }),
       log,
     })
   }
@@ -356,13 +365,19 @@ class Host implements TopicHost {
   async create(request: CreateTopic): Promise<{ readonly topic: TopicInfo; readonly created: boolean }> {
     this.#mustLead()
     await this.#registerNodes()
+    return this.#proposals.after(changesNodes, () => this.#create(request))
+  }
+
+  async #create(request: CreateTopic): Promise<{ readonly topic: TopicInfo; readonly created: boolean }> {
     const { state } = this.#machine
     const resolved = resolveConfig(request, state.memberNodes().length)
     const replicationBy = request.config?.replication === undefined ? 'default' : 'choice'
-    const config: TopicConfig = this.featureLevel < CHANGE_LEVEL ? resolved : { ...resolved, replicationBy }
+    const config: TopicConfig = this.level.allows(TopicConfigSchema.field.replicationBy)
+      ? { ...resolved, replicationBy }
+      : resolved
     const nodes = state.nodesFor(config.replication)
     const { name, ifNotExists } = request
-    const result = await proposeToCatalogue(this.#handle, { type: 'createTopic', name, config, ifNotExists, nodes })
+    const result = await this.#proposals.propose({ type: 'createTopic', name, config, ifNotExists, nodes })
     if (result.type !== 'topic')
       throw new MillraceError('INTERNAL', `creating ${name} was answered with ${result.type}`)
     return { topic: result.topic, created: result.created }
@@ -370,14 +385,20 @@ class Host implements TopicHost {
 
   async alter(name: string, changes: TopicChanges): Promise<TopicInfo> {
     this.#mustLead()
-    assertLevel('changes of topics', CHANGE_LEVEL, this.featureLevel, this.#levels.nodes())
     await this.#registerNodes()
+    return this.#proposals.after(
+      earlier => changesNodes(earlier) || (earlier.type === 'alterTopic' && earlier.name === name),
+      () => this.#alter(name, changes),
+    )
+  }
+
+  async #alter(name: string, changes: TopicChanges): Promise<TopicInfo> {
     const { state } = this.#machine
     const info = this.describe(name)
     checkChanges(info, changes, state.memberNodes().length)
     const nodes = state.nodesFor(changes.replication ?? info.config.replication)
     const command = { type: 'alterTopic', name, id: info.id, changes: definedOnly(changes), nodes } as const
-    const result = await proposeToCatalogue(this.#handle, command)
+    const result = await this.#proposals.propose(command)
     if (result.type !== 'topic')
       throw new MillraceError('INTERNAL', `a change of ${name} was answered with ${result.type}`)
     return result.topic
@@ -385,7 +406,7 @@ class Host implements TopicHost {
 
   async delete(name: string): Promise<void> {
     this.#mustLead()
-    await proposeToCatalogue(this.#handle, { type: 'deleteTopic', name })
+    await this.#proposals.propose({ type: 'deleteTopic', name })
   }
 
   list(): readonly TopicInfo[] {
@@ -483,12 +504,18 @@ class Host implements TopicHost {
 
   /** Registers the nodes of this node's configuration in the catalogue, unless they are there already. */
   async #registerNodes(): Promise<void> {
-    const { state } = this.#machine
-    const missing = this.#options.nodes.filter(info => {
-      const known = state.node(info.node)
+    if (this.#unregistered().length === 0) return
+    // An address that an operator is just choosing must not be replaced.
+    await this.#proposals.after(changesNodes, () =>
+      Promise.all(this.#unregistered().map(info => this.#proposals.propose({ type: 'registerNode', ...info }))),
+    )
+  }
+
+  #unregistered(): readonly NodeInfo[] {
+    return this.#options.nodes.filter(info => {
+      const known = this.#machine.state.node(info.node)
       if (known?.isChosen === true) return false
       return known?.clientUrl !== info.clientUrl || known.peerAddress !== info.peerAddress
     })
-    await Promise.all(missing.map(info => proposeToCatalogue(this.#handle, { type: 'registerNode', ...info })))
   }
 }

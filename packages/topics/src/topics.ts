@@ -1,6 +1,7 @@
 /** The interface to topics on one node: the catalogue and the partitions of this node. Implemented in topic-host.ts. */
 
 import type { GroupBackup } from './backup/group-backup.ts'
+import type { ClusterLevel } from './base/cluster-level.ts'
 import type { PartitionPart } from './base/contradiction.ts'
 import type { StartedGroup } from './base/started-group.ts'
 import type { CreateTopic, TopicChanges, TopicInfo } from './base/topic-config.ts'
@@ -42,6 +43,8 @@ export interface Topics {
   leaderOf(topic: string, partition: number): number
   /** The feature level of the cluster, which determines what logs, states and snapshots may contain. */
   readonly featureLevel: number
+  /** Says what that level allows, and refuses the rest. */
+  readonly level: ClusterLevel
   /** On the catalogue's leader: whether the level rises within moments, as in a new cluster. */
   readonly isFeatureLevelRising: boolean
   readonly catalogue: { readonly leading: boolean; readonly leaderNode: number; readonly term: number }

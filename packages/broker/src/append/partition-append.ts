@@ -16,8 +16,8 @@ import {
   type AppendBatch,
   type AppendDone,
   type Appended,
+  batchRefusal,
   type Expectation,
-  isKafkaProducer,
   isSchedule,
   type Partition,
   type ProducerPosition,
@@ -134,16 +134,15 @@ function expectation(wire: WireExpectation | undefined): Expectation | undefined
 }
 
 /**
+ * Also before a batch is passed on: an older leader would store it without what it does not know.
+ *
  * @throws MillraceError UNSUPPORTED where nodes that cannot read the batch may get it, THROTTLED where
  *   this node has no room for more ids
  */
-export function checkSupported(
-  { topics }: Pick<BrokerContext, 'topics'>,
-  { notes, isCommand, producer }: AppendBatch,
-): void {
-  if (producer !== undefined && isKafkaProducer(producer.id)) topics.consumers.assertKafka()
-  if (notes !== undefined || isCommand === true) topics.schedules.assertSupported()
-  if (notes?.ids !== undefined) topics.schedules.assertRoomForIds(notes.ids.length)
+export function checkSupported({ topics }: Pick<BrokerContext, 'topics'>, batch: AppendBatch): void {
+  const refusal = batchRefusal(batch, topics.level)
+  if (refusal !== undefined) throw refusal
+  if (batch.notes?.ids !== undefined) topics.schedules.assertRoomForIds(batch.notes.ids.length)
 }
 
 type CountingContext = Pick<BrokerContext, 'counters' | 'directory' | 'topics'>

@@ -19,7 +19,6 @@ const LEADERS_WAIT_MS = 2_000
 
 /** @throws MillraceError INVALID_NAME, INVALID_ARGUMENT, TOPIC_EXISTS, NO_LEADER */
 export const createTopic: Handler<Calls['createTopic']> = async (context, { name, config, ifNotExists }) => {
-  if (config?.untilConsumed === true) context.topics.consumers.assertSupported()
   const { topic, created } = await context.topics.create({ name, config: namedSettings(config), ifNotExists })
   await waitForLeaders(context, topic, LEADERS_WAIT_MS)
   return { topic: await described(context, name), created }
@@ -31,7 +30,6 @@ export const createTopic: Handler<Calls['createTopic']> = async (context, { name
  * @throws MillraceError UNKNOWN_TOPIC, INVALID_ARGUMENT, NO_LEADER, UNSUPPORTED
  */
 export const alterTopic: Handler<Calls['alterTopic']> = async (context, { name, config }) => {
-  if (config?.untilConsumed === true) context.topics.consumers.assertSupported()
   const topic = await context.topics.alter(name, namedSettings(config))
   await waitForLeaders(context, topic, LEADERS_WAIT_MS)
   return { topic: await described(context, name) }

@@ -1,4 +1,5 @@
 import { GroupService } from '@millrace/proto'
+import { FEATURE_LEVEL } from '@millrace/record'
 import { expect, test } from 'vitest'
 import type { PeerClients } from '../cluster/node-directory.ts'
 import { startMemoryNodes } from '../testing/memory-nodes.ts'
@@ -32,7 +33,10 @@ test.each([alterGroup, deleteGroup])('$name answers when every node knows of the
   const { topic } = await leader!.topics.create({ name: 'jobs', config: { partitions: 1 }, ifNotExists: false })
   const group = { id: 7, name: 'billing', topicId: topic.id, order: 'key' }
   const events: string[] = []
-  const changed = async () => void events.push('changed')
+  const changed = async () => {
+    events.push('changed')
+    return group
+  }
   const consumers = { find: () => group, assertSupported: () => undefined, alter: changed, delete: changed }
   Object.defineProperty(leader!.topics, 'consumers', { value: consumers })
   other!.topics.waitCatalogue = async () => {
@@ -44,3 +48,22 @@ test.each([alterGroup, deleteGroup])('$name answers when every node knows of the
   expect(events).toEqual(['changed', 'caught up', 'answered'])
   await Promise.all(nodes.map(node => node.close()))
 })
+
+test.each([6, FEATURE_LEVEL])(
+  'at level %i a group is paused although its rate is changed at the same time',
+  async level => {
+    const nodes = await startMemoryNodes(2, {}, { knownLevel: () => level })
+    const { topics, context } = nodes[0]!
+    const { topic } = await topics.create({ name: 'jobs', config: { partitions: 1 }, ifNotExists: false })
+    const names = { topic: 'jobs', group: 'billing' }
+    await expect.poll(() => topics.featureLevel).toBe(level)
+    await context.call(createGroup, names)
+    const changes = [{ paused: true }, { ratePerSecond: 5 }, { backoffMinMs: 5_000 }, { backoffMaxMs: 4_000 }]
+    const answers = await Promise.allSettled(changes.map(settings => context.call(alterGroup, { ...names, settings })))
+    // The last one is checked against the one before it.
+    expect(answers.map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled', 'fulfilled', 'rejected'])
+    const all = { isPaused: true, ratePerSecond: 5, backoffMinMs: 5_000 }
+    expect(topics.consumers.find(topic.id, 'billing')).toMatchObject(all)
+    await Promise.all(nodes.map(node => node.close()))
+  },
+)

@@ -122,11 +122,11 @@ export function createdOnce(create: Run<Calls['createGroup']>): Run<Calls['creat
 /** Resolves when every reachable node follows the new settings. */
 export const alterGroup: Handler<Calls['alterGroup']> = async (context, request) => {
   const { topic, group } = await findGroup(context, request)
-  const changed = changedSettings(group, request.settings)
-  context.topics.consumers.assertSupported(changed)
-  await context.topics.consumers.alter(group.id, changed)
+  const changed = await context.topics.consumers.alter(group.id, settings =>
+    changedSettings(settings, request.settings),
+  )
   await announceChange(context, topic.name)
-  return { group: groupMessage(topic, { ...group, ...changed }) }
+  return { group: groupMessage(topic, changed) }
 }
 
 /** An older leader of the catalogue would leave out what it does not know. */

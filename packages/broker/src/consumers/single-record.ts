@@ -24,7 +24,6 @@ export const cancelRecord: PartitionMethod<Calls['cancelRecord']> = {
   split,
   handle: async (context, partition, request) => {
     const { consumers } = context.topics
-    consumers.assertCancels()
     const { group } = await findGroup(context, request)
     const host = consumers.host(partition)
     const offset = Number(request.offset)

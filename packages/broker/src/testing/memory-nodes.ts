@@ -1,7 +1,7 @@
 /** Nodes with real topics in memory and a real client port. Each leads every `count`th partition of a topic; node 1 begins. */
 import type { CreateTopic } from '@millrace/topics'
 import { MemoryStateStore } from '@millrace/topics/memory'
-import { MemoryCluster } from '@millrace/topics/testing'
+import { MemoryCluster, type MemoryClusterOptions } from '@millrace/topics/testing'
 import { loadConfig } from '../config/load-config.ts'
 import type { ClusterNodeConfig } from '../config/node-config.ts'
 import { type ServedTopics, serveTopics } from './serve-topics.ts'
@@ -14,9 +14,10 @@ export interface MemoryNode extends ServedTopics {
 export async function startMemoryNodes(
   count: number,
   flags: Readonly<Record<string, unknown>> = {},
+  options: MemoryClusterOptions = {},
 ): Promise<readonly MemoryNode[]> {
   const config = loadConfig({ flags })
-  const cluster = await MemoryCluster.found(count, () => new MemoryStateStore())
+  const cluster = await MemoryCluster.found(count, () => new MemoryStateStore(), options)
   const places: ClusterNodeConfig[] = []
   const nodes = await Promise.all(
     cluster.ids.map(async (nodeId): Promise<MemoryNode> => {

@@ -4,9 +4,11 @@
  * Encoding is deterministic (fields in order, ids as given), because every replica makes the base record of a new group on its
  * own, and it has to be the same everywhere.
  */
-import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
-import { GroupConfigurationSchema, StepKind, Transition } from '@millrace/proto'
+
+import { create, fromBinary } from '@bufbuild/protobuf'
+import { encodeStored, GroupConfigurationSchema, StepKind, Transition } from '@millrace/proto'
 import type { ConfigChange, ConfigChangeKind, ConfigChangeStep } from '@millrace/raft-core'
+import { FIRST_FEATURE_LEVEL } from '@millrace/record'
 import type { GroupConfiguration } from './group-handle.ts'
 
 /** Content of a `configuration` frame: the configuration in force once it is applied, and the change that led to it. */
@@ -61,7 +63,7 @@ export function encodeGroupConfiguration(
     steps: change.steps.map(step => ({ kind: STEP_KINDS[step.kind], replica: step.id })),
     transition: TRANSITIONS[change.transition],
   })
-  return toBinary(GroupConfigurationSchema, message)
+  return encodeStored(GroupConfigurationSchema, message, FIRST_FEATURE_LEVEL)
 }
 
 /**

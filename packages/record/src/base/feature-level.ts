@@ -6,7 +6,10 @@
  * 1: the first release. 2: entries whose time goes back, event ids that contain the id of their topic, and consumer
  * groups. 3: topics that change, racks, and nodes that are drained. 4: identities. 5: permissions for single consumer
  * groups, tokens that end, how many deaths a group allows, when a record was parked, and event ids with a limit. 6:
- * records that come later, and ids of records. 7: what Kafka's clients append and commit. 8: changes that leave everything
- * else as it is.
+ * records that come later, and ids of records. 7: what Kafka's clients append and commit. 8: parts of a partition that
+ * end where an entry contradicts them, and ids that are found after partitions were added.
  */
 export const FEATURE_LEVEL = 8
+
+/** The level of the first release: every version reads what it allows. */
+export const FIRST_FEATURE_LEVEL = 1

@@ -3,7 +3,6 @@
  * one by one, while nodes are down and see the catalogue late. Then everything must get the replicas that it should have.
  */
 import {
-  assertLevel,
   balancePlan,
   type CatalogueCommand,
   type CatalogueState,
@@ -169,11 +168,7 @@ class Run {
   ): void {
     const { state } = this.#leader
     if (this.#leader.software < CHANGE_LEVEL) return
-    try {
-      assertLevel('changes', CHANGE_LEVEL, state.counters.featureLevel, this.#levels().nodes())
-    } catch {
-      return
-    }
+    if (state.counters.featureLevel < CHANGE_LEVEL) return
     const nodes = state.nodesFor(replication)
     const moved = (): CatalogueCommand => {
       const topics = Array.from(state.topics(), ({ info }) => info)

@@ -1,6 +1,7 @@
 /**
  * The committed records of one partition and the state of its consumer group. Every later leader starts from a copy.
  */
+import { FEATURE_LEVEL } from '@millrace/record'
 import {
   type ChangeEffect,
   ConsumerGroupState,
@@ -44,7 +45,7 @@ export class PartitionLog {
       this.state.removeBelow(this.#logStartOffset)
       return undefined
     }
-    const [change] = decodeConsumersEntry(encodeConsumersEntry([entry.change])) ?? []
+    const [change] = decodeConsumersEntry(encodeConsumersEntry([entry.change], FEATURE_LEVEL)) ?? []
     const logStartOffset = this.#logStartOffset
     const at = { index: this.index, timeMs: entry.timeMs, logStartOffset, nextOffset: this.keys.length }
     const fence = (): number => {

@@ -1,4 +1,5 @@
 /** A node: its clock, which may be wrong, and the product's time and schedules. */
+import { ClusterLevel } from '@millrace/topics'
 import type { PartitionReplica } from '@millrace/topics/scheduling'
 import { ClusterTime, Schedules } from '@millrace/topics/scheduling'
 import type { World } from '../consumer-simulation/world.ts'
@@ -67,7 +68,7 @@ export class SimNode {
       },
       time,
       machine: this.#catalogue,
-      levels: { nodes: () => [] },
+      level: new ClusterLevel(),
       hasSpace: () => true,
       replicas: (): PartitionReplica[] => this.replicas.map(({ replica }) => replica),
       recordsMax: 1_000_000,

@@ -1,5 +1,5 @@
 /** A backup of the catalogue keeps the identities, also when it is restored onto other nodes. */
-import { FrameKind } from '@millrace/record'
+import { FEATURE_LEVEL, FrameKind } from '@millrace/record'
 import { expect, test } from 'vitest'
 import { type CatalogueCommand, encodeCommand } from '../catalogue/catalogue-command.ts'
 import { CatalogueMachine } from '../catalogue/catalogue-machine.ts'
@@ -27,7 +27,9 @@ test('identities are in the state and in the frames of a backup, and work after 
     { type: 'createIdentity', identity: identityNamed('billing'), tokenHash: HASH, onlyFirst: false },
     { type: 'revokeIdentity', name: 'old' },
   ]
-  machine.apply(commands.map(one => group.append({ kind: FrameKind.command, payload: encodeCommand(one) })))
+  machine.apply(
+    commands.map(one => group.append({ kind: FrameKind.command, payload: encodeCommand(one, FEATURE_LEVEL) })),
+  )
   const backup = await openGroupBackup(group, machine)
 
   const { stored } = await readState(backup.state())

@@ -127,9 +127,9 @@ export function grantedNames(topics: string): { readonly topic: string; readonly
   return { topic: topics.slice(0, slash), group: topics.slice(slash + 1) }
 }
 
-/** Whether an identity has what only clusters at {@link JOBS_LEVEL} can store: an end, or a permission for one group. */
-export function needsJobsLevel({ grants, expireTimeMs }: NewIdentity): boolean {
-  return expireTimeMs !== undefined || grants.some(({ topics }) => grantedNames(topics).group !== undefined)
+/** Whether an identity has a permission for one consumer group. */
+export function hasGroupGrant({ grants }: NewIdentity): boolean {
+  return grants.some(({ topics }) => grantedNames(topics).group !== undefined)
 }
 
 function checkLimit(name: string, limit: string, value: number, max: number): void {

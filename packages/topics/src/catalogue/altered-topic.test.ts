@@ -1,4 +1,5 @@
 /** Topics that change while they exist: what the catalogue makes of it, and what is left of them when they are deleted. */
+import { FEATURE_LEVEL } from '@millrace/record'
 import { beforeEach, expect, test } from 'vitest'
 import { TOPIC_DEFAULTS, type TopicChanges } from '../base/topic-config.ts'
 import { decodeCatalogue, encodeAll } from './catalogue-checkpoint.ts'
@@ -21,7 +22,7 @@ beforeEach(() => {
 /** Every command goes through its bytes, and the state through a checkpoint. */
 function run(command: CatalogueCommand): CatalogueResult {
   index += 1
-  const result = state.apply(decodeCommand(encodeCommand(command)), { index, timestamp: index })
+  const result = state.apply(decodeCommand(encodeCommand(command, FEATURE_LEVEL)), { index, timestamp: index })
   state = new CatalogueState(decodeCatalogue(encodeAll(state)), () => undefined)
   return result
 }

@@ -3,7 +3,7 @@
  * version does not know must never be skipped: this replica would end up with a different state than the others.
  */
 import type { Message, MessageInitShape } from '@bufbuild/protobuf'
-import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
+import { create, fromBinary } from '@bufbuild/protobuf'
 import type {
   CatalogueGroup,
   ConsumerGroupSettings,
@@ -14,24 +14,26 @@ import type {
   TopicConfig as TopicConfigMessage,
 } from '@millrace/proto'
 import {
+  AboveLevelError,
   CatalogueCommandSchema,
   type CatalogueGroupSchema,
   CONSUMER_ORDERS,
   type ConsumerGroupSettingsSchema,
   type CreateConsumerGroupCommandSchema,
+  encodeStored,
   orderName,
   ReplicationBy,
   TopicConfigSchema,
 } from '@millrace/proto'
 import { definedOnly } from '@millrace/record'
-import type { NewIdentity } from '../base/identity-info.ts'
+import { hasGroupGrant, type NewIdentity } from '../base/identity-info.ts'
 import { grantedPermission, identityMessage, newIdentityOf } from '../base/identity-message.ts'
 import { InvariantError } from '../base/invariant-error.ts'
 import type { TopicChanges, TopicConfig } from '../base/topic-config.ts'
 import { DEATHS_MAX_DEFAULT, type GroupSettings } from '../consumers/leader/group-leader.ts'
 import type { ConsumerGroupInfo } from '../consumers/state/consumer-group-info.ts'
 import type { DesiredMembers } from './desired-members.ts'
-import { checkFeatureLevel } from './feature-levels.ts'
+import { checkFeatureLevel, JOBS_LEVEL } from './feature-levels.ts'
 
 export interface NodeInfo {
   readonly node: number
@@ -111,8 +113,22 @@ export interface PlacedGroup {
   readonly replicas: readonly { readonly replica: number; readonly node: number }[]
 }
 
-export function encodeCommand(command: CatalogueCommand): Uint8Array {
-  return toBinary(CatalogueCommandSchema, create(CatalogueCommandSchema, { command: messageOf(command) }))
+/**
+ * @param level feature level of the cluster
+ * @throws AboveLevelError
+ */
+export function encodeCommand(command: CatalogueCommand, level: number): Uint8Array {
+  const message = create(CatalogueCommandSchema, { command: messageOf(command) })
+  // A level is raised when every node knows the new one.
+  const payload = encodeStored(
+    CatalogueCommandSchema,
+    message,
+    command.type === 'raiseFeatureLevel' ? command.level : level,
+  )
+  // The group is a part of the text that names topics, so no field shows it.
+  if (command.type === 'createIdentity' && level < JOBS_LEVEL && hasGroupGrant(command.identity))
+    throw new AboveLevelError('permissions for one consumer group', JOBS_LEVEL, level)
+  return payload
 }
 
 type CommandMessage = NonNullable<MessageInitShape<typeof CatalogueCommandSchema>['command']>

@@ -2,7 +2,7 @@
 import { create, toBinary } from '@bufbuild/protobuf'
 import { MemorySnapshotStore } from '@millrace/log-store/memory'
 import { CatalogueCommandSchema, type Identity, Permission } from '@millrace/proto'
-import { FrameKind } from '@millrace/record'
+import { FEATURE_LEVEL, FrameKind } from '@millrace/record'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { identityMessage } from '../base/identity-message.ts'
 import { TOPIC_LIMITS } from '../base/topic-limits.ts'
@@ -36,7 +36,7 @@ function machineOn(store: MemoryStateStore, onApplied: () => void = () => undefi
 }
 
 function run(command: CatalogueCommand): CatalogueResult {
-  const frame = group.append({ kind: FrameKind.command, payload: encodeCommand(command) })
+  const frame = group.append({ kind: FrameKind.command, payload: encodeCommand(command, FEATURE_LEVEL) })
   return machine.apply([frame])![0] as CatalogueResult
 }
 
@@ -139,7 +139,7 @@ describe('commands', () => {
     const ending = creating('c', HASH, { identity: identityNamed('c', { expireTimeMs: 1_790_000_000_000 }) })
     const uses = { type: 'noteUses', day: 20_000, identities: [1, 3] } as const
     for (const one of [command, ending, uses, byCertificate('b'), { type: 'revokeIdentity', name: 'a' } as const])
-      expect(decodeCommand(encodeCommand(one))).toEqual(one)
+      expect(decodeCommand(encodeCommand(one, FEATURE_LEVEL))).toEqual(one)
   })
 
   const UNKNOWN = [{ no: 99, wireType: 0, data: Uint8Array.of(1) }]

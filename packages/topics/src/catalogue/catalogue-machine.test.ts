@@ -1,6 +1,5 @@
 /** The catalogue: what commands do, what is refused, and that every replica ends up with the same state. */
-import type { Frame, FrameBody } from '@millrace/record'
-import { FrameKind } from '@millrace/record'
+import { FEATURE_LEVEL, type Frame, type FrameBody, FrameKind } from '@millrace/record'
 import fc from 'fast-check'
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { TopicConfig } from '../base/topic-config.ts'
@@ -39,7 +38,7 @@ function newMachine(base: { index: number }, stateStore: MemoryStateStore): Cata
 
 const body = (command: CatalogueCommand): Partial<FrameBody> => ({
   kind: FrameKind.command,
-  payload: encodeCommand(command),
+  payload: encodeCommand(command, FEATURE_LEVEL),
 })
 
 function run(command: CatalogueCommand): CatalogueResult {

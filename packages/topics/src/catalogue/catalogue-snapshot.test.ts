@@ -1,8 +1,7 @@
 /** Snapshots of the catalogue's state: taken at the applied index, and the same on every replica that restores them. */
 import type { SnapshotInfo } from '@millrace/log-store'
 import { MemorySnapshotStore } from '@millrace/log-store/memory'
-import type { Frame } from '@millrace/record'
-import { FrameKind } from '@millrace/record'
+import { FEATURE_LEVEL, type Frame, FrameKind } from '@millrace/record'
 import { expect, test } from 'vitest'
 import { TOPIC_DEFAULTS } from '../base/topic-config.ts'
 import { MemoryStateStore } from '../checkpoints/memory-state-store.ts'
@@ -33,7 +32,7 @@ function command(step: number): CatalogueCommand {
 async function frames(count: number): Promise<readonly Frame[]> {
   const group = await FakeGroup.create(0, () => machineOn(new MemoryStateStore()))
   return Array.from({ length: count }, (_, step) =>
-    group.append({ kind: FrameKind.command, payload: encodeCommand(command(step)) }),
+    group.append({ kind: FrameKind.command, payload: encodeCommand(command(step), FEATURE_LEVEL) }),
   )
 }
 

@@ -1,7 +1,9 @@
 import type { GroupHandle } from '@millrace/raft-node'
 import { expect, test } from 'vitest'
+import { ClusterLevel } from '../base/cluster-level.ts'
 import { identityNamed, tokenHashOf } from '../testing/identity-fixture.ts'
 import type { CatalogueMachine } from './catalogue-machine.ts'
+import { CatalogueProposals } from './catalogue-proposals.ts'
 import { CatalogueState } from './catalogue-state.ts'
 import { clusterIdentities } from './cluster-identities.ts'
 
@@ -9,12 +11,17 @@ import { clusterIdentities } from './cluster-identities.ts'
 function identitiesAt(featureLevel: number) {
   const state = new CatalogueState(undefined, () => undefined)
   state.apply({ type: 'raiseFeatureLevel', level: featureLevel }, { index: 1, timestamp: 0 })
+  const known = { identity: identityNamed('known'), tokenHash: '00', onlyFirst: false }
+  state.apply({ type: 'createIdentity', ...known }, { index: 2, timestamp: 0 })
   const propose = () => {
     throw new Error('stored')
   }
   const handle = { leading: true, propose } as unknown as GroupHandle
-  const levels = { nodes: () => [{ node: 1, known: featureLevel, holds: false }] }
-  return clusterIdentities({ state } as CatalogueMachine, handle, levels, () => 0)
+  const level = new ClusterLevel(
+    () => featureLevel,
+    () => [{ node: 1, known: featureLevel, holds: false }],
+  )
+  return clusterIdentities({ state } as CatalogueMachine, new CatalogueProposals(handle, level), () => 0)
 }
 
 test.each([

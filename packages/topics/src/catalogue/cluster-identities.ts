@@ -1,5 +1,4 @@
 /** The identities of the cluster: looked up for every request, and changed by operators through the catalogue's leader. */
-import type { GroupHandle } from '@millrace/raft-node'
 import { MillraceError } from '@millrace/record'
 import {
   type CreateIdentity,
@@ -7,12 +6,9 @@ import {
   checkNewIdentity,
   type IdentityInfo,
   type NewIdentity,
-  needsJobsLevel,
 } from '../base/identity-info.ts'
-import { notLeading } from '../base/proposal-errors.ts'
 import type { CatalogueMachine } from './catalogue-machine.ts'
-import { proposeToCatalogue } from './catalogue-proposal.ts'
-import { ACCESS_LEVEL, assertLevel, type FeatureLevels, JOBS_LEVEL } from './feature-levels.ts'
+import type { CatalogueProposals } from './catalogue-proposals.ts'
 
 /**
  * Methods that change something work on the catalogue's leader; on other nodes they throw NOT_LEADER or NO_LEADER. The
@@ -55,44 +51,31 @@ export interface Identities {
 /** @param nowMs wall clock, for the end of new identities */
 export function clusterIdentities(
   machine: Pick<CatalogueMachine, 'state'>,
-  handle: GroupHandle,
-  levels: Pick<FeatureLevels, 'nodes'>,
+  proposals: CatalogueProposals,
   nowMs: () => number,
 ): Identities {
-  const level = (): number => machine.state.counters.featureLevel
-  const assertChangeable = (): void => {
-    if (!handle.leading) throw notLeading(handle, 'the catalogue')
-    assertLevel('identities', ACCESS_LEVEL, level(), levels.nodes())
-  }
-  const assertSupported = (identity: NewIdentity): void => {
-    if (!needsJobsLevel(identity)) return
-    const what = identity.expireTimeMs === undefined ? 'permissions for one consumer group' : 'identities with an end'
-    assertLevel(what, JOBS_LEVEL, level(), levels.nodes())
-  }
-  const assertUsesSupported = (): void => assertLevel('uses of identities', JOBS_LEVEL, level(), levels.nodes())
   return {
-    assertSupported,
-    assertUsesSupported,
+    assertSupported: identity =>
+      proposals.assertSupported({ type: 'createIdentity', identity, tokenHash: '', onlyFirst: false }),
+    assertUsesSupported: () => proposals.assertSupported({ type: 'noteUses', day: 0, identities: [] }),
     async create(request) {
-      assertChangeable()
+      proposals.mustLead()
       checkNewIdentity(request, nowMs())
       const { identity, onlyFirst } = request
-      assertSupported(identity)
       const tokenHash = Buffer.from(request.tokenHash).toString('hex')
-      const result = await proposeToCatalogue(handle, { type: 'createIdentity', identity, tokenHash, onlyFirst })
+      const result = await proposals.propose({ type: 'createIdentity', identity, tokenHash, onlyFirst })
       if (result.type === 'identity') return result.identity
       throw new MillraceError('INTERNAL', `creating identity ${identity.name} was answered with ${result.type}`)
     },
     async revoke(name) {
-      assertChangeable()
+      proposals.mustLead()
       checkIdentityName(name)
-      await proposeToCatalogue(handle, { type: 'revokeIdentity', name })
+      await proposals.propose({ type: 'revokeIdentity', name })
     },
     async noteUses(day, ids) {
-      if (!handle.leading) throw notLeading(handle, 'the catalogue')
-      assertUsesSupported()
+      proposals.mustLead()
       const news = machine.state.identities.unusedOn(day, ids)
-      if (news.length > 0) await proposeToCatalogue(handle, { type: 'noteUses', day, identities: news })
+      if (news.length > 0) await proposals.propose({ type: 'noteUses', day, identities: news })
     },
     usesSinceMs: () => machine.state.identities.usesSinceMs,
     isEmpty: () => machine.state.identities.isEmpty,

@@ -4,15 +4,15 @@
  */
 import type { GroupHandle } from '@millrace/raft-node'
 import { MillraceError } from '@millrace/record'
-import { notLeading } from '../base/proposal-errors.ts'
+import type { NodeLevel } from '../base/cluster-level.ts'
 import type { PartitionInfo } from '../base/topic-config.ts'
 import { balancePlan, movedGroups, type ReplicaMove } from './balance-plan.ts'
-import type { NodeChanges, NodeInfo } from './catalogue-command.ts'
+import type { CatalogueCommand, NodeChanges, NodeInfo } from './catalogue-command.ts'
 import type { CatalogueMachine } from './catalogue-machine.ts'
 import { CATALOGUE_GROUP } from './catalogue-machine.ts'
-import { proposeToCatalogue } from './catalogue-proposal.ts'
+import { type CatalogueProposals, changesNodes } from './catalogue-proposals.ts'
 import type { DesiredMembers } from './desired-members.ts'
-import { assertLevel, CHANGE_LEVEL, type FeatureLevels, type NodeLevel } from './feature-levels.ts'
+import type { FeatureLevels } from './feature-levels.ts'
 
 /** A node that joins the cluster, possibly again with a new data folder. */
 export interface JoiningNode extends NodeInfo {
@@ -97,56 +97,56 @@ export interface ClusterMembers {
 /** Moves of more groups are several commands. */
 const GROUPS_PER_COMMAND = 1_000
 
-export function clusterMembers(machine: CatalogueMachine, handle: GroupHandle, levels: FeatureLevels): ClusterMembers {
-  const mustLead = (): void => {
-    if (!handle.leading) throw notLeading(handle, 'the catalogue')
+export function clusterMembers(
+  machine: CatalogueMachine,
+  handle: GroupHandle,
+  proposals: CatalogueProposals,
+  levels: FeatureLevels,
+): ClusterMembers {
+  const balance = async (dryRun: boolean): Promise<readonly ReplicaMove[]> => {
+    const { state } = machine
+    const topics = Array.from(state.topics(), ({ info }) => info)
+    const moves = balancePlan(topics, state.nodesFor(1), node => state.rackOf(node))
+    if (dryRun) return moves
+    const groups = movedGroups(topics, moves)
+    // All at once: a change that came between two of them would be undone by the later one.
+    const proposed: Promise<unknown>[] = []
+    for (let at = 0; at < groups.length; at += GROUPS_PER_COMMAND)
+      proposed.push(proposals.propose({ type: 'moveReplicas', groups: groups.slice(at, at + GROUPS_PER_COMMAND) }))
+    await Promise.all(proposed)
+    return moves
   }
-  const assertChangeable = (what: string): void =>
-    assertLevel(what, CHANGE_LEVEL, machine.state.counters.featureLevel, levels.nodes())
   return {
     async admit(node, replace) {
-      mustLead()
+      proposals.mustLead()
       checkNode(node)
-      await proposeToCatalogue(handle, { type: 'admitNode', node, replace, catalogue: membersOf(handle) })
+      await proposals.propose({ type: 'admitNode', node, replace, catalogue: membersOf(handle) })
     },
     async claim(joining) {
-      mustLead()
+      proposals.mustLead()
       checkNode(joining.node)
       if (!/^[\x21-\x7e]{1,64}$/.test(joining.folder)) throw invalid('a folder id has 1 to 64 printable characters')
-      const result = await proposeToCatalogue(handle, { type: 'claimNode', ...joining })
+      const result = await proposals.propose({ type: 'claimNode', ...joining })
       if (result.type !== 'claimed') throw new MillraceError('INTERNAL', `a claim was answered with ${result.type}`)
       return { catalogueReplica: result.catalogueReplica }
     },
     async remove(node) {
-      mustLead()
-      await proposeToCatalogue(handle, { type: 'removeNode', node, catalogue: membersOf(handle) })
+      proposals.mustLead()
+      await proposals.propose({ type: 'removeNode', node, catalogue: membersOf(handle) })
     },
     async drain(node, undo) {
-      mustLead()
-      assertChangeable('drained nodes')
-      await proposeToCatalogue(handle, { type: 'drainNode', node, undo })
+      proposals.mustLead()
+      await proposals.propose({ type: 'drainNode', node, undo })
     },
     async update(node, changes) {
-      mustLead()
-      assertChangeable('changes of nodes')
+      proposals.mustLead()
       if (Object.keys(changes).length === 0) throw invalid(`node ${node}: nothing was named that is to be changed`)
-      await proposeToCatalogue(handle, { type: 'updateNode', node, changes })
+      await proposals.propose({ type: 'updateNode', node, changes })
     },
-    async balance(dryRun) {
-      mustLead()
-      const { state } = machine
-      const topics = Array.from(state.topics(), ({ info }) => info)
-      const moves = balancePlan(topics, state.nodesFor(1), node => state.rackOf(node))
-      if (dryRun || moves.length === 0) return moves
-      assertChangeable('moves of replicas')
-      const groups = movedGroups(topics, moves)
-      for (let at = 0; at < groups.length; at += GROUPS_PER_COMMAND)
-        await proposeToCatalogue(handle, { type: 'moveReplicas', groups: groups.slice(at, at + GROUPS_PER_COMMAND) })
-      return moves
-    },
+    balance: dryRun => proposals.after(changesPlaces, () => balance(dryRun)),
     featureLevels: () => levels.nodes(),
     async raiseFeatureLevel() {
-      mustLead()
+      proposals.mustLead()
       await levels.raise()
     },
     nodes() {
@@ -162,6 +162,12 @@ export function clusterMembers(machine: CatalogueMachine, handle: GroupHandle, l
     },
     groups: () => memberGroups(machine),
   }
+}
+
+/** Whether a command changes where the replicas of existing partitions are, or may be. */
+function changesPlaces(command: CatalogueCommand): boolean {
+  if (command.type === 'alterTopic') return command.changes.replication !== undefined
+  return command.type === 'moveReplicas' || changesNodes(command)
 }
 
 function memberGroups({ state }: CatalogueMachine): readonly MemberGroup[] {

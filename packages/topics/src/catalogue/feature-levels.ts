@@ -5,18 +5,11 @@
  *
  * Must never raise the level above what an unheard node may support: that node could no longer read its own log.
  */
+
 import type { Clock, KnownLevel, NodeEvent } from '@millrace/raft-node'
 import { FEATURE_LEVEL, MillraceError } from '@millrace/record'
+import type { NodeLevel } from '../base/cluster-level.ts'
 import { InvariantError } from '../base/invariant-error.ts'
-
-/** The feature level that a node supports. */
-export interface NodeLevel {
-  readonly node: number
-  /** 0: unknown, because this node has not heard from it since it started. */
-  readonly known: number
-  /** Whether its configuration keeps the cluster at the current level. */
-  readonly holds: boolean
-}
 
 export interface FeatureLevelsOptions {
   readonly clock: Pick<Clock, 'setTimer'>
@@ -35,17 +28,11 @@ export interface FeatureLevelsOptions {
 
 /** Software below this level does not know the commands that change topics and move replicas. */
 export const CHANGE_LEVEL = 3
-/** Software below this level does not know identities. */
-export const ACCESS_LEVEL = 4
 /**
  * Software below this level does not know what was stored for consumer groups later, permissions for one of them,
  * identities with an end, and when identities were used.
  */
 export const JOBS_LEVEL = 5
-/** Software below this level does not know records that wait in a partition, and ids of records. */
-export const SCHEDULE_LEVEL = 6
-/** Software below this level does not know producers that count records, and positions that Kafka's clients commit. */
-export const KAFKA_LEVEL = 7
 /** Software below this level cannot tell another partition which records it has stored under an id. */
 export const MOVED_IDS_LEVEL = 8
 const CHECK_INTERVAL_MS = 1_000
@@ -130,30 +117,6 @@ export class FeatureLevels {
     await propose(level)
     log({ level: 'info', group: 0, message: `the cluster is now at feature level ${level}` })
   }
-}
-
-/**
- * @param what needs the level
- * @throws MillraceError while the cluster is below it: UNSUPPORTED, naming the nodes to upgrade; CHANGE_IN_PROGRESS
- * where the level is about to rise, as in a new cluster
- */
-export function assertLevel(what: string, level: number, current: number, nodes: readonly NodeLevel[]): void {
-  if (current >= level) return
-  const problem = `${what} need feature level ${level}, and the cluster is at ${current}`
-  const old = nodes.filter(({ known }) => known > 0 && known < level)
-  const unheard = nodes.filter(({ known }) => known === 0)
-  if (old.length > 0) throw unsupported(`${problem}: upgrade ${namesOf(old)}`, old)
-  if (nodes.some(({ holds }) => holds)) throw unsupported(`${problem}: run millrace cluster upgrade`, [])
-  const todo = unheard.length > 0 ? `start ${namesOf(unheard)}` : 'try again in a second'
-  throw new MillraceError('CHANGE_IN_PROGRESS', `${problem}: ${todo}`)
-}
-
-function unsupported(message: string, behind: readonly NodeLevel[]): MillraceError {
-  return new MillraceError('UNSUPPORTED', message, { details: { nodes: behind.map(({ node }) => node).join(',') } })
-}
-
-function namesOf(nodes: readonly NodeLevel[]): string {
-  return nodes.map(({ node }) => `node ${node}`).join(', ')
 }
 
 /** @throws InvariantError when this software does not support the level */

@@ -1,6 +1,8 @@
 /** The consumer groups that are used now, on the leader of one partition. Groups without members cost nothing. */
+import { HandOutOutcome, HandOutOutcomeSchema } from '@millrace/proto'
 import type { Clock } from '@millrace/raft-node'
 import type { MillraceError } from '@millrace/record'
+import type { ClusterLevel } from '../base/cluster-level.ts'
 import { GroupLeader, type PartitionSettings } from '../consumers/leader/group-leader.ts'
 import type { KeyPlaces } from '../consumers/leader/key-places.ts'
 import { MovedKeys } from '../consumers/leader/moved-keys.ts'
@@ -18,18 +20,20 @@ export interface ActiveGroupsOptions {
   readonly places: () => KeyPlaces | undefined
   /** How many the topic has. */
   readonly partitions: () => number
-  /** As {@link PartitionSettings.mayPostpone}. */
-  readonly mayPostpone: () => boolean
 }
+
+const POSTPONED = HandOutOutcomeSchema.value[HandOutOutcome.POSTPONED]
 
 export class ActiveGroups implements Iterable<ActiveGroup> {
   readonly #partition: number
+  readonly #level: ClusterLevel
   readonly #options: ActiveGroupsOptions
   readonly #byId = new Map<number, ActiveGroup>()
   /** When the leadership began. */
   #sinceMs = 0
 
-  constructor(partition: number, options: ActiveGroupsOptions) {
+  constructor(partition: number, level: ClusterLevel, options: ActiveGroupsOptions) {
+    this.#level = level
     this.#partition = partition
     this.#options = options
   }
@@ -63,11 +67,12 @@ export class ActiveGroups implements Iterable<ActiveGroup> {
 
   /** @param state has everything that was proposed for the group */
   startLeader(group: ActiveGroup, state: ConsumerGroupState): GroupLeader {
-    const { clock, timeMs, groupOf, places, partitions, mayPostpone } = this.#options
+    const { clock, timeMs, groupOf, places, partitions } = this.#options
     const settings = (): PartitionSettings => {
       const found = groupOf(group.id)
       const info = found === undefined || found === 'deleted' ? group.info : found
-      return { ...info, ratePerSecond: (info.ratePerSecond ?? 0) / partitions(), mayPostpone: mayPostpone() }
+      const mayPostpone = this.#level.allows(POSTPONED)
+      return { ...info, ratePerSecond: (info.ratePerSecond ?? 0) / partitions(), mayPostpone }
     }
     const nowMs = clock.monotonicMs()
     const leader = new GroupLeader({

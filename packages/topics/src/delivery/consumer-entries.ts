@@ -1,6 +1,8 @@
 /** Proposes changes of consumer groups as entries of the partition's log, a few at a time. */
+
 import type { GroupHandle } from '@millrace/raft-node'
 import { FrameCodec, FrameKind, NO_PRODUCER } from '@millrace/record'
+import type { ClusterLevel } from '../base/cluster-level.ts'
 import type { GroupChange } from '../consumers/state/consumer-change.ts'
 import { encodeConsumersEntry } from '../consumers/state/consumer-entry-codec.ts'
 import type { AppliedChange } from '../consumers/state/partition-consumers.ts'
@@ -20,28 +22,29 @@ export interface EncodedChanges {
   readonly refused: readonly { readonly change: GroupChange; readonly error: Error }[]
 }
 
-/** @param keepsTimes as {@link encodeConsumersEntry} */
-export function encodeChanges(changes: readonly GroupChange[], keepsTimes: boolean): EncodedChanges {
+export function encodeChanges(changes: readonly GroupChange[], level: ClusterLevel): EncodedChanges {
   try {
-    return { payload: encodeEntry(changes, keepsTimes), changes, refused: [] }
+    return { payload: encodeEntry(changes, level), changes, refused: [] }
   } catch {
     const refused = changes.flatMap(change => {
       try {
-        encodeEntry([change], keepsTimes)
+        encodeEntry([change], level)
         return []
       } catch (error) {
-        return [{ change, error: error as Error }]
+        return [{ change, error: error instanceof Error ? error : new Error(String(error)) }]
       }
     })
     const others = changes.filter(change => !refused.some(one => one.change === change))
-    const payload = others.length === 0 ? undefined : encodeEntry(others, keepsTimes)
+    const payload = others.length === 0 ? undefined : encodeEntry(others, level)
     return { payload, changes: others, refused }
   }
 }
 
-function encodeEntry(changes: readonly GroupChange[], keepsTimes: boolean): Uint8Array {
-  const payload = encodeConsumersEntry(changes, keepsTimes)
-  return payload.length <= ENTRY_BYTES_MAX ? payload : encodeConsumersEntry(changes, keepsTimes, SHORT_ERROR_MAX)
+function encodeEntry(changes: readonly GroupChange[], level: ClusterLevel): Uint8Array {
+  return level.encode(current => {
+    const payload = encodeConsumersEntry(changes, current)
+    return payload.length <= ENTRY_BYTES_MAX ? payload : encodeConsumersEntry(changes, current, SHORT_ERROR_MAX)
+  })
 }
 
 export class ConsumerEntries {

@@ -1,9 +1,12 @@
 /** What the catalogue and a partition say together of the consumer groups of a topic. */
+
 import { fromBinary } from '@bufbuild/protobuf'
 import { type AlterConsumerGroupCommand, CatalogueCommandSchema } from '@millrace/proto'
-import { FrameKind } from '@millrace/record'
+import { FEATURE_LEVEL, FrameKind } from '@millrace/record'
 import { beforeEach, expect, test } from 'vitest'
+import { ClusterLevel } from '../base/cluster-level.ts'
 import { decodeCommand, encodeCommand } from '../catalogue/catalogue-command.ts'
+import { CatalogueProposals } from '../catalogue/catalogue-proposals.ts'
 import type { GroupChange } from '../consumers/state/consumer-change.ts'
 import { encodeConsumersEntry } from '../consumers/state/consumer-entry-codec.ts'
 import type { ConsumerGroupInfo } from '../consumers/state/consumer-group-info.ts'
@@ -22,14 +25,10 @@ const SETTINGS = {
 
 let at: PartitionFixture
 let infos: ConsumerGroupInfo[]
-let featureLevel: number
-let levels: { readonly node: number; readonly known: number; readonly holds: boolean }[]
 let groups: ConsumerGroups
 
 beforeEach(async () => {
   infos = []
-  featureLevel = 2
-  levels = []
   at = await PartitionFixture.create()
   at.group.lead()
   at.append(batch('0123456789'))
@@ -43,10 +42,9 @@ beforeEach(async () => {
     clock: { monotonicMs: () => 0, setTimer },
     timeMs: () => 0,
     machine: {
-      state: { consumers, topic: () => ({ info: { id: 1, partitions: [{}] } }), counters: { featureLevel } },
+      state: { consumers, topic: () => ({ info: { id: 1, partitions: [{}] } }) },
     } as never,
-    handle: await FakeGroup.create(0, () => at.machine),
-    levels: { nodes: () => levels },
+    proposals: new CatalogueProposals(await FakeGroup.create(0, () => at.machine), new ClusterLevel()),
     hasSpace: () => true,
     replicas: () => [at.replica],
     log: () => undefined,
@@ -64,7 +62,7 @@ function add(id: number, start: readonly number[], topicId = 1): void {
 }
 
 function change(made: GroupChange): void {
-  const frame = at.group.append({ kind: FrameKind.cursor, payload: encodeConsumersEntry([made]) })
+  const frame = at.group.append({ kind: FrameKind.cursor, payload: encodeConsumersEntry([made], FEATURE_LEVEL) })
   at.machine.apply([frame])
 }
 
@@ -104,49 +102,12 @@ test('a group that nobody has used begins before its records are removed, and co
   expect(groups.beginBefore(1, at.replica, 7)).toBeUndefined()
 })
 
-test('before every node can read its entries, a consumer group is refused, with the nodes to upgrade', async () => {
-  const machine = { state: { counters: { featureLevel: 1 } } } as never
-  const none = (): never => expect.unreachable()
-  const options = {
-    clock: none as never,
-    timeMs: none,
-    handle: none as never,
-    hasSpace: none,
-    replicas: none,
-    log: none,
-  }
-  const refusal = (known: number, holds: boolean) => {
-    const levels = { nodes: () => [1, 2, 3].map(node => ({ node, known: node === 1 ? 2 : known, holds })) }
-    const refused: unknown[] = []
-    try {
-      new ConsumerGroups({ ...options, machine, levels }).assertSupported()
-    } catch (error) {
-      refused.push(error)
-    }
-    return refused
-  }
-  const error = (code: string, text: string) => [
-    expect.objectContaining({ code, message: expect.stringContaining(`and the cluster is at 1: ${text}`) }),
-  ]
-  expect(refusal(1, false)).toEqual(error('UNSUPPORTED', 'upgrade node 2, node 3'))
-  expect(refusal(2, true)).toEqual(error('UNSUPPORTED', 'run millrace cluster upgrade'))
-  expect(refusal(2, false)).toEqual(error('CHANGE_IN_PROGRESS', 'try again'))
-  expect(refusal(0, false)).toEqual(error('CHANGE_IN_PROGRESS', 'start node 2, node 3'))
-})
-
-test('deathsMax is refused while a node could not read it, and the default is stored as before it', () => {
-  const at = (level: number) => {
-    const machine = { state: { counters: { featureLevel: level } } }
-    const nodes = () => [1, 2].map(node => ({ node, known: node === 1 ? 5 : level, holds: false }))
-    return new ConsumerGroups({ machine, levels: { nodes } } as never)
-  }
-  expect(() => at(4).assertSupported({ deathsMax: 1 })).toThrow(
-    'consumer groups with deathsMax need feature level 5, and the cluster is at 4: upgrade node 2',
-  )
-  at(4).assertSupported({ deathsMax: 3 })
-  at(5).assertSupported({ deathsMax: 1 })
+test('the default of deathsMax is stored as before there was the setting', () => {
   const stored = (deathsMax: number) => {
-    const bytes = encodeCommand({ type: 'alterConsumerGroup', id: 1, settings: { ...SETTINGS, deathsMax } })
+    const bytes = encodeCommand(
+      { type: 'alterConsumerGroup', id: 1, settings: { ...SETTINGS, deathsMax } },
+      FEATURE_LEVEL,
+    )
     const { command } = fromBinary(CatalogueCommandSchema, bytes)
     expect(decodeCommand(bytes)).toMatchObject({ settings: { deathsMax } })
     return (command.value as AlterConsumerGroupCommand).settings?.deathsMax

@@ -2,26 +2,18 @@
  * The consumer groups of the topics on this node: what the catalogue says of them, and the hosts that run them in the
  * partitions that this node leads.
  */
-import type { Clock, GroupHandle, NodeEvent } from '@millrace/raft-node'
+import type { Clock, NodeEvent } from '@millrace/raft-node'
 import { MillraceError } from '@millrace/record'
-import { notLeading } from '../base/proposal-errors.ts'
-import type { CatalogueCommand } from '../catalogue/catalogue-command.ts'
 import type { CatalogueMachine } from '../catalogue/catalogue-machine.ts'
-import { proposeToCatalogue } from '../catalogue/catalogue-proposal.ts'
+import type { CatalogueProposals } from '../catalogue/catalogue-proposals.ts'
 import type { CatalogueTopicEntry } from '../catalogue/catalogue-state.ts'
-import {
-  assertLevel,
-  type FeatureLevels,
-  JOBS_LEVEL,
-  KAFKA_LEVEL,
-  SCHEDULE_LEVEL,
-} from '../catalogue/feature-levels.ts'
-import { DEATHS_MAX_DEFAULT, type GroupSettings } from '../consumers/leader/group-leader.ts'
+import type { GroupSettings } from '../consumers/leader/group-leader.ts'
 import { KeyPlaces } from '../consumers/leader/key-places.ts'
 import type { KeyAnswer, KeyQuestion } from '../consumers/leader/moved-keys.ts'
 import type { ConsumerGroupInfo } from '../consumers/state/consumer-group-info.ts'
 import type { ConsumerGroupState } from '../consumers/state/consumer-group-state.ts'
 import { fenceTimeMs } from '../consumers/state/partition-consumers.ts'
+import { KAFKA_FORMS } from '../partition/batch-level.ts'
 import type { Partition } from '../partition/partition.ts'
 import { PartitionReplica } from '../partition/partition-replica.ts'
 import { ConsumerHost } from './consumer-host.ts'
@@ -60,15 +52,11 @@ export interface ConsumerGroupsOptions {
   /** Time of day, as entries are stamped. */
   readonly timeMs: () => number
   readonly machine: Pick<CatalogueMachine, 'state'>
-  readonly handle: GroupHandle
-  readonly levels: Pick<FeatureLevels, 'nodes'>
+  readonly proposals: CatalogueProposals
   readonly hasSpace: () => boolean
   readonly replicas: () => readonly PartitionReplica[]
   readonly log: (event: NodeEvent) => void
 }
-
-/** The feature level from which on logs and states hold consumer groups. */
-const LEVEL = 2
 
 export class ConsumerGroups {
   /** Asks the leader of another partition; undefined: nobody can, and keys that move do not wait. */
@@ -102,19 +90,31 @@ export class ConsumerGroups {
    * @throws MillraceError UNSUPPORTED naming the nodes to upgrade; NOT_LEADER, NO_LEADER, LEADERSHIP_LOST
    */
   async create(group: NewConsumerGroup): Promise<{ readonly group: ConsumerGroupInfo; readonly created: boolean }> {
-    this.assertSupported(group)
-    const result = await this.#propose({ type: 'createConsumerGroup', group })
+    const result = await this.#options.proposals.propose({ type: 'createConsumerGroup', group })
     if (result.type !== 'consumerGroup') throw new MillraceError('INTERNAL', `answered with ${result.type}`)
     return result
   }
 
-  async alter(id: number, settings: GroupSettings): Promise<void> {
-    this.assertSupported(settings)
-    await this.#propose({ type: 'alterConsumerGroup', id, settings })
+  /**
+   * @param change makes the new settings from those that count after all earlier changes
+   * @throws MillraceError as {@link create}; UNKNOWN_GROUP; what `change` throws
+   */
+  alter(id: number, change: (settings: GroupSettings) => GroupSettings): Promise<ConsumerGroupInfo> {
+    const { proposals, machine } = this.#options
+    return proposals.after(
+      earlier => earlier.type === 'alterConsumerGroup' && earlier.id === id,
+      async () => {
+        const group = machine.state.consumers.get(id)
+        if (group === undefined) throw new MillraceError('UNKNOWN_GROUP', 'the consumer group was deleted')
+        const settings = change(group)
+        await proposals.propose({ type: 'alterConsumerGroup', id, settings })
+        return { ...group, ...settings }
+      },
+    )
   }
 
   async delete(id: number): Promise<void> {
-    await this.#propose({ type: 'deleteConsumerGroup', id })
+    await this.#options.proposals.propose({ type: 'deleteConsumerGroup', id })
   }
 
   /** Runs the groups of a partition of this node. */
@@ -128,8 +128,6 @@ export class ConsumerGroups {
         timeMs,
         hasSpace,
         log,
-        keepsTimes: () => this.#level >= JOBS_LEVEL,
-        mayPostpone: () => this.#level >= SCHEDULE_LEVEL,
         partitions: () => this.#options.machine.state.topic(partition.topic)?.info.partitions.length ?? 1,
         groupOf: id => this.#groupOf(id),
         places: () => this.#placesOf(partition.topic),
@@ -226,32 +224,14 @@ export class ConsumerGroups {
     }
   }
 
-  /**
-   * @param settings of the group; absent: the default ones
-   * @throws MillraceError UNSUPPORTED while a node could not read what is stored of such a group
-   */
-  assertSupported({
-    deathsMax = DEATHS_MAX_DEFAULT,
-    ratePerSecond = 0,
-  }: Partial<Pick<GroupSettings, 'deathsMax' | 'ratePerSecond'>> = {}): void {
-    const nodes = this.#options.levels.nodes()
-    assertLevel('consumer groups', LEVEL, this.#level, nodes)
-    if (deathsMax !== DEATHS_MAX_DEFAULT) assertLevel('consumer groups with deathsMax', JOBS_LEVEL, this.#level, nodes)
-    if (ratePerSecond > 0) assertLevel('consumer groups with ratePerSecond', SCHEDULE_LEVEL, this.#level, nodes)
-  }
-
-  /** @throws MillraceError UNSUPPORTED while a node could not read that a record was cancelled */
-  assertCancels(): void {
-    assertLevel('cancelling records of a group', SCHEDULE_LEVEL, this.#level, this.#options.levels.nodes())
+  /** On any node. @throws MillraceError UNSUPPORTED while a node could not read a group with these settings */
+  assertSupported(settings: GroupSettings): void {
+    this.#options.proposals.assertSupported({ type: 'alterConsumerGroup', id: 0, settings })
   }
 
   /** @throws MillraceError UNSUPPORTED while a node could not read what Kafka's clients append and commit */
   assertKafka(): void {
-    assertLevel('Kafka clients', KAFKA_LEVEL, this.#level, this.#options.levels.nodes())
-  }
-
-  get #level(): number {
-    return this.#options.machine.state.counters.featureLevel
+    this.#options.proposals.level.assert(KAFKA_FORMS)
   }
 
   #placesOf(topic: string): KeyPlaces | undefined {
@@ -272,12 +252,6 @@ export class ConsumerGroups {
   #groupOf(id: number): ConsumerGroupInfo | 'deleted' | undefined {
     const { consumers } = this.#options.machine.state
     return consumers.get(id) ?? (consumers.wasDeleted(id) ? 'deleted' : undefined)
-  }
-
-  async #propose(command: CatalogueCommand): ReturnType<typeof proposeToCatalogue> {
-    const { handle } = this.#options
-    if (!handle.leading) throw notLeading(handle, 'the catalogue')
-    return proposeToCatalogue(handle, command)
   }
 }
 

@@ -60,13 +60,11 @@ function newHost(): ConsumerHost {
     groupOf: () => info,
     places: () => places,
     partitions: () => 1,
-    mayPostpone: () => true,
     openKeys: async (_, question) => {
       questions.push(question)
       if (answer === undefined) throw new MillraceError('NO_LEADER', 'no leader')
       return answer
     },
-    keepsTimes: () => true,
     hasSpace: () => true,
     done: () => undefined,
     log: event => logged.push(event.message),

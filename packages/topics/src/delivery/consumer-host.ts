@@ -11,8 +11,11 @@
  *   once, in a microtask of the same turn: changes are proposed, and members are told.
  * - A {@link MemberChannel} is called in that microtask, or on the node's turn that applies an entry. An error that it throws
  *   there would halt the replica.
+ * - A call that needs a higher feature level is refused at once. The encoder would refuse the whole change of the group, with
+ *   what others have done, and the group would begin again.
  * - When the leadership ends, each channel is ended once, and each promise that waits for an entry is rejected.
  */
+import { ConsumerGroupChangeSchema } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { notLeading } from '../base/proposal-errors.ts'
 import type { GroupLeader, TakeBack, TakenResult } from '../consumers/leader/group-leader.ts'
@@ -41,7 +44,7 @@ export class ConsumerHost {
   constructor(replica: PartitionReplica, options: ConsumerHostOptions) {
     this.#replica = replica
     this.#options = options
-    this.#groups = new ActiveGroups(replica.partition, options)
+    this.#groups = new ActiveGroups(replica.partition, replica.level, options)
     this.#planner = new EntryPlanner(replica, this.#groups, options, () => this.follow())
     const leaderOf = (id: number): GroupLeader | undefined => this.#groups.get(id)?.leader
     this.#answers = new KeyAnswers(replica, { ...options, leaderOf })
@@ -161,9 +164,10 @@ export class ConsumerHost {
    * Ends a record for the group, wherever it is.
    *
    * @returns whether it was not over before
-   * @throws MillraceError as {@link committed}
+   * @throws MillraceError as {@link committed}; UNSUPPORTED, CHANGE_IN_PROGRESS below its feature level
    */
   async cancel(info: ConsumerGroupInfo, offset: number): Promise<boolean> {
+    this.#replica.level.assert(ConsumerGroupChangeSchema.field.cancelled)
     const cancellation = { offset, isCancelled: false }
     await this.#change(info, leader => leader.cancel(cancellation))
     return cancellation.isCancelled
@@ -173,9 +177,10 @@ export class ConsumerHost {
    * Notes how far a member of a Kafka group is.
    *
    * @returns false: a later generation of members has committed, so this one does not count
-   * @throws MillraceError as {@link committed}
+   * @throws MillraceError as {@link cancel}
    */
   async commit(info: ConsumerGroupInfo, position: GroupCommit): Promise<boolean> {
+    this.#replica.level.assert(ConsumerGroupChangeSchema.field.commit)
     const commit = { position, isCounted: false }
     await this.#change(info, leader => leader.commit(commit))
     return commit.isCounted

@@ -2,11 +2,19 @@
  * Entries that an offline tool appends to a log, instead of a leader, in a term above all earlier ones. Only for a
  * group that starts a new history with them, under a new cluster id, so that no other replica can have different
  * entries at these positions.
+ *
+ * A tool does not know the feature level. So each entry has only what the first version could read that had entries of its kind.
  */
 import type { LogPosition } from '@millrace/log-store'
-import { encodePartitionCommand, type NewPartitionCommand } from '@millrace/proto'
+import {
+  ConsumersEntrySchema,
+  encodeStoredCommand,
+  type NewPartitionCommand,
+  PartitionCommandSchema,
+  storedLevel,
+} from '@millrace/proto'
 import { encodeGroupConfiguration, type GroupConfiguration } from '@millrace/raft-node'
-import { type Frame, FrameCodec, FrameKind, NO_PRODUCER, sealFrame } from '@millrace/record'
+import { FIRST_FEATURE_LEVEL, type Frame, FrameCodec, FrameKind, NO_PRODUCER, sealFrame } from '@millrace/record'
 import { type CatalogueCommand, encodeCommand } from '../catalogue/catalogue-command.ts'
 import type { GroupChange } from '../consumers/state/consumer-change.ts'
 import { encodeConsumersEntry } from '../consumers/state/consumer-entry-codec.ts'
@@ -36,17 +44,20 @@ export class LogContinuation {
 
   /** Appends a command of the catalogue. */
   command(command: CatalogueCommand): this {
-    return this.#seal(FrameKind.command, encodeCommand(command))
+    return this.#seal(FrameKind.command, encodeCommand(command, FIRST_FEATURE_LEVEL))
   }
 
   /** Appends a command of a partition, which changes what waits there. */
   partitionCommand(command: NewPartitionCommand): this {
-    return this.#seal(FrameKind.command, encodePartitionCommand(command))
+    return this.#seal(
+      FrameKind.command,
+      encodeStoredCommand(command, storedLevel(PartitionCommandSchema.field.schedule)),
+    )
   }
 
   /** Appends changes of consumer groups in a partition. */
   consumers(changes: readonly GroupChange[]): this {
-    return this.#seal(FrameKind.cursor, encodeConsumersEntry(changes))
+    return this.#seal(FrameKind.cursor, encodeConsumersEntry(changes, storedLevel(ConsumersEntrySchema.field.changes)))
   }
 
   #seal(kind: FrameKind, payload: Uint8Array): this {

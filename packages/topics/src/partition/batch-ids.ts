@@ -5,6 +5,8 @@
  * What is left of a batch has another checksum and fewer records, so a retry is not recognised by them: each record of it
  * that was stored is known by its id.
  */
+
+import { storedLevel } from '@millrace/proto'
 import {
   crc32,
   FrameCodec,
@@ -15,6 +17,7 @@ import {
   recordSetIndex,
 } from '@millrace/record'
 import { recordHash } from '../schedules/record-hash.ts'
+import { KAFKA_FORMS } from './batch-level.ts'
 import type { AppendBatch, Appended, KnownRecord } from './partition.ts'
 import type { StoredBatch } from './producer-table.ts'
 
@@ -31,7 +34,7 @@ export interface NewId {
 export type FindId = (id: string, hash: Uint8Array) => IdPlace | undefined
 
 /** Software below this feature level cannot read record sets whose records are further apart than 24 days. */
-const ANY_TIMES_LEVEL = 7
+const ANY_TIMES_LEVEL = storedLevel(KAFKA_FORMS)
 
 /** The hash of an id and a key, as the key of a map. */
 export function idOf(hash: Uint8Array): string {

@@ -1,6 +1,13 @@
 /** An entry that contradicts what a partition knows beside its records ends that part, on all replicas alike. */
 import { encodePartitionCommand, type NewPartitionCommand } from '@millrace/proto'
-import { encodeRecordSet, type Frame, type FrameBody, FrameKind, RecordSetBuilder } from '@millrace/record'
+import {
+  encodeRecordSet,
+  FEATURE_LEVEL,
+  type Frame,
+  type FrameBody,
+  FrameKind,
+  RecordSetBuilder,
+} from '@millrace/record'
 import { beforeEach, describe, expect, test, vi } from 'vitest'
 import type { Contradiction } from '../base/contradiction.ts'
 import { MemoryStateStore } from '../checkpoints/memory-state-store.ts'
@@ -125,12 +132,12 @@ describe('from feature level 8 on', () => {
 
   test('consumer groups begin again', async () => {
     apply({ recordCount: 2 })
-    const open = encodeConsumersEntry([{ group: 1, epoch: 1, open: 1 }])
+    const open = encodeConsumersEntry([{ group: 1, epoch: 1, open: 1 }], FEATURE_LEVEL)
     apply({ kind: FrameKind.cursor, payload: open })
     vi.spyOn(ConsumerGroupState.prototype, 'apply').mockImplementationOnce(() => {
       throw new TypeError('undefined is not a function')
     })
-    apply({ kind: FrameKind.cursor, payload: encodeConsumersEntry([{ group: 1, epoch: 1, seek: 2 }]) })
+    apply({ kind: FrameKind.cursor, payload: encodeConsumersEntry([{ group: 1, epoch: 1, seek: 2 }], FEATURE_LEVEL) })
     expect(heard).toMatchObject([{ part: 'groups' }])
     expect([machine.consumers.get(1), machine.consumers.interruptedAt(1)]).toEqual([undefined, { cursor: 1, epoch: 1 }])
   })

@@ -1,4 +1,5 @@
 /** Records with ids are stored once, and every answer names the place of the one that is. */
+
 import {
   crc32,
   encodeRecordSet,
@@ -14,6 +15,7 @@ import {
 } from '@millrace/record'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+import { ClusterLevel } from '../base/cluster-level.ts'
 import { KeyPlaces } from '../consumers/leader/key-places.ts'
 import { PartitionFixture, PRODUCER_A } from '../testing/partition-fixture.ts'
 import type { IdAnswer } from './identified-appends.ts'
@@ -124,7 +126,7 @@ test('what is left of a batch may be years apart', async () => {
   const notes = recordSetNotes(payload)!
   const batch = { payload, payloadCrc: crc32(payload), count: 3, codec: 0, notes } as const
   let featureLevel = 6
-  const at = await partition(0, { featureLevel: () => featureLevel })
+  const at = await partition(0, { level: new ClusterLevel(() => featureLevel) })
   append(at, identified(['b']))
   at.group.commit()
   expect(append(at, batch)).toEqual(['UNSUPPORTED'])

@@ -2,14 +2,18 @@
  * The entry that moves a partition's log start. The leader proposes it, every replica applies it, and only then does
  * each replica trim its own log.
  */
-import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
-import { LogStartEntrySchema } from '@millrace/proto'
+import { create, fromBinary } from '@bufbuild/protobuf'
+import { encodeStored, LogStartEntrySchema } from '@millrace/proto'
 import type { GroupHandle } from '@millrace/raft-node'
-import { FrameCodec, FrameKind, MillraceError, NO_PRODUCER } from '@millrace/record'
+import { FIRST_FEATURE_LEVEL, FrameCodec, FrameKind, MillraceError, NO_PRODUCER } from '@millrace/record'
 import { droppedProposal, notLeading } from '../base/proposal-errors.ts'
 
 export function encodeLogStart(offset: number): Uint8Array {
-  return toBinary(LogStartEntrySchema, create(LogStartEntrySchema, { logStartOffset: BigInt(offset) }))
+  return encodeStored(
+    LogStartEntrySchema,
+    create(LogStartEntrySchema, { logStartOffset: BigInt(offset) }),
+    FIRST_FEATURE_LEVEL,
+  )
 }
 
 /** @returns undefined when the entry needs a newer version */

@@ -5,17 +5,20 @@
  * Readers only see records that are committed and applied here. An append is answered only when it is certain whether
  * its batch is stored or, for a refused batch, when the reason for the refusal is certain.
  */
+
 import { LogError } from '@millrace/log-store'
 import type { GroupHandle } from '@millrace/raft-node'
 import type { Frame } from '@millrace/record'
-import { FEATURE_LEVEL, FrameCodec, FrameKind, MillraceError, NO_PRODUCER, nextOffsetAfter } from '@millrace/record'
+import { FrameCodec, FrameKind, MillraceError, NO_PRODUCER, nextOffsetAfter } from '@millrace/record'
 import { performance, wallMs } from '@millrace/record/real-timers'
+import { ClusterLevel } from '../base/cluster-level.ts'
 import { InvariantError } from '../base/invariant-error.ts'
 import { droppedProposal, notLeading } from '../base/proposal-errors.ts'
 import type { RecordAges } from '../time/record-ages.ts'
 import { checkAppendBatch } from './append-batch-check.ts'
 import type { Refusal } from './append-decision.ts'
 import { answerAgain, type FindId } from './batch-ids.ts'
+import { batchRefusal } from './batch-level.ts'
 import {
   type IdAnswer,
   type Identified,
@@ -56,8 +59,8 @@ export interface PartitionReplicaOptions {
   readonly timeMs?: () => number
   /** Arrival times of records with wrong timestamps. Default: only timestamps are used. */
   readonly ages?: Pick<RecordAges, 'reachedBefore'> | undefined
-  /** Of the cluster. Default: that of this version. */
-  readonly featureLevel?: () => number
+  /** The feature level of the cluster. Default: that of this version. */
+  readonly level?: ClusterLevel
   /** Where records with ids may be that were stored before their keys moved. Default: nowhere else. */
   readonly others?: OtherPartitions
 }
@@ -67,6 +70,7 @@ export class PartitionReplica implements Partition {
   readonly partition: number
   readonly machine: PartitionMachine
   readonly handle: GroupHandle
+  readonly level: ClusterLevel
   /** Called when a batch was proposed, within the same turn of the event loop. */
   onProposed: ((baseOffset: number, batch: AppendBatch) => void) | undefined
   readonly #cursors = new ReadCursors()
@@ -75,7 +79,6 @@ export class PartitionReplica implements Partition {
   #completeUpTo = 0
   readonly #nowMs: () => number
   readonly #identified: IdentifiedAppends
-  readonly #featureLevel: () => number
   readonly #ages: Pick<RecordAges, 'reachedBefore'> | undefined
   /** Undefined while a leader is known. */
   #leaderlessSinceMs: number | undefined
@@ -93,7 +96,7 @@ export class PartitionReplica implements Partition {
       nowMs = () => performance.now(),
       timeMs = wallMs,
       ages,
-      featureLevel = () => FEATURE_LEVEL,
+      level = new ClusterLevel(),
       others,
     }: PartitionReplicaOptions = {},
   ) {
@@ -102,7 +105,7 @@ export class PartitionReplica implements Partition {
     this.machine = machine
     this.handle = handle
     this.#nowMs = nowMs
-    this.#featureLevel = featureLevel
+    this.level = level
     this.#identified = new IdentifiedAppends({
       topic,
       partition,
@@ -166,7 +169,7 @@ export class PartitionReplica implements Partition {
   }
 
   append(batch: AppendBatch, done: AppendDone): void {
-    const refusal = checkAppendBatch(batch) ?? this.#appendRefusal()
+    const refusal = checkAppendBatch(batch) ?? this.#appendRefusal() ?? batchRefusal(batch, this.level)
     if (refusal !== undefined) {
       done.failed(refusal)
       return
@@ -308,7 +311,7 @@ export class PartitionReplica implements Partition {
   #proposeWithIds(batch: AppendBatch, key: string, done: AppendDone, { ids }: Identified): void {
     let added: AppendBatch | undefined
     try {
-      added = ids.newOf(batch, this.#featureLevel())
+      added = ids.newOf(batch, this.level.current)
     } catch (error) {
       done.failed(error)
       return

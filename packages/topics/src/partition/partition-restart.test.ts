@@ -2,8 +2,7 @@
 import { MemorySnapshotStore } from '@millrace/log-store/memory'
 import { encodePartitionCommand, type NewPartitionCommand } from '@millrace/proto'
 import { BIRTH_INDEX } from '@millrace/raft-node'
-import type { Frame, FrameBody } from '@millrace/record'
-import { FrameKind } from '@millrace/record'
+import { FEATURE_LEVEL, type Frame, type FrameBody, FrameKind } from '@millrace/record'
 import { expect, test } from 'vitest'
 import { MemoryStateStore } from '../checkpoints/memory-state-store.ts'
 import { encodeConsumersEntry } from '../consumers/state/consumer-entry-codec.ts'
@@ -29,7 +28,7 @@ const leave = (partition: number, number: bigint): Partial<FrameBody> => {
 }
 const left = (number: bigint): Partial<FrameBody> => command({ case: 'left', value: { numbers: [number] } })
 const groups = (...changes: Parameters<typeof encodeConsumersEntry>[0]): Partial<FrameBody> => {
-  return { kind: FrameKind.cursor, payload: encodeConsumersEntry(changes) }
+  return { kind: FrameKind.cursor, payload: encodeConsumersEntry(changes, FEATURE_LEVEL) }
 }
 
 test.each<[string, readonly Partial<FrameBody>[]]>([

@@ -4,10 +4,12 @@
  * Never creates a replica for the second time: one that the log store refuses, or has under another id, stays closed.
  * If it came back empty, its vote could help to replace entries that it had acknowledged.
  */
+
 import type { GroupLog, LogStore, SnapshotStores } from '@millrace/log-store'
 import { LogError } from '@millrace/log-store'
 import type { NodeEvent, RaftNode } from '@millrace/raft-node'
 import { birthBallot, birthRecord, joinGroup } from '@millrace/raft-node'
+import type { ClusterLevel } from '../base/cluster-level.ts'
 import type { Contradiction } from '../base/contradiction.ts'
 import { configurationOf } from '../catalogue/catalogue-founding.ts'
 import type { ReplicaPlan } from '../catalogue/wanted-replicas.ts'
@@ -29,7 +31,7 @@ export interface ReplicaStores {
   readonly ages: RecordAges
   readonly time: Pick<ClusterTime, 'wallMs'>
   /** The feature level of the cluster. */
-  readonly featureLevel: () => number
+  readonly level: ClusterLevel
   /** Where records with ids may be that were stored before their keys moved. */
   readonly others: OtherPartitions
   readonly onContradiction: (replica: ReplicaPlan, contradiction: Contradiction) => void
@@ -54,7 +56,7 @@ export async function openReplica(stores: ReplicaStores, plan: ReplicaPlan): Pro
   return new PartitionReplica(plan.topic, plan.partition, machine, handle, {
     ages: stores.ages,
     timeMs: () => stores.time.wallMs(),
-    featureLevel: stores.featureLevel,
+    level: stores.level,
     others: stores.others,
   })
 }

@@ -1,6 +1,16 @@
 /** Records that wait in one partition: when they come, and what changes them. */
-import { crc32, encodeRecordSet, FrameKind, framePayload, nextOffsetAfter, RecordSetReader } from '@millrace/record'
+
+import {
+  crc32,
+  encodeRecordSet,
+  FEATURE_LEVEL,
+  FrameKind,
+  framePayload,
+  nextOffsetAfter,
+  RecordSetReader,
+} from '@millrace/record'
 import { beforeEach, describe, expect, test } from 'vitest'
+import { ClusterLevel } from '../base/cluster-level.ts'
 import type { AppendBatch } from '../partition/partition.ts'
 import { recordHash } from '../schedules/record-hash.ts'
 import { PartitionFixture } from '../testing/partition-fixture.ts'
@@ -13,6 +23,7 @@ const utf8 = new TextEncoder()
 let at: PartitionFixture
 let host: ScheduleHost
 let nowMs: number
+let featureLevel: number
 let timers: { at: number; run: () => void }[]
 
 /** Lets time pass, and everything happen that is due. */
@@ -63,7 +74,10 @@ const hashOf = (id: string, key?: string): Uint8Array =>
 beforeEach(async () => {
   nowMs = 1_000_000
   timers = []
-  at = await PartitionFixture.create(undefined, { segmentBytesMax: 1_000 })
+  featureLevel = FEATURE_LEVEL
+  at = await PartitionFixture.create(undefined, { segmentBytesMax: 1_000 }, 0, {
+    level: new ClusterLevel(() => featureLevel),
+  })
   at.group.timeMs = () => nowMs
   at.group.lead()
   // The clock of this node is a minute ahead, as the others have told it. They are compared to fractions of a millisecond.
@@ -86,7 +100,6 @@ beforeEach(async () => {
     hasSpace: () => true,
     hasRoom: () => true,
     released: () => undefined,
-    assertSupported: () => undefined,
     movedTo: () => undefined,
     appendTo: () => Promise.reject(new Error('no other partition')),
     log: event => expect(event).toBeUndefined(),
@@ -261,4 +274,17 @@ describe('refuses', () => {
       message: expect.stringMatching(message),
     })
   })
+})
+
+test('a leader whose catalogue is behind keeps its commands back, and goes on when that has caught up', async () => {
+  await append(scheduled('a', 'one', { everyMs: 60_000n }))
+  featureLevel = 5
+  const commands = (): number => at.group.committed.filter(({ header }) => header.kind === FrameKind.command).length
+  const before = commands()
+  await expect(host.cancel(hashOf('a'))).rejects.toMatchObject({ code: 'CHANGE_IN_PROGRESS', outcome: 'not_stored' })
+  await pass(62_000)
+  expect([commands(), records().length]).toEqual([before, 1])
+  featureLevel = FEATURE_LEVEL
+  await pass(60_000)
+  expect(records()).toHaveLength(2)
 })

@@ -1,9 +1,11 @@
 /** The records that wait in the partitions of this node, and which partition a new one waits in. */
+import { PartitionCommandSchema } from '@millrace/proto'
 import type { Clock, NodeEvent } from '@millrace/raft-node'
 import { keyHash, LIMITS, MillraceError, partitionOf } from '@millrace/record'
+import type { ClusterLevel } from '../base/cluster-level.ts'
 import { TOPIC_LIMITS } from '../base/topic-limits.ts'
 import type { CatalogueMachine } from '../catalogue/catalogue-machine.ts'
-import { assertLevel, type FeatureLevels, MOVED_IDS_LEVEL, SCHEDULE_LEVEL } from '../catalogue/feature-levels.ts'
+import { MOVED_IDS_LEVEL } from '../catalogue/feature-levels.ts'
 import { KeyPlaces } from '../consumers/leader/key-places.ts'
 import type { OtherPartitions } from '../partition/identified-appends.ts'
 import type { AppendBatch, Appended, Partition } from '../partition/partition.ts'
@@ -17,7 +19,7 @@ export interface SchedulesOptions {
   readonly clock: Pick<Clock, 'setTimer' | 'monotonicMs'>
   readonly time: Pick<ClusterTime, 'dueMs' | 'isKnown' | 'wallMs'>
   readonly machine: Pick<CatalogueMachine, 'state'>
-  readonly levels: Pick<FeatureLevels, 'nodes'>
+  readonly level: ClusterLevel
   readonly hasSpace: () => boolean
   readonly replicas: () => Iterable<PartitionReplica>
   /** Waiting records that this node may hold, in all replicas. */
@@ -74,18 +76,18 @@ export class Schedules {
 
   /** In how many partitions of a topic records may wait: as many as it had before it first got more. 0: in none yet. */
   partitionsOf(topic: string): number {
-    const { state } = this.#options.machine
-    if (state.counters.featureLevel < SCHEDULE_LEVEL) return 0
-    const entry = state.topic(topic)
+    const { machine, level } = this.#options
+    if (!level.allows(PartitionCommandSchema.field.schedule)) return 0
+    const entry = machine.state.topic(topic)
     return entry === undefined ? 0 : (entry.growths[0]?.partitions ?? entry.info.partitions.length)
   }
 
   /** Where records may be that a topic has stored while ids count; undefined: where their keys belong. */
   placesOfIds(topic: string): KeyPlaces | undefined {
-    const { machine, time } = this.#options
+    const { machine, level, time } = this.#options
     const entry = machine.state.topic(topic)
     if (entry === undefined || entry.growths.length === 0) return undefined
-    if (machine.state.counters.featureLevel < MOVED_IDS_LEVEL) return undefined
+    if (level.current < MOVED_IDS_LEVEL) return undefined
     const sinceMs = time.wallMs() - TOPIC_LIMITS.newPartitionsKnownMs - LIMITS.idWindowMsMax
     const growths = entry.growths.filter(({ timestamp }) => timestamp > sinceMs)
     return growths.length === 0 ? undefined : new KeyPlaces(entry.info.partitions.length, growths)
@@ -93,13 +95,7 @@ export class Schedules {
 
   /** @throws MillraceError UNSUPPORTED naming the nodes to upgrade, CHANGE_IN_PROGRESS */
   assertSupported(): void {
-    const { machine, levels } = this.#options
-    assertLevel(
-      'scheduled records and records with ids',
-      SCHEDULE_LEVEL,
-      machine.state.counters.featureLevel,
-      levels.nodes(),
-    )
+    this.#options.level.assert(PartitionCommandSchema.field.schedule)
   }
 
   /** @throws MillraceError THROTTLED while this node cannot remember the ids of so many more records */
@@ -154,7 +150,6 @@ export class Schedules {
         this.#released.set(replica.topic, (this.#released.get(replica.topic) ?? 0) + records)
       },
       hasRoom: records => this.#room.take(records),
-      assertSupported: () => this.assertSupported(),
       movedTo: ({ topic, partition }, key) => this.#movedTo(topic, partition, key),
       appendTo: ({ topic }, partition, batch) => this.appendTo!(topic, partition, batch),
     })

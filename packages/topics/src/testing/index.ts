@@ -1,2 +1,2 @@
 /** Helpers for tests of other packages. No product code imports them. */
-export { MemoryCluster } from './memory-cluster.ts'
+export { MemoryCluster, type MemoryClusterOptions } from './memory-cluster.ts'

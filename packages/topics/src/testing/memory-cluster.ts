@@ -4,7 +4,7 @@ import type { Clock, NodeEvent, RaftNode, SnapshotOptions, Transport } from '@mi
 import { birthBallot, birthRecord, createNode, joinGroup } from '@millrace/raft-node'
 import type { MemoryNetwork } from '@millrace/raft-node/memory'
 import { createMemoryNetwork } from '@millrace/raft-node/memory'
-import { FrameCodec, FrameKind, MillraceError, NO_PRODUCER } from '@millrace/record'
+import { FEATURE_LEVEL, FrameCodec, FrameKind, MillraceError, NO_PRODUCER } from '@millrace/record'
 import type { TopicInfo } from '../base/topic-config.ts'
 import { configurationOf } from '../catalogue/catalogue-founding.ts'
 import type { StateStore } from '../checkpoints/state-store.ts'
@@ -57,6 +57,8 @@ export interface MemoryClusterOptions {
   readonly retentionIntervalMs?: number
   readonly logStore?: MemoryLogStoreOptions
   readonly sending?: SnapshotOptions
+  /** The feature level that each node hears from the others. Default: that of this version. */
+  readonly knownLevel?: () => number
 }
 
 export class MemoryCluster {
@@ -118,7 +120,7 @@ export class MemoryCluster {
     const transport = this.network.transport(nodeId)
     const { checkpointIntervalMs = 30_000, retentionIntervalMs = 30_000 } = this.#options
     const timing = { heartbeatMs: 50, electionTimeoutMinMs: 500, checkpointIntervalMs }
-    const { sending = {} } = this.#options
+    const { sending = {}, knownLevel = () => FEATURE_LEVEL } = this.#options
     const clock = this.#clock
     let featureLevel = 1
     const entryTimes = { nowMs: () => clock.wallMs(), mayGoBack: () => false, level: () => featureLevel }
@@ -143,6 +145,7 @@ export class MemoryCluster {
           save: async text => void this.#groupNotes.set(`${nodeId} ${folder}`, text),
         },
         groupMembers: () => Promise.resolve(this.#groupMembers()),
+        levelOf: () => ({ known: knownLevel(), holds: false }),
         onFeatureLevel: level => {
           featureLevel = level
         },

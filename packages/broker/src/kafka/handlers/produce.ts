@@ -4,7 +4,7 @@ import { Permission } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { clearTimeout, setTimeout, wallMs } from '@millrace/record/real-timers'
 import type { AppendBatch, Appended, Partition } from '@millrace/topics'
-import { appendCounted, checkSupported } from '../../append/partition-append.ts'
+import { appendCounted } from '../../append/partition-append.ts'
 import { ledPartition } from '../../catalogue/led-partition.ts'
 import { ConnectionEnd, type HandlerOf, type KafkaCall } from '../kafka-call.ts'
 import { errorAnswer, KafkaRefusal } from '../kafka-error.ts'
@@ -47,8 +47,9 @@ async function append(
     const { context } = call.node
     call.access.require(Permission.APPEND, topic)
     const partition = await ledPartition(context, topic, index)
+    // Also without a producer id: headers without a value, and times that are far apart, are new to older nodes.
+    context.topics.consumers.assertKafka()
     const batch = await appendBatchOf(records, wallMs())
-    checkSupported(context, batch)
     await turn.before
     const stored = propose(call, partition, batch, timeoutMs)
     turn.end()

@@ -1,16 +1,18 @@
 /** The payload of an entry of kind `cursor`, to bytes and back. */
-import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
+import { create, fromBinary } from '@bufbuild/protobuf'
 import {
   type ConsumerGroupChange,
   ConsumerGroupChangeSchema,
   ConsumersEntrySchema,
   decodeOffsets,
   encodeOffsets,
+  encodeStored,
   encodeValues,
   HandOutEndSchema,
   HandOutOutcome,
   HandOutStartSchema,
   ReleasedRecordsSchema,
+  storedLevel,
 } from '@millrace/proto'
 import type { GroupChange, HandOutEnd, HandOutStart, Outcome, Release } from './consumer-change.ts'
 import { CONSUMER_LIMITS } from './consumer-limits.ts'
@@ -28,16 +30,18 @@ const OUTCOMES: Readonly<Record<Outcome, HandOutOutcome>> = {
 const OUTCOME_NAMES = new Map(Object.entries(OUTCOMES).map(([name, value]) => [value, name as Outcome]))
 
 /**
- * @param keepsTimes records keep the time at which they are parked: only at feature level 5 or above
+ * @param level feature level of the cluster. Where it allows that, records keep the time at which they are parked
  * @param errorCharactersMax of each text that says why a record failed; the rest is left out
+ * @throws AboveLevelError
  */
 export function encodeConsumersEntry(
   changes: readonly GroupChange[],
-  keepsTimes = false,
+  level: number,
   errorCharactersMax: number = CONSUMER_LIMITS.errorCharactersMax,
 ): Uint8Array {
+  const keepsTimes = level >= storedLevel(HandOutEndSchema.field.keepsTime)
   const messages = changes.map(change => encodeChange(change, keepsTimes, errorCharactersMax))
-  return toBinary(ConsumersEntrySchema, create(ConsumersEntrySchema, { changes: messages }))
+  return encodeStored(ConsumersEntrySchema, create(ConsumersEntrySchema, { changes: messages }), level)
 }
 
 /** @returns undefined where it says something that this version does not know */

@@ -1,3 +1,4 @@
+import { FEATURE_LEVEL } from '@millrace/record'
 import { beforeEach, expect, test, vi } from 'vitest'
 import type { GroupChange } from './consumer-change.ts'
 import { decodeConsumersEntry, encodeConsumersEntry } from './consumer-entry-codec.ts'
@@ -22,9 +23,9 @@ beforeEach(() => {
 function apply(
   change: Omit<GroupChange, 'group' | 'epoch'>,
   epoch = state.epoch,
-  keepsTimes: boolean = false,
+  level: number = FEATURE_LEVEL,
 ): ChangeEffect {
-  const [decoded] = decodeConsumersEntry(encodeConsumersEntry([{ group: GROUP, epoch, ...change }], keepsTimes))!
+  const [decoded] = decodeConsumersEntry(encodeConsumersEntry([{ group: GROUP, epoch, ...change }], level))!
   return state.apply(decoded!, { index: 77, timeMs, logStartOffset, nextOffset: 1_000_000 }, () => ++fence)
 }
 
@@ -145,9 +146,9 @@ test('a state that is stored and read back goes on as if nothing had happened', 
 
 test('a record keeps the time at which it was parked if its entry says so, until it is released', () => {
   const first = handOut({ 0: 0, 1: 0 })
-  apply({ ends: [{ fence: first, offsets: [0], outcome: 'parked' }] })
+  apply({ ends: [{ fence: first, offsets: [0], outcome: 'parked' }] }, state.epoch, 4)
   const ends = [{ fence: first, offsets: [1], outcome: 'parked' as const }]
-  apply({ ends }, state.epoch, true)
+  apply({ ends }, state.epoch, 5)
   const times = (of: ConsumerGroupState) => [0, 1].map(offset => of.listed.get(offset)?.parkedMs)
   expect(times(state)).toEqual([undefined, 1000])
   const { groups } = decodeConsumers([encodeGroup(GROUP, state.snapshot())])

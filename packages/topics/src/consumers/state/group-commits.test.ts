@@ -1,4 +1,5 @@
 /** Positions that members of Kafka groups commit, alone and beside members of the SDK. */
+import { FEATURE_LEVEL } from '@millrace/record'
 import fc from 'fast-check'
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { GroupChange } from './consumer-change.ts'
@@ -18,7 +19,9 @@ beforeEach(() => {
 
 /** Goes through the bytes of an entry, in a log of 100 records that begins with record 2, and through a checkpoint. */
 function apply(change: Omit<GroupChange, 'group' | 'epoch'>): ChangeEffect {
-  const [decoded] = decodeConsumersEntry(encodeConsumersEntry([{ group: GROUP, epoch: state.epoch, ...change }]))!
+  const [decoded] = decodeConsumersEntry(
+    encodeConsumersEntry([{ group: GROUP, epoch: state.epoch, ...change }], FEATURE_LEVEL),
+  )!
   const at = { index: 77, timeMs: 1_000, logStartOffset: 2, nextOffset: RECORDS }
   const effect = state.apply(decoded!, at, () => ++fence)
   const [restored] = decodeConsumers([encodeGroup(GROUP, state.snapshot())]).groups

@@ -1,6 +1,5 @@
 /** The consumer groups of one partition as part of its replicated state. */
-import type { Frame } from '@millrace/record'
-import { FrameKind } from '@millrace/record'
+import { FEATURE_LEVEL, type Frame, FrameKind } from '@millrace/record'
 import { expect, test } from 'vitest'
 import { MemoryStateStore } from '../../checkpoints/memory-state-store.ts'
 import type { PartitionMachine } from '../../partition/partition-machine.ts'
@@ -31,7 +30,7 @@ class Log {
   }
 
   change(...changes: readonly GroupChange[]): readonly AppliedChange[] {
-    const frame = this.group.append({ kind: FrameKind.cursor, payload: encodeConsumersEntry(changes) })
+    const frame = this.group.append({ kind: FrameKind.cursor, payload: encodeConsumersEntry(changes, FEATURE_LEVEL) })
     return this.#add(frame)![0] as readonly AppliedChange[]
   }
 

@@ -1,0 +1,112 @@
+/**
+ * The feature level of the cluster, as those need it who store something: encoders get it from here, and what they refuse
+ * becomes an error that says what to do. The levels of fields stand in `proto/` alone.
+ *
+ * The level is that of this node's replica of the catalogue. It may lag, and never is too high.
+ */
+import { AboveLevelError, type StoredPart, storedLevel, storedName } from '@millrace/proto'
+import { FEATURE_LEVEL, MillraceError } from '@millrace/record'
+
+/** The feature level that a node supports. */
+export interface NodeLevel {
+  readonly node: number
+  /** 0: unknown, because this node has not heard from it since it started. */
+  readonly known: number
+  /** Whether its configuration keeps the cluster at the current level. */
+  readonly holds: boolean
+}
+
+/** What users call that which encoders refuse. */
+const USER_NAMES: Readonly<Record<string, string>> = {
+  'CatalogueCommand.alter_consumer_group': 'consumer groups',
+  'CatalogueCommand.alter_topic': 'changes of topics',
+  'CatalogueCommand.create_consumer_group': 'consumer groups',
+  'CatalogueCommand.create_identity': 'identities',
+  'CatalogueCommand.drain_node': 'drained nodes',
+  'CatalogueCommand.move_replicas': 'moves of replicas',
+  'CatalogueCommand.note_uses': 'uses of identities',
+  'CatalogueCommand.revoke_identity': 'identities',
+  'CatalogueCommand.update_node': 'changes of nodes',
+  'ConsumerGroupChange.cancelled': 'cancelling records of a group',
+  'ConsumerGroupChange.commit': 'Kafka clients',
+  'ConsumerGroupSettings.deaths_max': 'consumer groups with deathsMax',
+  'ConsumerGroupSettings.rate_per_second': 'consumer groups with ratePerSecond',
+  'Identity.expire_time': 'identities with an end',
+  'PartitionCommand.schedule': 'scheduled records and records with ids',
+  'RecordSet.append_ids': 'scheduled records and records with ids',
+  'TopicConfig.until_consumed': 'consumer groups',
+}
+
+export class ClusterLevel {
+  readonly #current: () => number
+  readonly #nodes: () => readonly NodeLevel[]
+
+  /**
+   * @param current default: the level of this version
+   * @param nodes of the cluster; asked only when something is refused
+   */
+  constructor(current: () => number = () => FEATURE_LEVEL, nodes: () => readonly NodeLevel[] = () => []) {
+    this.#current = current
+    this.#nodes = nodes
+  }
+
+  get current(): number {
+    return this.#current()
+  }
+
+  /** For what a leader leaves out, or does in another way, until every node can read it. */
+  allows(part: StoredPart): boolean {
+    return storedLevel(part) <= this.current
+  }
+
+  /**
+   * Runs an encoder with the level.
+   *
+   * @throws MillraceError, not stored, where it refuses: UNSUPPORTED, naming the nodes to upgrade; CHANGE_IN_PROGRESS where
+   *   the level is about to rise, as in a new cluster
+   */
+  encode<T>(encoder: (level: number) => T): T {
+    const { current } = this
+    try {
+      return encoder(current)
+    } catch (error) {
+      const isTooEarly = error instanceof AboveLevelError && Number.isFinite(error.needed)
+      throw isTooEarly ? tooEarly(error, current, this.#nodes()) : error
+    }
+  }
+
+  /** For what is encoded by hand, elsewhere or later. @returns the error of {@link encode}; undefined: it is allowed */
+  refusal(part: StoredPart): MillraceError | undefined {
+    const { current } = this
+    const needed = storedLevel(part)
+    return needed <= current ? undefined : tooEarly({ what: storedName(part), needed }, current, this.#nodes())
+  }
+
+  /** @throws MillraceError as {@link refusal} returns it */
+  assert(part: StoredPart): void {
+    const refusal = this.refusal(part)
+    if (refusal !== undefined) throw refusal
+  }
+}
+
+function tooEarly(
+  { what, needed }: Pick<AboveLevelError, 'what' | 'needed'>,
+  current: number,
+  nodes: readonly NodeLevel[],
+): MillraceError {
+  const problem = `${USER_NAMES[what] ?? what} need feature level ${needed}, and the cluster is at ${current}`
+  const old = nodes.filter(({ known }) => known > 0 && known < needed)
+  const unheard = nodes.filter(({ known }) => known === 0)
+  if (old.length > 0) return unsupported(`${problem}: upgrade ${namesOf(old)}`, old)
+  if (nodes.some(({ holds }) => holds)) return unsupported(`${problem}: run millrace cluster upgrade`, [])
+  const todo = unheard.length > 0 ? `start ${namesOf(unheard)}` : 'try again in a second'
+  return new MillraceError('CHANGE_IN_PROGRESS', `${problem}: ${todo}`)
+}
+
+function unsupported(message: string, behind: readonly NodeLevel[]): MillraceError {
+  return new MillraceError('UNSUPPORTED', message, { details: { nodes: behind.map(({ node }) => node).join(',') } })
+}
+
+function namesOf(nodes: readonly NodeLevel[]): string {
+  return nodes.map(({ node }) => `node ${node}`).join(', ')
+}
