@@ -1,7 +1,9 @@
 /** How a group handles failures. */
+
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { pathOf, route } from '../base/call.ts'
+import { editedNames } from '../base/edits.ts'
 import { go } from '../base/place.ts'
 import { parseDuration, shortDuration } from '../base/quantities.ts'
 import { FormDialog } from '../parts/dialog.tsx'
@@ -21,23 +23,33 @@ const ORDERS: Readonly<Record<string, string>> = {
   CONSUMER_ORDER_PARTITION: 'Records of a partition are handled one after the other.',
 }
 
+const SETTINGS = {
+  attemptsMax: { flag: '--attempts', parse: Number },
+  backoffMinMs: { flag: '--backoff-min', parse: parseDuration },
+  backoffMaxMs: { flag: '--backoff-max', parse: parseDuration },
+  deathsMax: { flag: '--deaths', parse: Number },
+  ratePerSecond: { flag: '--rate-per-second', parse: Number },
+}
+
 export function GroupSettingsDialog({ name, described, missing, onClose }: GroupSettingsProps): VNode {
   const { topic, group } = name
   const { order, settings } = described.group!
-  const [attempts, setAttempts] = useState(String(settings!.attemptsMax))
-  const [first, setFirst] = useState(shortDuration(settings!.backoffMinMs ?? 0))
-  const [longest, setLongest] = useState(shortDuration(settings!.backoffMaxMs ?? 0))
-  const [deaths, setDeaths] = useState(String(settings!.deathsMax))
-  const [perSecond, setPerSecond] = useState(String(settings!.ratePerSecond ?? 0))
+  const [opened] = useState({
+    attemptsMax: String(settings!.attemptsMax),
+    backoffMinMs: shortDuration(settings!.backoffMinMs ?? 0),
+    backoffMaxMs: shortDuration(settings!.backoffMaxMs ?? 0),
+    deathsMax: String(settings!.deathsMax),
+    ratePerSecond: String(settings!.ratePerSecond ?? 0),
+  })
+  const [texts, setTexts] = useState(opened)
   const [isDeleting, setDeleting] = useState(false)
   const path = `topics/${pathOf(topic)}/groups/${pathOf(group)}`
-  const values = {
-    attemptsMax: Number(attempts),
-    backoffMinMs: parseDuration(first),
-    backoffMaxMs: parseDuration(longest),
-    deathsMax: Number(deaths),
-    ratePerSecond: Number(perSecond),
-  }
+  const edited = editedNames(opened, texts)
+  const values = Object.fromEntries(edited.map(setting => [setting, SETTINGS[setting].parse(texts[setting])]))
+  const input = (setting: keyof typeof SETTINGS) => ({
+    value: texts[setting],
+    onInput: (text: string) => setTexts(before => ({ ...before, [setting]: text })),
+  })
   const wrong = Object.values(values).some(value => value === undefined || Number.isNaN(value))
   if (isDeleting) return <DeleteGroupDialog name={name} missing={missing} onClose={onClose} />
   return (
@@ -46,21 +58,24 @@ export function GroupSettingsDialog({ name, described, missing, onClose }: Group
       action="Save"
       missing={missing ?? (wrong ? 'a value cannot be read' : undefined)}
       command={[
-        ...['groups', 'alter', topic, group, '--attempts', attempts],
-        ...['--backoff-min', first, '--backoff-max', longest],
+        'groups',
+        'alter',
+        topic,
+        group,
+        ...edited.flatMap(setting => [SETTINGS[setting].flag, texts[setting]]),
       ]}
       onSubmit={() => route('PATCH', path, values)}
       onClose={onClose}
     >
       <p class="soft">{ORDERS[order]} That and its start stay as they are.</p>
-      <Field label="Attempts" value={attempts} onInput={setAttempts} hint="After so many failures a record is parked" />
+      <Field label="Attempts" {...input('attemptsMax')} hint="After so many failures a record is parked" />
       <div class="pair">
-        <Field label="First wait" value={first} onInput={setFirst} hint="Doubles with each failure" />
-        <Field label="Longest wait" value={longest} onInput={setLongest} />
+        <Field label="First wait" {...input('backoffMinMs')} hint="Doubles with each failure" />
+        <Field label="Longest wait" {...input('backoffMaxMs')} />
       </div>
       <div class="pair">
-        <Field label="Lost workers" value={deaths} onInput={setDeaths} hint="After so many a record is parked" />
-        <Field label="Records a second" value={perSecond} onInput={setPerSecond} hint="0: any number" />
+        <Field label="Lost workers" {...input('deathsMax')} hint="After so many a record is parked" />
+        <Field label="Records a second" {...input('ratePerSecond')} hint="0: any number" />
       </div>
       <p>
         <button type="button" class="link bad" onClick={() => setDeleting(true)}>

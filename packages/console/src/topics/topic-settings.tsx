@@ -1,7 +1,9 @@
 /** Changes and deletes a topic. */
+
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { pathOf, route } from '../base/call.ts'
+import { editedNames } from '../base/edits.ts'
 import { go } from '../base/place.ts'
 import { FormDialog } from '../parts/dialog.tsx'
 import { Field } from '../parts/sheet.tsx'
@@ -16,8 +18,13 @@ interface TopicSettingsProps {
 }
 
 export function TopicSettingsDialog({ topic, config, missing, onClose }: TopicSettingsProps): VNode {
-  const [partitions, setPartitions] = useState(String(config.partitions))
-  const [replication, setReplication] = useState(String(config.replication))
+  const [opened] = useState({
+    partitions: String(config.partitions),
+    replication: String(config.replication),
+    ...retentionInput(config),
+  })
+  const [partitions, setPartitions] = useState(opened.partitions)
+  const [replication, setReplication] = useState(opened.replication)
   const [retention, setRetention] = useState(() => retentionInput(config))
   const [isDeleting, setDeleting] = useState(false)
   const settings = retentionOf(retention)
@@ -40,18 +47,28 @@ export function TopicSettingsDialog({ topic, config, missing, onClose }: TopicSe
       </FormDialog>
     )
   }
-  const changes = {
-    ...(Number(partitions) !== config.partitions && { partitions: Number(partitions) }),
-    ...(Number(replication) !== config.replication && { replication: Number(replication) }),
+  const edited = editedNames(opened, { partitions, replication, ...retention })
+  const { kind, age, size } = retention
+  const values: Record<string, unknown> = {
+    partitions: Number(partitions),
+    replication: Number(replication),
     ...settings,
   }
+  const changed = [
+    { name: 'partitions', flag: '--partitions', text: partitions, inputs: ['partitions'] },
+    { name: 'replication', flag: '--replication', text: replication, inputs: ['replication'] },
+    { name: 'retention', flag: '--retention', text: kind, inputs: ['kind'] },
+    { name: 'retentionMs', flag: '--retention', text: age, inputs: ['kind', 'age'] },
+    { name: 'retentionBytes', flag: '--retention-bytes', text: size.trim() || '0', inputs: ['kind', 'size'] },
+  ].filter(({ name, inputs }) => name in values && edited.some(input => inputs.includes(input)))
+  const changes = Object.fromEntries(changed.map(({ name }) => [name, values[name]]))
   return (
     <FormDialog
       title={`Settings of ${topic}`}
       action="Save"
       missing={missing ?? (settings === undefined ? 'a value cannot be read' : undefined)}
-      command={['topics', 'alter', topic, '--partitions', partitions, '--replication', replication]}
-      onSubmit={() => route('PATCH', `topics/${pathOf(topic)}`, changes)}
+      command={['topics', 'alter', topic, ...changed.flatMap(({ flag, text }) => [flag, text])]}
+      onSubmit={async () => changed.length > 0 && route('PATCH', `topics/${pathOf(topic)}`, changes)}
       onClose={onClose}
     >
       <div class="pair">
