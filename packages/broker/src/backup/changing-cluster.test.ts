@@ -1,6 +1,6 @@
 /** Backups of a cluster that changes while it is copied. */
 import { join } from 'node:path'
-import { MillraceError } from '@millrace/record'
+import { keyHash, MillraceError, partitionOf } from '@millrace/record'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { durableCluster } from '../testing/durable-cluster.ts'
 import { freshFolders, startAll } from '../testing/restored-cluster.ts'
@@ -99,4 +99,29 @@ test('a partition is copied from where it is now, and not at all where it was de
   expect(groups.map(({ topic }) => topic)).toEqual(['', 'moved'])
   // After each failure the catalogue says where the partition is.
   expect(copied).toEqual([0, 1, 0, 1, 2, 0, 0])
+})
+
+test('a record for later comes after a restore, although one of its key has moved between two copies', {
+  tags: ['slow'],
+}, async () => {
+  const { cluster, url, topics } = await runningNode()
+  await call('POST', topics, { name: 'mails', partitions: 1 })
+  await call('PATCH', `${topics}/mails`, { partitions: 2 })
+  const key = [...'abcdefgh'].find(each => partitionOf(keyHash(Buffer.from(each)), 2) === 1)
+  const remind = async (at: string, id: string): Promise<void> => {
+    const records = `${at}/v1/topics/mails/records`
+    await call('POST', `${records}?key=${key}&id=${id}&delayMs=1`, id)
+    await vi.waitFor(async () => expect(await (await fetch(records)).text()).toContain(id), { timeout: 10_000 })
+  }
+  // It waits in partition 0, which is copied already.
+  hooks.beforeCopy = async group => (group === 2 ? await remind(url, 'first') : undefined)
+  const out = join(temporaryFolder(), 'backup')
+  await createBackup({ urls: [url], out })
+  await cluster.close()
+
+  const configs = freshFolders(cluster.configs)
+  for (const config of configs) await restoreBackup(out, config, { clusterId: 'restored' })
+  const [restored] = await startAll(configs)
+  onTestFinished(() => restored!.close())
+  await remind(restored!.url, 'second')
 })

@@ -39,6 +39,12 @@ test('a record that another copy holds does not wait any more', () => {
   expect([...leaving]).toEqual([])
 })
 
+test('no record gets a number under which another copy holds one', () => {
+  const lastNumber = (moved: readonly number[]): number =>
+    restored(log => schedule(log, ['a', 'b']), { moved }).schedules.waiting.rows.lastNumber
+  expect([lastNumber([1]), lastNumber([99, 1])]).toEqual([2, 99])
+})
+
 test('a consumer group that the copied catalogue does not know leaves nothing to the next one with its id', () => {
   const fill = (log: LogContinuation): void => {
     log.consumers([4, 5, 6].map(group => ({ group, epoch: 1, open: 40 })))

@@ -63,4 +63,8 @@ export function reconcilePartition(
   if (here.length > 0) entries.partitionCommand({ case: 'leave', value: { partition, numbers: here } })
   if (here.length + underWay.length > 0)
     entries.partitionCommand({ case: 'left', value: { numbers: [...here, ...underWay] } })
+  // These were scheduled after the copy. The other partition would take the next record with such a number for a repeat.
+  const lastNumber = moved.reduce((last, number) => Math.max(last, number))
+  if (lastNumber > waiting.rows.lastNumber)
+    entries.partitionCommand({ case: 'pages', value: { lastNumber: BigInt(lastNumber) } })
 }
