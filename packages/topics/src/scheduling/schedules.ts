@@ -56,10 +56,10 @@ export class Schedules {
 
   constructor(options: SchedulesOptions) {
     this.#options = options
-    const { clock, time, recordsMax, idsMax = TOPIC_LIMITS.recordIdsMax } = options
+    const { clock, time, machine, recordsMax, idsMax = TOPIC_LIMITS.recordIdsMax } = options
     this.#room = new NodeRoom(clock, recordsMax, COUNT_MS, () => this.#sum(({ waiting }) => waiting.size))
     this.#roomForIds = new NodeRoom(clock, idsMax, COUNT_IDS_MS, () =>
-      this.#sum(({ ids }) => ids.needed(time.wallMs())),
+      this.#sum(({ ids }) => ids.needed(time.wallMs(), machine.state.counters.featureLevel)),
     )
   }
 
