@@ -199,6 +199,23 @@ describe('after a topic has got more partitions', () => {
     expect(answers).toEqual([['NO_LEADER'], ['PRODUCER_UNKNOWN'], ['0']])
   })
 
+  test('what others have answered does not count after another node has led meanwhile', async () => {
+    const onTheWay: (() => void)[] = []
+    const [, , last] = await topic(() => new Promise(resolve => onTheWay.push(resolve)))
+    const deliver = async (): Promise<void> => {
+      for (const arrive of onTheWay.splice(0)) arrive()
+      await settled()
+    }
+    const answer = append(last!, batchOf(['a']))
+    await deliver()
+    // That leader knows nothing of the question, and lets the other partitions store the id.
+    last!.group.stepDown('replaced')
+    last!.group.lead()
+    await deliver()
+    last!.group.commit()
+    expect(answer).toEqual(['NO_LEADER'])
+  })
+
   test('a record is stored once, in whichever partitions it arrives at the same time', async () => {
     const steps = fc.array(
       fc.oneof(

@@ -197,10 +197,20 @@ export class IdentifiedAppends {
     { added }: BatchIds,
     questions: readonly IdQuestion[],
   ): Promise<void> {
+    const { handle, topic, partition } = this.#options
+    const { term } = handle
     const search = new Search()
     for (const id of added.keys()) this.#searches.set(id, search)
     try {
-      const find = this.#finding(await this.#ask(search, questions))
+      let answers: readonly IdAnswer[]
+      do {
+        search.isVoid = false
+        answers = await Promise.all(questions.map(question => this.#askOne(question)))
+      } while (search.isVoid)
+      // A leader in between had not noted the ids, and may have told others to go on.
+      if (handle.leading && handle.term !== term)
+        throw new MillraceError('NO_LEADER', `${topic}/${partition} had an election while it looked for ids`)
+      const find = this.#finding(foundIn(questions, answers))
       this.#options.take(batch, producer, done, { hashes, ids: new BatchIds(hashes, find), find })
     } catch (error) {
       done.failed(error)
@@ -211,19 +221,6 @@ export class IdentifiedAppends {
   }
 
   /** @throws MillraceError NO_LEADER while nobody can say */
-  async #ask(search: Search, questions: readonly IdQuestion[]): Promise<ReadonlyMap<string, IdPlace>> {
-    for (;;) {
-      search.isVoid = false
-      const answers = await Promise.all(questions.map(question => this.#askOne(question)))
-      if (search.isVoid) continue
-      const found = new Map<string, IdPlace>()
-      for (const [i, { partition, hashes }] of questions.entries())
-        for (const [at, place] of answers[i]!.entries())
-          if (place !== undefined) found.set(idOf(hashes[at]!), { partition, ...place })
-      return found
-    }
-  }
-
   async #askOne(question: IdQuestion): Promise<IdAnswer> {
     const { topic, partition, others } = this.#options
     try {
@@ -244,4 +241,13 @@ export class IdentifiedAppends {
       for (const again of held) again()
     })
   }
+}
+
+/** By id. */
+function foundIn(questions: readonly IdQuestion[], answers: readonly IdAnswer[]): ReadonlyMap<string, IdPlace> {
+  const found = new Map<string, IdPlace>()
+  for (const [i, { partition, hashes }] of questions.entries())
+    for (const [at, place] of answers[i]!.entries())
+      if (place !== undefined) found.set(idOf(hashes[at]!), { partition, ...place })
+  return found
 }
