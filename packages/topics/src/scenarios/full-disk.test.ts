@@ -43,6 +43,18 @@ test('below the reserve they are refused, and can be cancelled; their topic can 
   await cluster.onLeader(leader => leader.delete('mails'))
 })
 
+test('a cancel that finds nothing takes no space from the reserve, and still finds what is on its way', async () => {
+  await schedule('a')
+  const cancel = (id: string): Promise<boolean> => host().cancel(recordHash(new TextEncoder().encode(id), null))
+  const underWay = schedule('b')
+  for (const id of cluster.ids) cluster.leaveSpace(id, 'reserve')
+  expect(await cancel('b')).toBe(true)
+  await underWay
+  const { index } = replica.handle.log.end
+  expect([await cancel('b'), await cancel('refused')]).toEqual([false, false])
+  expect(replica.handle.log.end.index).toBe(index)
+})
+
 test('a follower without space takes none, and gets them when it has some', async () => {
   await schedule('a')
   const [follower] = others()

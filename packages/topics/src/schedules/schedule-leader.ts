@@ -86,6 +86,11 @@ export class ScheduleLeader implements WaitingObserver {
     }
   }
 
+  /** Whether a record waits under the hash, or an entry is under way that may change that. */
+  mayWait(hash: Uint8Array): boolean {
+    return this.waiting.find(hash) !== undefined || this.#changing.has(keyOf(hash))
+  }
+
   /** The record is not dealt with before the entry that changes what waits under its id is applied. */
   awaitChange(number: number): void {
     this.#awaiting.set(keyOf(this.waiting.get(number).hash), number)
