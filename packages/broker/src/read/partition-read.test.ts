@@ -1,3 +1,4 @@
+import { crc32, encodeRecordSet, recordSetIndex } from '@millrace/record'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { type MemoryNode, startMemoryNodes } from '../testing/memory-nodes.ts'
 import { openPartitionRead } from './partition-read.ts'
@@ -30,4 +31,24 @@ test.each([true, false])('a live read ends when its replica halts (any replica: 
   node.cluster.halt('demo', 0)
   // Another replica may lead soon.
   await expect(next).rejects.toMatchObject({ code: anyReplica ? 'PARTITION_HALTED' : 'NO_LEADER' })
+})
+
+test('a read that is not live ends at the high watermark of its start', async () => {
+  const append = async (): Promise<void> => {
+    const payload = encodeRecordSet([{ key: null, value: 'x', createTime: 5 }]).bytes
+    const { count, codec } = recordSetIndex(payload)
+    await node.cluster.appendUntilStored('demo', 0, { payload, payloadCrc: crc32(payload), count, codec })
+  }
+  await append()
+  const read = await openPartitionRead(node.context, node.topics.partition('demo', 0)!, {
+    from: { type: 'earliest' },
+    live: false,
+    anyReplica: false,
+    batchBytesMax: 10_000,
+    idleMs: 60_000,
+    signal: new AbortController().signal,
+  })
+  await append()
+  expect((await read.events.next()).value).toMatchObject({ frames: [{ header: { baseOffset: 0 } }], nextOffset: 1 })
+  expect((await read.events.next()).done).toBe(true)
 })

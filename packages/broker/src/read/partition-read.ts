@@ -124,7 +124,10 @@ async function* events(
         )
       }
       offset = nextOffset
-      if (frames.length > 0) yield { type: 'frames', frames, nextOffset, highWatermark }
+      // `end` was a high watermark, so it is also the end of a frame.
+      const wanted = live ? frames : frames.filter(({ header }) => header.baseOffset < end)
+      if (wanted.length === 0) continue
+      yield { type: 'frames', frames: wanted, nextOffset: live ? nextOffset : Math.min(nextOffset, end), highWatermark }
     } finally {
       turns?.release()
     }
