@@ -18,8 +18,8 @@ export class DiskHealth {
   readonly #handOver: HandOver
   /** Replicas that have handed over since the disk got stuck. */
   readonly #leaving = new Set<GroupReplica>()
-  /** Nodes that got an entry since then, to show how fast their disks are. */
-  readonly #asked = new Set<number>()
+  /** Nodes that got an entry since then, to show how fast their disks are: for how long this one was stuck by then. */
+  readonly #askedAfterMs = new Map<number, number>()
   #reportAtMs = Number.NEGATIVE_INFINITY
 
   constructor(services: HostServices, replicas: () => Iterable<GroupReplica>) {
@@ -41,7 +41,7 @@ export class DiskHealth {
   }
 
   #recovered(): void {
-    this.#asked.clear()
+    this.#askedAfterMs.clear()
     if (this.#leaving.size === 0) return
     this.#leaving.clear()
     this.#services.report({ level: 'info', message: 'the disk writes again' })
@@ -56,7 +56,7 @@ export class DiskHealth {
       if (better.size > 0 && this.#handOver.start(replica, node => better.has(node))) this.#leaving.add(replica)
       else {
         stays = true
-        this.#ask(replica)
+        this.#ask(replica, stuckMs)
       }
     }
     if (before === 0 && this.#leaving.size > 0) this.#report('error', stuckMs, 'leaderships are handed over')
@@ -64,14 +64,16 @@ export class DiskHealth {
   }
 
   /** Appends an empty entry if that may show which of the other disks work. */
-  #ask(replica: GroupReplica): void {
+  #ask(replica: GroupReplica, stuckMs: number): void {
     const { disks, isConnected } = this.#services
     const nodes = replica.configuration.voters
       .filter(voter => voter !== replica.replicaId)
       .map(voter => replica.places.nodeOf(voter))
-    const unknown = nodes.filter(node => isConnected(node) && !disks.isAsked(node) && !this.#asked.has(node))
+    // An answer counts until this disk has been stuck twice as long. By then a slower disk may be the better one.
+    const isKnown = (node: number): boolean => stuckMs < 2 * (this.#askedAfterMs.get(node) ?? 0)
+    const unknown = nodes.filter(node => isConnected(node) && !disks.isAsked(node) && !isKnown(node))
     if (unknown.length === 0 || !replica.proposals.proposeNothing()) return
-    for (const node of nodes) this.#asked.add(node)
+    for (const node of nodes) this.#askedAfterMs.set(node, stuckMs)
   }
 
   #reportStay(stuckMs: number): void {

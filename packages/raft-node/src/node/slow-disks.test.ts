@@ -64,8 +64,20 @@ test('one slow disk among others that work loses its leaderships, also of groups
   await c.append('only here', 9)
   await until('the others lead', () => leaders().every(node => node > 1))
   await c.append('b', 7)
-  expect(c.up.get(2)!.node.hasSlowDisk(1)).toBe(true)
+  // A leader knows the disks to which it sends entries.
+  await c.append('b', 8)
+  await until('node 2 knows the slow disk', () => c.up.get(2)!.node.hasSlowDisk(1))
   expect(c.up.get(2)!.node.hasSlowDisk(3)).toBe(false)
+})
+
+test('a disk that has stopped loses its leaderships also to disks that are slow, with no further append', async () => {
+  await start()
+  for (const store of stores.values()) store.writeMs = 700
+  stores.get(1)!.writeMs = 120_000
+  const stoppedMs = clock.monotonicMs()
+  await c.append('only here', 9)
+  await until('the others lead', () => leaders().every(node => node > 1) || clock.monotonicMs() > stoppedMs + 60_000)
+  expect(leaders()).not.toContain(1)
 })
 
 test('a leader that ends while all disks are slow is replaced, although a vote takes longer than an election timeout', async () => {
