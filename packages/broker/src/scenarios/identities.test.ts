@@ -1,4 +1,5 @@
 /** What identities may do on a running broker, while they are created, used and revoked. */
+import { once } from 'node:events'
 import { createClient, type Transport } from '@connectrpc/connect'
 import { createConnectTransport } from '@connectrpc/connect-node'
 import { hashToken, newToken } from '@millrace/credentials'
@@ -175,6 +176,30 @@ test('a worker above its bytes per second gets its records in time, and can sett
   const ack = taken.map(({ receipt }) => receipt)
   expect(await call('settle', { ack })).toEqual({ settled: 5, lost: [] })
   expect((await call('take')).error?.code).toBe('THROTTLED')
+})
+
+test.each([
+  ['served directly', {}],
+  ['served by connect-es', { timeoutMs: 60_000 }],
+])('a member that waits for its bytes per second hears that the node is there: %s', async (how, options) => {
+  const name = how.replaceAll(' ', '-')
+  await createClient(TopicService, transport(admin)).createTopic({ name, config: { partitions: 1 } })
+  await http(`/v1/topics/${name}/records`, admin, { method: 'POST', body: 'x'.repeat(100_000) })
+  const worker = await identity(name, [[Permission.CONSUME, name]], { bytesPerSecond: 1_000n })
+  const over = new AbortController()
+  async function* requests() {
+    yield { topic: name, group: 'mail', member: 1n, joins: [{ partition: 0 }], grant: 1 }
+    await once(over.signal, 'abort')
+  }
+  const groups = createClient(GroupService, transport(worker))
+  let hasRecord = false
+  for await (const { events } of groups.consume(requests(), { ...options, signal: over.signal })) {
+    // The record has used up the next 100 s.
+    if (hasRecord) break
+    hasRecord = events.some(({ event }) => event.case === 'handedOut')
+  }
+  over.abort()
+  expect(hasRecord).toBe(true)
 })
 
 test('the log has administrative calls and refusals, and never a token or a record', async () => {

@@ -1,10 +1,14 @@
 /** Checks what calls need: each request, each message of a stream, and each answer of a long one. */
-import type { DescMethod, Message } from '@bufbuild/protobuf'
+import { create, type DescMethod, type Message } from '@bufbuild/protobuf'
 import { type ContextKey, createContextKey, type HandlerContext, type Interceptor } from '@connectrpc/connect'
-import { LogService } from '@millrace/proto'
+import { GroupService, LogService } from '@millrace/proto'
 import type { CallAccess } from '../access/call-access.ts'
 import { checkRequest, sizeOf } from '../access/check-request.ts'
 import { CALLS } from '../calls/call-table.ts'
+import { within } from '../support/timing.ts'
+
+/** How often a member that is slowed down hears from the node. */
+const SIGN_OF_LIFE_MS = 1_000
 
 /** Set for every call. */
 export const CALL_ACCESS: ContextKey<CallAccess | undefined> = createContextKey<CallAccess | undefined>(undefined)
@@ -25,7 +29,7 @@ export const checkPermissions: Interceptor = next => async request => {
     const response = await next({ ...request, message: checkedMessages(access, method, request.message) })
     if (!response.stream) return response
     const size = (answer: Message) => sizeOf(access, method, answer)
-    return { ...response, message: whileAllowed(access, method, response.message, size) }
+    return { ...response, message: whileAllowed(access, method, response.message, size, create(method.output)) }
   }
   checkRequest(access, method, request.message)
   access.countRequest()
@@ -46,6 +50,7 @@ async function* checkedMessages<T extends Message>(
 /**
  * Ends the answers of a call when its caller may no longer get them, and slows them down at the limits of the caller.
  *
+ * @param empty an answer without any field
  * @throws MillraceError, as `CallAccess.require`; THROTTLED
  */
 export function whileAllowed<T>(
@@ -53,21 +58,30 @@ export function whileAllowed<T>(
   method: DescMethod,
   answers: AsyncIterable<T>,
   size: (answer: T) => number,
+  empty: T,
 ): AsyncIterable<T> {
   // Nothing of this costs anything without authentication.
-  if (access.caller.type === 'anyone') return answers
-  return method === LogService.method.appendStream ? answers : checkedAnswers(access, answers, size)
+  if (access.caller.type === 'anyone' || method === LogService.method.appendStream) return answers
+  // A member gives up a silent node, and then loses the records that its handlers are working on.
+  const needsSigns = method === GroupService.method.consume && access.isLimited
+  return checkedAnswers(access, answers, size, needsSigns ? empty : undefined)
 }
 
 async function* checkedAnswers<T>(
   access: CallAccess,
   answers: AsyncIterable<T>,
   size: (answer: T) => number,
+  signOfLife: T | undefined,
 ): AsyncGenerator<T> {
   using _read = access.openRead()
   for await (const answer of answers) {
     access.recheck()
     yield answer
-    await access.pace(size(answer))
+    const paced = access.pace(size(answer))
+    if (signOfLife !== undefined) {
+      const ended = Promise.allSettled([paced])
+      while (!(await within(SIGN_OF_LIFE_MS, ended))) yield signOfLife
+    }
+    await paced
   }
 }

@@ -65,7 +65,7 @@ export function directStreams(context: BrokerContext): ConnectHandler {
     const forwarded = header(request, FORWARDED_HEADER) !== undefined
     const { stream } = request as { stream: ServerHttp2Stream }
     void answer(context, path, stream, call =>
-      whileAllowed(access, method, handle({ ...call, access, forwarded }), lengthOf),
+      whileAllowed(access, method, handle({ ...call, access, forwarded }), lengthOf, []),
     )
     return true
   }
