@@ -90,8 +90,19 @@ export class CallAccess implements CallRights {
     this.#use?.request(isAllowed)
   }
 
-  count(bytes: number): void {
-    this.#use?.message(bytes, 0)
+  count(bytes: number, requests = 0): void {
+    this.#use?.message(bytes, requests)
+  }
+
+  async waitForLimits(ms: number, signal: AbortSignal): Promise<boolean> {
+    const deadline = performance.now() + ms
+    for (let leftMs = ms; this.#waitMs > 0; leftMs = deadline - performance.now()) {
+      if (leftMs <= 0) return false
+      await sleep(Math.min(this.#waitMs, leftMs, PAUSE_MS_MAX), signal)
+      if (signal.aborted) return false
+      this.recheck()
+    }
+    return true
   }
 
   async untilAllowed(deadline: number, signal: AbortSignal): Promise<void> {

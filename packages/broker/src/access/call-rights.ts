@@ -32,8 +32,15 @@ export interface CallRights {
    * @throws as `require`
    */
   untilAllowed(deadline: number, signal: AbortSignal): Promise<void>
-  /** Counts what has left the node already. Later calls wait for it. */
-  count(bytes: number): void
+  /**
+   * Waits until the identity is below its limits, but no longer than `ms` or until the signal fires.
+   *
+   * @returns whether it is below them
+   * @throws as `require`
+   */
+  waitForLimits(ms: number, signal: AbortSignal): Promise<boolean>
+  /** Counts what is not held back. Later calls wait for it. */
+  count(bytes: number, requests?: number): void
   /** Logs an administrative act with its outcome: who did `what`, from where. What is done within it is not logged again. */
   audited<T>(
     need: Permission,

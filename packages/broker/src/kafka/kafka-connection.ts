@@ -21,6 +21,16 @@ const REQUESTS_MAX = 100
 /** Answers that the client does not take. */
 const UNSENT_BYTES_MAX = 8 * 1_048_576
 
+/**
+ * Requests whose answers do not wait for the limits of their identity: a client would give up, and then store its records again,
+ * never get any, or be put out of its group. Appends and fetches wait before they begin.
+ */
+const NOT_HELD_BACK: ReadonlySet<number> = new Set(
+  [APIS.produce, APIS.fetch, APIS.joinGroup, APIS.syncGroup, APIS.heartbeat, APIS.leaveGroup, APIS.offsetCommit].map(
+    ({ key }) => key,
+  ),
+)
+
 interface Waiting {
   readonly bytes: number
   /** Undefined: it is not known yet. */
@@ -115,7 +125,10 @@ export class KafkaConnection {
     const [node, turns, signal] = [this.#node, this.#turns, this.#signal]
     const parts = await answer({ node, access, version, clientId: clientId ?? '', turns, signal })
     const answerBytes = parts.reduce((sum, part) => sum + part.length, 0)
-    await access.pace(message.length + answerBytes, 1)
+    // Appends have counted the records that they took.
+    const bytes = answerBytes + (head.apiKey === APIS.produce.key ? 0 : message.length)
+    if (NOT_HELD_BACK.has(head.apiKey)) access.count(bytes, 1)
+    else await access.pace(bytes, 1)
     return parts
   }
 

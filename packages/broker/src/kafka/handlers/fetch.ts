@@ -23,6 +23,8 @@ const PAUSE_BYTES = 65_536
 const IDS_VERSION = 13
 /** How often a waiting request looks whether this node still leads. */
 const LEADING_CHECK_MS = 500
+/** A client above its limits gets an empty answer after this time, before it gives up the request. */
+const LIMITED_WAIT_MS = 5_000
 
 export const fetch: HandlerOf<typeof APIS.fetch> = async (call, request) => {
   const { maxWaitMs, minBytes, maxBytes, sessionId, topics } = request
@@ -32,7 +34,8 @@ export const fetch: HandlerOf<typeof APIS.fetch> = async (call, request) => {
   )
   const bytesMax = Math.min(maxBytes, ANSWER_BYTES_MAX)
   const untilMs = performance.now() + maxWaitMs
-  for (;;) {
+  const isAllowed = await call.access.waitForLimits(LIMITED_WAIT_MS, call.signal)
+  while (isAllowed) {
     let bytes = reads.reduce((sum, read) => sum + read.bytes, 0)
     for (const read of reads) bytes += await read.more(bytesMax - bytes, bytes === 0)
     const leftMs = untilMs - performance.now()

@@ -35,7 +35,7 @@ export const produce: HandlerOf<typeof APIS.produce> = async (call, request) => 
 /** Must be called in the order of the requests: batches of a connection are proposed in that order. */
 async function append(
   call: KafkaCall,
-  { transactionalId, timeoutMs }: Request,
+  { transactionalId, acks, timeoutMs }: Request,
   topic: string,
   { index, records }: PartitionData,
 ): Promise<PartitionAnswer> {
@@ -46,6 +46,8 @@ async function append(
     if (records === null) throw new KafkaRefusal(KafkaError.INVALID_RECORD, 'there are no records')
     const { context } = call.node
     call.access.require(Permission.APPEND, topic)
+    if (call.access.isLimited) await waitForLimits(call, acks, timeoutMs)
+    call.access.count(records.length)
     const partition = await ledPartition(context, topic, index)
     // Also without a producer id: headers without a value, and times that are far apart, are new to older nodes.
     context.topics.consumers.assertKafka()
@@ -64,6 +66,16 @@ async function append(
 
 /** Where a client names no time. */
 const TIMEOUT_MS = 30_000
+
+/** @throws MillraceError THROTTLED while the client still listens, so that it does not send again what is stored later */
+async function waitForLimits({ access, node, signal }: KafkaCall, acks: number, timeoutMs: number): Promise<void> {
+  // Without an answer nobody sends it again, and its sender may have gone.
+  const isAllowed =
+    acks === 0
+      ? await access.waitForLimits(Number.POSITIVE_INFINITY, node.context.stopping)
+      : await access.waitForLimits((timeoutMs > 0 ? timeoutMs : TIMEOUT_MS) / 2, signal)
+  if (!isAllowed) throw new MillraceError('THROTTLED', `identity ${access.identity} has reached its limit on this node`)
+}
 
 /** Proposes the batch at once. */
 function propose(
