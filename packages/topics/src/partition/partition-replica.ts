@@ -316,8 +316,14 @@ export class PartitionReplica implements Partition {
       done.failed(error)
       return
     }
+    const { isActive, isInterrupted } = this.machine.schedules
     // From the first command on, replicas look at ids.
-    if (added !== undefined && !this.machine.schedules.isActive) this.#propose(NOTHING, '', UNHEARD)
+    if (added !== undefined && !isActive) this.#propose(NOTHING, '', UNHEARD)
+    // When the leader has said what holds, replicas forget all ids that came until then.
+    if (isInterrupted) {
+      done.failed(new MillraceError('LEADER_STARTING', `${this.#name} takes ids again soon, after a loss of entries`))
+      return
+    }
     // Without a record it still takes its number, so that the next batch of the producer follows it.
     this.#propose(added ?? { ...batch, ...NOTHING }, key, this.#identified.accepted(ids, done), { sent: batch, ids })
   }

@@ -1,6 +1,6 @@
 /** A partition goes on after an entry that contradicts what waits: the leader says what holds, and all replicas agree. */
 import { encodePartitionCommand } from '@millrace/proto'
-import { crc32, RecordSetBuilder, recordSetNotes } from '@millrace/record'
+import { crc32, encodeRecordSet, RecordSetBuilder, recordSetNotes } from '@millrace/record'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { MemoryStateStore } from '../checkpoints/memory-state-store.ts'
 import { MemoryCluster } from '../testing/memory-cluster.ts'
@@ -51,4 +51,35 @@ test('records wait as before, and appends go on', async () => {
   const said = cluster.events.filter(({ level }) => level === 'error').map(({ message }) => message)
   expect(said).toHaveLength(3)
   expect(said[0]).toMatch(/^t\/0: entry \d+ contradicts .*the ids of records are forgotten/)
+})
+
+/** @returns whether it was there before. Repeats what is refused for now, as the SDK does */
+async function appendWithId(id: string): Promise<boolean> {
+  const payload = encodeRecordSet([{ key: null, value: id, createTime: 5, id, idWindowMs: 86_400_000 }]).bytes
+  const batch = { payload, payloadCrc: crc32(payload), count: 1, codec: 0, notes: recordSetNotes(payload)! } as const
+  const { known } = await vi.waitFor(() => cluster.append('t', 0, batch), { timeout: 20_000, interval: 5 })
+  return known !== undefined
+}
+
+const isAgreed = (): boolean => replicas().every(({ machine }) => !machine.schedules.isInterrupted)
+
+test('where nothing waits the leader says so at once, and ids that come meanwhile are not forgotten', async () => {
+  await appendWithId('before')
+  await hostOfLeader().allReleased()
+  const builder = new RecordSetBuilder()
+  builder.release({ key: null, value: 'never waited', createTime: 5 }, 77)
+  const { bytes: payload, count, codec } = builder.build()
+  await cluster.append('t', 0, { payload, payloadCrc: crc32(payload), count, codec, notes: recordSetNotes(payload)! })
+  expect(await appendWithId('after')).toBe(false)
+  // Until then the log is not trimmed.
+  await until(isAgreed)
+  expect(await appendWithId('after')).toBe(true)
+})
+
+test('the first id of a partition that has once forgotten something counts', async () => {
+  for (const { machine } of replicas()) machine.schedules.noteLoss()
+  await hostOfLeader().allReleased()
+  expect(await appendWithId('first')).toBe(false)
+  await until(isAgreed)
+  expect(await appendWithId('first')).toBe(true)
 })

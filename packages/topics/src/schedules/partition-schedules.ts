@@ -90,6 +90,7 @@ export class PartitionSchedules {
   apply(command: PartitionCommand['command'], at: ChangingEntry): CommandEffect {
     // Before the first command nothing of this may be stored: older software could not read it.
     this.#isRestoring = this.isInterrupted
+    if (this.#isRestoring && !this.#isActive) this.waiting.observer?.interrupted()
     this.#isActive = true
     switch (command.case) {
       case undefined:
@@ -155,6 +156,7 @@ export class PartitionSchedules {
     this.#hadLoss = true
     this.#isRestoring = this.#isActive
     this.ids = new KnownIds()
+    this.waiting.observer?.interrupted()
     // An entry that was applied in part may have left the index behind.
     this.waiting = new WaitingRecords(this.waiting.rows.entries(), this.waiting.rows.lastNumber)
   }

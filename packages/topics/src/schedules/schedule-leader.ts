@@ -67,6 +67,10 @@ export class ScheduleLeader implements WaitingObserver {
     this.#wake()
   }
 
+  interrupted(): void {
+    this.#wake()
+  }
+
   /** An entry is under way that changes what waits under these hashes. */
   changing(hashes: readonly Uint8Array[]): void {
     for (const key of hashes.map(keyOf)) this.#changing.set(key, (this.#changing.get(key) ?? 0) + 1)

@@ -35,6 +35,8 @@ export interface WaitingObserver {
   waits(number: number, dueMs: number): void
   /** Somebody has to say when it comes next. */
   isPast(number: number): void
+  /** The leader has to say which records wait. */
+  interrupted(): void
 }
 
 /** The first byte of the keys in a checkpoint. */

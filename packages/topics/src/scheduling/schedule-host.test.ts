@@ -219,8 +219,9 @@ describe('after entries were given up', () => {
     loseLast()
     const { base } = at.group.log
     expect([await at.replica.trimLog(), at.group.log.base]).toEqual([{ entries: 0, records: 0 }, base])
-    void host.allReleased()
+    // Nobody has to ask for it.
     await settle()
+    expect(at.machine.schedules.isInterrupted).toBe(false)
     await append(scheduled('b', 'two', { delayMs: 5_000n }))
     const [first, second] = at.machine.schedules.waiting.rows.after(0, 2)
     expect([first, second! - first!]).toEqual([1, expect.toSatisfy(apart => apart > 1_000_000)])
