@@ -1,15 +1,24 @@
 /** Changes that come at the same time, before the first one is committed. */
+
 import { afterEach, expect, test } from 'vitest'
 import { MemoryStateStore } from '../checkpoints/memory-state-store.ts'
 import { MemoryCluster } from '../testing/memory-cluster.ts'
 import type { TopicHost } from '../topic-host.ts'
+import type { NodeInfo } from './catalogue-command.ts'
+import { CatalogueProposals } from './catalogue-proposals.ts'
 
 let cluster: MemoryCluster
+/** As a node has learned them last. */
+let nodes: readonly NodeInfo[]
 
 afterEach(() => cluster.stopAll())
 
 async function start(): Promise<TopicHost> {
-  cluster = await MemoryCluster.found(3, () => new MemoryStateStore())
+  cluster = await MemoryCluster.found(3, () => new MemoryStateStore(), {
+    onNodes: learned => {
+      nodes = learned
+    },
+  })
   await cluster.onLeader(leader => leader.members.raiseFeatureLevel())
   await cluster.onLeader(leader => leader.members.update(3, { rack: '' }))
   return cluster.catalogueLeader()!
@@ -45,6 +54,17 @@ test('a balance moves nothing to a node that is being drained', async () => {
   await topics.members.drain(3, true)
   await Promise.all([topics.members.drain(3, false), topics.members.balance(false)])
   expect(nodesOf(topics, 't')).not.toContain(3)
+})
+
+test('the address in the configuration does not replace one that an operator is just choosing', async () => {
+  const topics = await start()
+  const { handle } = topics.replicas()[0]!
+  // As after a change of the configuration: the catalogue has another address than that.
+  const stale = { type: 'registerNode', node: 3, clientUrl: 'http://old', peerAddress: 'old:7080' } as const
+  await new CatalogueProposals(handle, topics.level).propose(stale)
+  await Promise.all([topics.members.update(3, { clientUrl: 'http://chosen' }), topics.create(NEW)])
+  await Promise.all(cluster.ids.map(id => cluster.topics(id).waitCatalogue()))
+  expect(nodes.at(-1)).toMatchObject({ node: 3, clientUrl: 'http://chosen' })
 })
 
 test('a group keeps all changes, and one that is refused holds up no other', async () => {

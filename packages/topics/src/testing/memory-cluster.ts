@@ -11,8 +11,7 @@ import type { StateStore } from '../checkpoints/state-store.ts'
 import type { AppendBatch, Appended, Partition } from '../partition/partition.ts'
 import type { PartitionReplica } from '../partition/partition-replica.ts'
 import { type FinalMembers, finalMembers } from '../replicas/left-replicas.ts'
-import type { TopicHost } from '../topic-host.ts'
-import { openTopics } from '../topic-host.ts'
+import { openTopics, type TopicHost, type TopicsOptions } from '../topic-host.ts'
 import { topicsOptions } from './topics-options.ts'
 
 const CLUSTER_ID = 'test-cluster'
@@ -59,6 +58,8 @@ export interface MemoryClusterOptions {
   readonly sending?: SnapshotOptions
   /** The feature level that each node hears from the others. Default: that of this version. */
   readonly knownLevel?: () => number
+  /** Called by each node. */
+  readonly onNodes?: TopicsOptions['onNodes']
 }
 
 export class MemoryCluster {
@@ -120,7 +121,7 @@ export class MemoryCluster {
     const transport = this.network.transport(nodeId)
     const { checkpointIntervalMs = 30_000, retentionIntervalMs = 30_000 } = this.#options
     const timing = { heartbeatMs: 50, electionTimeoutMinMs: 500, checkpointIntervalMs }
-    const { sending = {}, knownLevel = () => FEATURE_LEVEL } = this.#options
+    const { sending = {}, knownLevel = () => FEATURE_LEVEL, onNodes = () => undefined } = this.#options
     const clock = this.#clock
     let featureLevel = 1
     const entryTimes = { nowMs: () => clock.wallMs(), mayGoBack: () => false, level: () => featureLevel }
@@ -145,6 +146,7 @@ export class MemoryCluster {
           save: async text => void this.#groupNotes.set(`${nodeId} ${folder}`, text),
         },
         groupMembers: () => Promise.resolve(this.#groupMembers()),
+        onNodes,
         levelOf: () => ({ known: knownLevel(), holds: false }),
         onFeatureLevel: level => {
           featureLevel = level
