@@ -41,6 +41,7 @@ class Bench {
 
   next(): boolean {
     const batch = this.applier.applyNext()
+    if (batch === 'failed') throw new Error('a machine that cannot pass over entries has to throw')
     this.configured.push(...(batch?.configurations ?? []).map(({ header }) => header.index))
     return batch !== undefined
   }

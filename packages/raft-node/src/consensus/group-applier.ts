@@ -1,6 +1,6 @@
 /**
  * Hands committed entries to the state machine, in log order, each once: what the state already holds when the group is
- * opened is skipped. A frame that cannot be applied halts the replica; it is never skipped.
+ * opened is skipped. Nothing is applied after a frame that cannot be, until an operator gives it up or the state is replaced.
  */
 import type { ApplyTask, LogIndex } from '@millrace/raft-core'
 import { FRAME_VERSION, type Frame, FrameKind } from '@millrace/record'
@@ -18,6 +18,12 @@ export interface AppliedBatch {
   readonly configurations: readonly Frame[]
 }
 
+/** A frame that the state machine could not apply. Its state may hold a part of it. */
+export interface FailedFrame {
+  readonly frame: Frame
+  readonly reason: string
+}
+
 export class GroupApplier {
   readonly #machine: StateMachine
   readonly #tasks: ApplyTask<EntryPayload>[] = []
@@ -30,6 +36,7 @@ export class GroupApplier {
   #restored: Promise<unknown> = Promise.resolve()
   #restoring = false
   #missing: boolean
+  #failure: FailedFrame | undefined
 
   /** @param missing nothing is applied until `replace` brings the state */
   constructor(machine: StateMachine, applied: LogIndex, missing = false) {
@@ -45,12 +52,17 @@ export class GroupApplier {
   }
 
   get hasWork(): boolean {
-    return this.#tasks.length > 0 && !this.restoring
+    return this.#tasks.length > 0 && !this.restoring && this.#failure === undefined
+  }
+
+  /** The frame after `applied`, if it cannot be applied. */
+  get failure(): FailedFrame | undefined {
+    return this.#failure
   }
 
   /** Something was applied that no checkpoint covers. */
   get checkpointDue(): boolean {
-    return this.#applied > this.#checkpointed && !this.restoring
+    return this.#applied > this.#checkpointed && !this.restoring && this.#failure === undefined
   }
 
   /** What the newest checkpoint covers: the log need not hold it for this state any more. */
@@ -77,20 +89,33 @@ export class GroupApplier {
     this.#tasks.push(task)
   }
 
-  /** Applies the oldest task. @returns undefined where there is none */
-  applyNext(): AppliedBatch | undefined {
-    const task = this.restoring ? undefined : this.#tasks.shift()
-    if (task === undefined) return undefined
+  /**
+   * Applies the oldest task.
+   *
+   * @returns undefined where there is none; `failed` where it has a frame that cannot be applied, and stays the oldest
+   * @throws the error of a state machine that cannot pass over entries
+   */
+  applyNext(): AppliedBatch | 'failed' | undefined {
+    if (!this.hasWork) return undefined
+    const task = this.#tasks[0]!
     const frames = this.#unseen(task)
-    const results = frames.length === 0 ? undefined : this.#machine.apply(frames)
+    let results: readonly unknown[] | undefined
+    try {
+      results = this.#apply(frames)
+    } catch (error) {
+      this.#fail(frames, error)
+      return 'failed'
+    }
+    this.#tasks.shift()
     this.#applied = Math.max(this.#applied, task.entries[task.entries.length - 1]?.index ?? 0)
     return { task, frames, results, configurations: configurationsIn(task) }
   }
 
   /** Entries up to `position` will never come. Only while nothing is to be applied before them. */
   passLost(position: AppliedPosition & { readonly nextOffset: number }, givenUpAt: LogIndex): void {
-    if (this.restoring || this.#tasks.length > 0) throw new Error(`entries before ${position.index} are to be applied`)
+    if (this.restoring || this.hasWork) throw new Error(`entries before ${position.index} are to be applied`)
     this.#machine.passLost?.(position, givenUpAt)
+    this.#failure = undefined
     this.#opened = { index: position.index, term: position.term }
     this.#applied = position.index
   }
@@ -114,6 +139,7 @@ export class GroupApplier {
     const others = [this.#checkpointing, this.#restored].map(other => other.catch(() => undefined))
     this.#restoring = true
     this.#missing = true
+    this.#failure = undefined
     const restored = Promise.all(others).then(restore)
     this.#restored = restored
     try {
@@ -139,12 +165,28 @@ export class GroupApplier {
     await this.#machine.close()
   }
 
+  #apply(frames: readonly Frame[]): readonly unknown[] | undefined {
+    const unknownAt = frames.findIndex(({ header }) => !isKnownKind(header.kind))
+    const known = unknownAt === -1 ? frames : frames.slice(0, unknownAt)
+    const results = known.length === 0 ? undefined : this.#machine.apply(known)
+    if (unknownAt !== -1) throw unknownKind(frames[unknownAt]!)
+    return results
+  }
+
+  /** @throws the error, where it is not that of one frame which could be given up */
+  #fail(frames: readonly Frame[], error: unknown): void {
+    const frame = frames.find(({ header }) => header.index > this.#machine.applied.index)
+    if (frame === undefined || this.#machine.passLost === undefined) throw error
+    this.#failure = { frame, reason: error instanceof Error ? error.message : String(error) }
+    this.#applied = frame.header.index - 1
+  }
+
   #unseen(task: ApplyTask<EntryPayload>): readonly Frame[] {
     const frames: Frame[] = []
     for (const { index, payload } of task.entries) {
       if (!isSealed(payload)) throw new Error(`entry ${index} was committed unsealed`)
       if (index <= this.#opened.index) this.#checkSeen(payload)
-      else frames.push(checkKind(payload))
+      else frames.push(payload)
     }
     return frames
   }
@@ -165,10 +207,8 @@ function configurationsIn({ entries }: ApplyTask<EntryPayload>): readonly Frame[
   return configurations
 }
 
-function checkKind(frame: Frame): Frame {
-  const { kind, index } = frame.header
-  if (isKnownKind(kind)) return frame
-  throw new Error(
+function unknownKind({ header: { kind, index } }: Frame): Error {
+  return new Error(
     `frame ${index} is of kind ${kind}, which this version (frame format ${FRAME_VERSION}) cannot apply: start a version that knows kind ${kind}`,
   )
 }

@@ -19,6 +19,8 @@ export class Leadership {
   readonly #waiters = new ProposalWaiters()
   /** The term in which proposals are taken; 0: none. */
   #startedTerm: Term = 0
+  /** A term in which this replica has led, and then failed to apply an entry. */
+  #spentTerm: Term = 0
   /** Offset of the next record that is accepted. */
   #nextOffset = 0
   /** At that time the outcome of all open proposals up to this term counts as unknown. */
@@ -31,6 +33,11 @@ export class Leadership {
 
   get leading(): boolean {
     return this.#startedTerm !== 0
+  }
+
+  /** This leader takes no proposals in its term any more: the state machine has forgotten those that are under way. */
+  get isSpent(): boolean {
+    return this.role === 'leader' && this.term === this.#spentTerm
   }
 
   get pendingProposals(): number {
@@ -62,7 +69,7 @@ export class Leadership {
    * @returns whether proposals are taken from now on that were not before
    */
   appliedTerm(term: Term, nextOffset: number): boolean {
-    if (this.role !== 'leader' || term !== this.term || this.leading) return false
+    if (this.role !== 'leader' || term !== this.term || this.leading || this.isSpent) return false
     this.#startedTerm = term
     this.#nextOffset = nextOffset
     this.#machine.leadership({ type: 'started', term, nextOffset })
@@ -97,6 +104,16 @@ export class Leadership {
       Number.POSITIVE_INFINITY,
       'a snapshot of another replica came before the entry was applied here',
     )
+  }
+
+  /** An entry cannot be applied, so no proposer can learn what became of a proposal. The role stays. */
+  stopServing(reason: string): void {
+    if (this.leading) {
+      this.#spentTerm = this.#startedTerm
+      this.#startedTerm = 0
+      this.#machine.leadership({ type: 'stopped' })
+    }
+    this.#waiters.expire(Number.POSITIVE_INFINITY, reason)
   }
 
   /** The replica takes no further part. `machineToo`: the state machine has to be informed. */

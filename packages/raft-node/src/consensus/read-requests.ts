@@ -91,7 +91,7 @@ export class ReadRequests {
     for (const waiter of due) waiter.resolve()
   }
 
-  /** The replica takes no further part: rejects all waiters. */
+  /** The replica applies nothing more: rejects all waiters. */
   close(error: Error): void {
     const waiters = [...this.#asking, ...[...this.#rounds.values()].flatMap(round => round.waiters), ...this.#waiting]
     this.#asking = []

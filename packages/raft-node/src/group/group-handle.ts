@@ -84,6 +84,16 @@ export interface TransferProgress {
 export interface GivenUp extends LostRange {
   /** Offset of the first record in them. */
   readonly firstOffset: number
+  /** Why the entry cannot be applied. Absent: the entries cannot be read. */
+  readonly reason?: string
+}
+
+/** A committed entry that a replica cannot apply. The replica goes on voting and storing. */
+export interface ApplyFailure {
+  readonly index: LogIndex
+  readonly reason: string
+  /** A majority of the replicas was asked, and none that runs can go on. */
+  readonly isEverywhere: boolean
 }
 
 export interface GroupStatus {
@@ -110,6 +120,8 @@ export interface GroupStatus {
   readonly state?: StateRepair
   /** Why this replica no longer takes part; absent while it does. */
   readonly halted?: string
+  /** Absent while entries are applied. */
+  readonly applyFailure?: ApplyFailure
   readonly followers: readonly {
     readonly node: number
     readonly replica: number
@@ -125,7 +137,10 @@ export interface GroupStatus {
   readonly receiving?: TransferProgress
 }
 
-/** What changed; observers read the rest from `status()`. Called from the turn loop, must not throw. */
+/**
+ * What changed; observers read the rest from `status()`. `halted` is also for an `applyFailure`. Called from the turn loop,
+ * must not throw.
+ */
 export type GroupObserver = (event: { readonly type: 'leader' | 'configuration' | 'halted' | 'closed' }) => void
 
 export interface ConfirmedLeader {
@@ -205,8 +220,9 @@ export interface GroupHandle {
    */
   trimLog(index: number): Promise<number>
   /**
-   * Gives up entries for good, on the order of an operator: they are damaged on every replica, and applied by none. Works on the
-   * leader, where apply waits for them. Every replica then forgets its producers, and reads of these entries stay refused.
+   * Gives up entries for good, on the order of an operator: they are damaged on every replica and applied by none, or it is
+   * one entry that no replica can apply. Works on the leader, where apply waits for them. Every replica then forgets its
+   * producers, and reads of damaged entries stay refused.
    *
    * @param without nodes that are gone for good: they are not asked whether they have the entries, or a state past them
    * @param accept false: only returns what would be given up

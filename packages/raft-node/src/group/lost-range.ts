@@ -1,17 +1,25 @@
 /**
- * The entry by which an operator gives up entries that no replica can read and that none has applied: its content, and how it is
- * found. It comes after the hole, so a replica whose apply has reached the hole searches ahead for it.
+ * The entry by which an operator gives up entries that no replica can read or apply: its content, and how it is found. It
+ * comes after them, so a replica whose apply has reached them searches ahead for it.
  */
-import { type GroupLog, type Hole, LogDamaged } from '@millrace/log-store'
+import { type GroupLog, LogDamaged, type LogPosition } from '@millrace/log-store'
 import type { LogIndex } from '@millrace/raft-core'
 import { type Frame, FrameKind, framePayload } from '@millrace/record'
 
-/** Entries [first, last] that count as applied although they were never read. */
+/** Entries [first, last] that count as applied although they never were. */
 export interface LostRange {
   readonly first: LogIndex
   readonly last: LogIndex
   /** Offset of the first record after them. */
   readonly nextOffset: number
+}
+
+/** Committed entries that apply cannot get past: a hole of the log, or one entry at which the state machine fails. */
+export interface Obstacle {
+  readonly before: Pick<LogPosition, 'index' | 'nextOffset'>
+  readonly last: LogPosition
+  /** Why the state machine fails. Absent: it is a hole. */
+  readonly reason?: string
 }
 
 const BYTES = 24
@@ -37,20 +45,20 @@ export function decodeLostRange(payload: Uint8Array): LostRange {
 }
 
 /**
- * Finds the first entry in [from, to] that gives up all of the hole; undefined where none does. Unreadable entries are skipped.
+ * Finds the first entry in [from, to] that gives up all of the obstacle; undefined where none does. Unreadable entries are skipped.
  *
  * @throws LogError of other kinds than damage
  */
 export async function findLostRange(
   log: GroupLog,
-  hole: Hole,
+  obstacle: Obstacle,
   from: LogIndex,
   to: LogIndex,
 ): Promise<Frame | undefined> {
   for (let index = from; index <= to; ) {
     try {
       const frames = await log.read(index, to + 1, READ_BYTES)
-      const found = frames.find(frame => givesUp(frame, hole))
+      const found = frames.find(frame => givesUp(frame, obstacle))
       if (found !== undefined || frames.length === 0) return found
       index = frames.at(-1)!.header.index + 1
     } catch (error) {
@@ -61,7 +69,7 @@ export async function findLostRange(
   return undefined
 }
 
-function givesUp(frame: Frame, { before, last: end }: Hole): boolean {
+function givesUp(frame: Frame, { before, last: end }: Obstacle): boolean {
   if (frame.header.kind !== FrameKind.lostRange) return false
   const { first, last, nextOffset } = decodeLostRange(framePayload(frame))
   // A range that ends elsewhere is about other records.

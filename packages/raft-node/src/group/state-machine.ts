@@ -31,7 +31,8 @@ export interface StateMachine {
 
   /**
    * Applies committed frames of every kind (`noop` and `configuration` included, so that `applied` is dense). Must not
-   * fail for a reason that another replica would not have too: a throw halts the replica.
+   * fail for a reason that another replica would not have too: a throw halts the replica. With `passLost` it goes on voting
+   * and storing, and `applied` must then be the entry before the one that failed.
    *
    * @returns one result per frame for the waiters of these frames, or nothing where no frame has one
    */
@@ -39,8 +40,8 @@ export interface StateMachine {
 
   /**
    * The entries up to `last` count as applied and will never be seen: an operator has given them up, by the entry at
-   * `givenUpAt`, which is applied in its turn. Called between two batches, when the entry before them is applied. Absent: a
-   * state that lacks an entry is of no use, and nothing is ever given up.
+   * `givenUpAt`, which is applied in its turn. Called when the entry before them is applied, also after `apply` has failed
+   * at `last`. Absent: a state that lacks an entry is of no use, and nothing is ever given up.
    */
   passLost?(last: AppliedPosition & { readonly nextOffset: number }, givenUpAt: number): void
 

@@ -14,7 +14,7 @@ export interface StateRequest {
 }
 
 /**
- * `coming`: it will be sent. `behind`: it does not hold the entry `least`. `absent`: there is no such replica, or its state is
- * missing too.
+ * `coming`: it will be sent. `behind`: it does not hold the entry `least`. `absent`: there is no such replica, its state is
+ * missing too, or it has halted.
  */
 export type StateAnswer = 'coming' | 'behind' | 'absent'

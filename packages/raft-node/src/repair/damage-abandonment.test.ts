@@ -185,7 +185,7 @@ test('each replica is asked again, and one that may still have the entries is na
     log: (await new MemoryLogStore().create(7, { replicaId: 1, base: testBase({}) })) satisfies GroupLog,
     clock: systemClock,
     patienceMs: 1,
-    hole: () => hole,
+    obstacle: () => hole,
     commit: () => 9,
     applied: () => 7,
     leads: () => leads,

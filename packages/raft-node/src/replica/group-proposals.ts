@@ -84,6 +84,8 @@ export class GroupProposals {
   #refusal(): Dropped | undefined {
     const { leadership, halted } = this.#replica
     if (halted !== undefined) return dropped('halted', halted)
+    const failure = this.#replica.applyHalt.status
+    if (failure !== undefined) return dropped(failure.isEverywhere ? 'halted' : 'transferring', failure.reason)
     if (this.draining) return dropped('transferring', 'the node is stopping')
     // It would not learn any more what became of entries that follow its own removal.
     if (this.#leavingTerm === leadership.term) return dropped('transferring', 'the leader is being removed')

@@ -3,7 +3,8 @@
  * concerns several parts (a new leader, a new configuration, the end) is carried out here.
  *
  * Nothing reacts at once: what arrives waits in the inbox for the next turn, except proposals, which are answered at once
- * and take effect in the next turn too. A failure of the core or of the state machine halts this replica for good, and no other.
+ * and take effect in the next turn too. A failure of the core halts this replica for good, and no other. So does one of the
+ * state machine, unless that can pass over entries (apply-halt.ts).
  */
 import type { GroupLog } from '@millrace/log-store'
 import { type LogIndex, NONE, type ReplicaId, type SoftState, type StepResult, type Term } from '@millrace/raft-core'
@@ -23,6 +24,7 @@ import { haltedError } from '../group/proposal-refusals.ts'
 import { ReplicaPlaces } from '../group/replica-places.ts'
 import type { EntryContent, StateMachine } from '../group/state-machine.ts'
 import type { GroupMessage } from '../peers/transport.ts'
+import { ApplyHalt } from './apply-halt.ts'
 import { Failover } from './failover.ts'
 import { GroupInbox } from './group-inbox.ts'
 import { GroupProposals } from './group-proposals.ts'
@@ -60,6 +62,7 @@ export class GroupReplica {
   readonly proposals: GroupProposals
   readonly reads: ReadRequests
   readonly applier: GroupApplier
+  readonly applyHalt: ApplyHalt = new ApplyHalt(this)
   readonly repair: HoleRepair
   readonly snapshots: GroupSnapshots
   readonly state: ReplicaState
@@ -194,6 +197,8 @@ export class GroupReplica {
     // A replica without a configuration must not vote: it may have voted before, and have forgotten it.
     const asksForVote = message.type === 'vote' || message.type === 'preVote'
     if (asksForVote && this.#configuration.voters.length === 0) return
+    // It would take the leadership from a replica that can apply entries.
+    if (message.type === 'timeoutNow' && this.applyHalt.status?.isEverywhere === false) return
     if (quiet !== undefined) this.stepper.quietness.marked(message, quiet)
     const refusal = this.inbox.receive(fromNode, message)
     if (refusal !== undefined) this.reportOnce('warn', `dropped a message of node ${fromNode}: ${refusal}`)
@@ -236,6 +241,7 @@ export class GroupReplica {
 
   readIndex(): Promise<number> {
     if (this.#halted !== undefined) return Promise.reject(haltedError(this.group, this.#halted))
+    if (this.applier.failure !== undefined) return Promise.reject(this.applyHalt.error)
     this.requestTurn()
     return this.reads.readIndex()
   }
@@ -261,7 +267,9 @@ export class GroupReplica {
       if (ticks === 0) return
       this.leadership.expire(nowMs)
       this.reads.expire(nowMs)
-      if (this.repair.isStuck()) this.inbox.input({ type: 'stepDown' })
+      // Only the leader of a new term can accept proposals again.
+      const needsNewTerm = this.leadership.isSpent && this.applier.failure === undefined
+      if (needsNewTerm || this.repair.isStuck()) this.inbox.input({ type: 'stepDown' })
     })
   }
 
@@ -271,7 +279,8 @@ export class GroupReplica {
     let bytes = 0
     this.#guard('the state machine failed', () => {
       const batch = this.applier.applyNext()
-      if (batch === undefined) return
+      if (batch === 'failed') this.applyHalt.begin()
+      if (batch === 'failed' || batch === undefined) return
       for (const frame of batch.configurations) {
         this.configurationCommitted(decodeGroupConfiguration(framePayload(frame)), frame.header.index)
       }

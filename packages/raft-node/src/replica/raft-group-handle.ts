@@ -49,6 +49,7 @@ export class RaftGroupHandle implements GroupHandle {
     const core = replica.status()
     const { sends, receiving = replica.state.fetch.progress } = replica.snapshots.progress
     const { halted } = replica
+    const applyFailure = replica.applyHalt.status
     const damage = replica.repair.status
     const state = replica.state.fetch.status
     return {
@@ -64,6 +65,7 @@ export class RaftGroupHandle implements GroupHandle {
       configurationIndex: replica.configurationIndex,
       membersFinal: halted === undefined && core.configurationFinal,
       ...(halted === undefined ? {} : { halted }),
+      ...(applyFailure && { applyFailure }),
       ...(damage && { damage }),
       ...(state && { state }),
       followers: core.peers
@@ -130,6 +132,7 @@ export class RaftGroupHandle implements GroupHandle {
     if (halted !== undefined) {
       return Promise.reject(haltedError(this.group, halted))
     }
+    if (applier.failure !== undefined && index > applier.applied) return Promise.reject(this.replica.applyHalt.error)
     // A missing state holds no entry, not even those below the log's base.
     return reads.waitApplied(index, applier.missing ? NOTHING_APPLIED : applier.applied)
   }

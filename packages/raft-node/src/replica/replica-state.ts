@@ -2,12 +2,19 @@
  * Replaces the state of a replica by that of another one, where it cannot be made from its own disk, and passes over entries
  * that an operator has given up.
  */
-import type { Hole, SnapshotInfo, SnapshotReader, SnapshotSink, SnapshotStore } from '@millrace/log-store'
+import {
+  positionAfter,
+  type SnapshotInfo,
+  type SnapshotReader,
+  type SnapshotSink,
+  type SnapshotStore,
+} from '@millrace/log-store'
 import { MemorySnapshotStore } from '@millrace/log-store/memory'
 import type { HoleRange, LogIndex } from '@millrace/raft-core'
 import { FrameKind, frameBytes } from '@millrace/record'
 import { decodeGroupConfiguration } from '../group/configuration-codec.ts'
 import { plainBody } from '../group/entry-frame.ts'
+import type { Obstacle } from '../group/lost-range.ts'
 import type { StateMachine } from '../group/state-machine.ts'
 import { DamageAbandonment } from '../repair/damage-abandonment.ts'
 import { contentOf } from '../snapshots/snapshot-content.ts'
@@ -38,7 +45,7 @@ export class ReplicaState {
       log: storedLog,
       clock: services.clock,
       patienceMs: ABANDON_MS,
-      hole: () => this.#holeAhead(),
+      obstacle: () => this.#obstacle(),
       commit: () => stepper.status().commit,
       applied: () => applier.applied,
       leads: () => leadership.role === 'leader',
@@ -65,7 +72,12 @@ export class ReplicaState {
   holesUnrepairable(holes: readonly HoleRange[]): void {
     this.#unrepairable = holes
     this.fetch.fetchIfNeeded()
-    this.abandonment.passIfGivenUp().catch((error: unknown) => {
+    void this.passIfGivenUp()
+  }
+
+  /** Passes over what keeps the next entry from being applied, if an operator has given it up. Never rejects. */
+  passIfGivenUp(): Promise<void> {
+    return this.abandonment.passIfGivenUp().catch((error: unknown) => {
       this.#replica.report('warn', `the log was not searched for what is given up: ${String(error)}`)
     })
   }
@@ -75,6 +87,7 @@ export class ReplicaState {
     const { applier, leadership, halted, storedLog } = this.#replica
     if (halted !== undefined || this.#machine.snapshots === undefined || applier.replacing) return undefined
     if (applier.missing) return storedLog.base.index
+    if (applier.failure !== undefined) return applier.failure.frame.header.index
     const { applied } = applier
     const hole = storedLog.holes.find(({ before, last }) => before.index <= applied && applied < last.index)
     if (hole === undefined || leadership.leading) return undefined
@@ -142,10 +155,18 @@ export class ReplicaState {
     this.#replica.stateReplaced(configuration, configurationIndex)
   }
 
-  /** The hole that the next entry to be applied is in, if all of it is committed. */
-  #holeAhead(): Hole | undefined {
+  /** The next entry if it cannot be applied, or the hole that it is in, if all of that is committed. */
+  #obstacle(): Obstacle | undefined {
     const { applier, halted, storedLog, stepper } = this.#replica
     if (halted !== undefined || this.#machine.passLost === undefined || applier.restoring) return undefined
+    if (applier.failure !== undefined) {
+      const { frame, reason } = applier.failure
+      return {
+        before: { index: applier.applied, nextOffset: frame.header.baseOffset },
+        last: positionAfter(frame),
+        reason,
+      }
+    }
     const { commit } = stepper.status()
     return storedLog.holes.find(({ before, last }) => before.index === applier.applied && last.index <= commit)
   }
@@ -158,7 +179,7 @@ export class ReplicaState {
     return result.type === 'dropped' ? result.message : 'the proposal was passed on'
   }
 
-  #pass({ before, last }: Hole, givenUpAt: LogIndex): void {
+  #pass({ before, last }: Obstacle, givenUpAt: LogIndex): void {
     const { applier, leadership, reads, inbox, configuration, configurationIndex } = this.#replica
     const { index, term, nextOffset } = last
     applier.passLost({ index, term, nextOffset }, givenUpAt)

@@ -1,6 +1,6 @@
 /**
  * Fetches the state of another replica, outside Raft, for as long as this one needs it: because its own is lost while its
- * log is whole, or because no replica can read entries that it still has to apply, and another one is past them.
+ * log is whole, or because it cannot get or cannot apply the next entry, and another replica is past it.
  *
  * Needs no leader: every other replica whose node is connected is asked in turn, and sends its state. A state is taken
  * only when it is whole, holds what is needed, is newer than the one here, and does not contradict the log here. The log is
@@ -18,6 +18,8 @@ import type { ReplicaState } from './replica-state.ts'
 /** Pauses between two rounds of all peers. */
 const RETRY_MS_MIN = 200
 const RETRY_MS_MAX = 30_000
+/** While an entry cannot be applied: what clients are told depends on the answers. */
+const HALTED_RETRY_MS_MAX = 1_000
 /** After so long without data the next peer is asked instead of the one that is sending its state. */
 const SILENCE_MS_MAX = 10_000
 
@@ -125,16 +127,28 @@ export class StateFetch {
   }
 
   async #run(): Promise<void> {
+    // A follower that fails at one entry after the other must not keep the others busy with their states.
+    if (this.#isHalted && this.#restored > 0 && this.#replica.leadership.role !== 'leader')
+      await this.#pause(HALTED_RETRY_MS_MAX)
     for (let delayMs = RETRY_MS_MIN; this.#isNeeded(); ) {
       const before = this.#restored
+      if (this.#isHalted) await this.#state.passIfGivenUp()
       await this.#replica.services.repairs.run(() => this.#round())
       if (!this.#isNeeded()) return
       if (this.#restored > before) delayMs = RETRY_MS_MIN
-      await this.#sleep(delayMs, end => {
-        this.#retryNow = end
-      })
-      delayMs = Math.min(2 * delayMs, RETRY_MS_MAX)
+      await this.#pause(delayMs)
+      delayMs = Math.min(2 * delayMs, this.#isHalted ? HALTED_RETRY_MS_MAX : RETRY_MS_MAX)
     }
+  }
+
+  async #pause(delayMs: number): Promise<void> {
+    await this.#sleep(delayMs, end => {
+      this.#retryNow = end
+    })
+  }
+
+  get #isHalted(): boolean {
+    return this.#replica.applier.failure !== undefined
   }
 
   get #isMissing(): boolean {
@@ -147,17 +161,26 @@ export class StateFetch {
   }
 
   async #round(): Promise<void> {
-    const { peers, services } = this.#replica
+    const { peers, services, stepper, applyHalt } = this.#replica
+    const { commit } = stepper
+    const answers = new Map<ReplicaId, StateAnswer | undefined>()
     for (const { replica, node } of peers) {
       if (!this.#isNeeded()) return
-      if (services.isConnected(node) && (await this.#ask(replica, node)) === 'coming') await this.#waitForTransfer()
+      if (!services.isConnected(node)) continue
+      const answer = await this.#ask(replica, node)
+      answers.set(replica, answer)
+      if (answer !== 'coming') continue
+      applyHalt.passedBy(replica)
+      await this.#waitForTransfer()
     }
+    applyHalt.asked(answers, commit)
   }
 
-  async #ask(replica: ReplicaId, node: number): Promise<StateAnswer> {
+  /** @returns undefined without an answer */
+  async #ask(replica: ReplicaId, node: number): Promise<StateAnswer | undefined> {
     const { group, replicaId, services } = this.#replica
     const { least } = this.#state
-    if (least === undefined) return 'absent'
+    if (least === undefined) return undefined
     try {
       const answer = await services.fetchState(node, { group, from: replicaId, to: replica, least })
       if (answer === 'behind') {
@@ -168,7 +191,7 @@ export class StateFetch {
       if (!this.#closed) {
         this.#replica.reportOnce('warn', `node ${node} was not asked for its state: ${textOf(error)}`)
       }
-      return 'absent'
+      return undefined
     }
   }
 
@@ -220,6 +243,7 @@ export class StateFetch {
   }
 
   #reason(least: LogIndex): string {
+    if (this.#isHalted) return `entry ${least} cannot be applied here: this replica votes and stores`
     return this.#isMissing
       ? `the state is lost, and the log begins after ${least}: this replica votes and stores, and neither leads nor serves`
       : `entries up to ${least} cannot be read on any replica, and are not applied here`

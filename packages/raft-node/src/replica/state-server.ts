@@ -41,9 +41,10 @@ export class StateServer {
     for (const send of this.#sends.values()) send.abort('the replica takes no further part')
   }
 
-  /** There is no state that could be sent, or it is being replaced. */
+  /** There is no state that could be sent: it is being replaced, or may hold a part of an entry. */
   get #hasNoState(): boolean {
-    return this.#replica.applier.restoring || this.#replica.halted !== undefined
+    const { applier, halted } = this.#replica
+    return applier.restoring || applier.failure !== undefined || halted !== undefined
   }
 
   #send(machine: MachineSnapshots, toNode: number, to: ReplicaId, least: LogIndex): void {
@@ -80,7 +81,7 @@ export class StateServer {
   /** The state as it is. In memory, as the state itself is; on the disk it would be in the place of those of the log's base. */
   async #viewed({ view }: MachineSnapshots): Promise<SnapshotReader> {
     const { group, snapshots } = this.#replica
-    if (this.#hasNoState) throw new Error('the state is being replaced')
+    if (this.#hasNoState) throw new Error('there is no whole state any more')
     const state = view()
     try {
       const head = await snapshots.headAt(state.applied.index)

@@ -120,13 +120,14 @@ export abstract class CheckpointedMachine implements StateMachine {
     return Promise.resolve()
   }
 
-  /** Continues after `last`, although the frames up to it were never seen. */
+  /** Continues after `last`, although the frames up to it were never seen, or could not be applied. */
   protected skipTo(last: AppliedPosition): void {
     if (last.index < this.#nextIndex) {
       throw new InvariantError(`${this.#name}: entry ${last.index} is given up, and entry ${this.#nextIndex} is due`)
     }
     this.#applied = { index: last.index, term: last.term }
     this.#nextIndex = last.index + 1
+    this.#isApplying = false
   }
 
   /** Makes the next checkpoint a full one, because more has changed than can be collected as changes. */
