@@ -430,8 +430,11 @@ class Host implements TopicHost {
 
   leaderOf(topic: string, partition: number): number {
     const here = this.partition(topic, partition)
-    if (here === undefined || (here.leaderNode === this.#options.nodeId && !here.leading)) return 0
-    return here.leaderNode
+    if (here === undefined) return 0
+    const { nodeId } = this.#options
+    // Clients have to ask somebody: every replica serves what there is, and says why there is no more.
+    if (here.halt !== undefined) return nodeId
+    return here.leaderNode === nodeId && !here.leading ? 0 : here.leaderNode
   }
 
   async waitCatalogue(): Promise<void> {

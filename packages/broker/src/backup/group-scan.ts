@@ -109,7 +109,7 @@ async function scanState(
 class FramesScan {
   readonly #extent: GroupExtent
   readonly #scanner: FrameScanner
-  readonly #replay: GroupReplay | undefined
+  #replay: GroupReplay | undefined
   #replayFault: string | undefined
   bytes = 0
   count = 0
@@ -159,6 +159,8 @@ class FramesScan {
     this.count++
     this.records += recordCount
     this.moved.push(...movedIn(frame))
+    // The state was made without entries that an operator has given up, so a replay does not lead to it.
+    if (kind === FrameKind.lostRange) this.#replay = this.#replayFault = undefined
     if (kind === FrameKind.configuration) this.configuration = { index, bytes: base64(framePayload(frame)) }
   }
 }

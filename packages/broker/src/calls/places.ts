@@ -7,6 +7,7 @@ import type { BrokerContext } from '../cluster/broker-context.ts'
 import { callLeader } from '../cluster/leader-call.ts'
 import type { HandledCall, Handler, PartitionMethod, RequestOf, SharedMethod } from '../cluster/node-call.ts'
 import { isLeaderMoved, notLeader } from '../cluster/not-leader.ts'
+import { servesReads } from '../cluster/serves-reads.ts'
 import { retry } from '../support/retry.ts'
 import { within } from '../support/timing.ts'
 import { onThisNode, type Row } from './row.ts'
@@ -53,7 +54,7 @@ const PARTITIONS_AT_ONCE = 16
 /** Something in partitions, each on the node that leads it. Fails with the first partition that fails. */
 export function onPartitionLeaders<M extends DescMethodUnary>(
   method: M,
-  { split, handle, join }: PartitionMethod<M>,
+  { split, handle, join, isRead }: PartitionMethod<M>,
 ): Row<M> {
   return onThisNode(method, async (context, request, call) => {
     const { topic, requests } = await split(context, request)
@@ -63,7 +64,8 @@ export function onPartitionLeaders<M extends DescMethodUnary>(
       for (const [at, [partition, own]] of waiting)
         answers[at] = await whileLeaderMoves(context, call, async () => {
           const local = await localPartition(context, topic, partition)
-          if (local?.leading) return handle(context, local, own, call)
+          if (local !== undefined && (isRead ? servesReads(local) : local.leading))
+            return handle(context, local, own, call)
           const remote = { topic, partition, local, forwarded: call.forwarded }
           return callLeader(context, remote, leader => call.pass(leader, own))
         })

@@ -18,7 +18,7 @@ export interface RemotePartition {
 
 /**
  * @param call makes the call to a node; called again for another node if the first one does not lead
- * @throws MillraceError NOT_LEADER, NO_LEADER, LEADER_STARTING, and what `call` throws
+ * @throws MillraceError NOT_LEADER, NO_LEADER, LEADER_STARTING, PARTITION_HALTED, and what `call` throws
  */
 export async function callLeader<T>(
   context: Context,
@@ -26,6 +26,7 @@ export async function callLeader<T>(
   call: (node: number) => Promise<T>,
 ): Promise<T> {
   const { topic, partition, local, forwarded } = remote
+  if (local?.halt !== undefined) throw local.halt.error
   const leaderNode = context.topics.leaderOf(topic.name, partition)
   const what = `${topic.name}/${partition}`
   const refusal = notLeader(context.directory, { what, leaderNode, term: local?.term ?? 0 })

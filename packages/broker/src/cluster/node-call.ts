@@ -70,6 +70,8 @@ export type Run<M extends DescMethodUnary> = (
 
 /** A method that does something in partitions, each on the node that leads it. */
 export interface PartitionMethod<M extends DescMethodUnary> {
+  /** It is also answered for a partition that has halted. Default: false. */
+  readonly isRead?: boolean
   /** Checks the request, and divides it into one for each partition. */
   readonly split: (context: BrokerContext, request: RequestOf<M>) => Promise<PartitionRequests<M>>
   /** Answers the request for one partition, which this node leads. */

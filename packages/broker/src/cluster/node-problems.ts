@@ -16,6 +16,7 @@ type ProblemSource = (context: BrokerContext) => readonly NodeProblem[]
 
 /** The most severe problems first. */
 const SOURCES: readonly ProblemSource[] = [
+  haltedReplicas,
   refusedReplicas,
   unreadableRecords,
   certificateEnds,
@@ -26,6 +27,21 @@ const SOURCES: readonly ProblemSource[] = [
 
 export function nodeProblems(context: BrokerContext): readonly NodeProblem[] {
   return SOURCES.flatMap(source => source(context))
+}
+
+function haltedReplicas({ topics }: BrokerContext): readonly NodeProblem[] {
+  return topics.replicas().flatMap(({ topic, partition, handle }) => {
+    const { halted, applyFailure } = handle.status()
+    const name = topic === '' ? 'the catalogue' : `${topic}/${partition}`
+    if (halted !== undefined)
+      return [{ code: 'REPLICA_HALTED', message: `its replica of ${name} has halted: ${halted}` }]
+    if (applyFailure === undefined) return []
+    const where = `at entry ${applyFailure.index}: ${applyFailure.reason}`
+    if (!applyFailure.isEverywhere)
+      return [{ code: 'REPLICA_HALTED', message: `its replica of ${name} has halted ${where}` }]
+    const advice = `No record is lost: install a version that can apply the entry, or see millrace cluster lost-range ${topic} ${partition}`
+    return [{ code: 'PARTITION_HALTED', message: `${name} has halted on all replicas ${where}. ${advice}` }]
+  })
 }
 
 function refusedReplicas({ failedReplicas }: BrokerContext): readonly NodeProblem[] {

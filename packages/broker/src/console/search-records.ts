@@ -53,7 +53,8 @@ function wholeTopic({ partitions }: TopicInfo, { partition: wanted }: RequestOf<
 /** 0: nobody can be asked. */
 function nodeFor(context: BrokerContext, topic: TopicInfo, partition: number): number {
   const here = context.topics.partition(topic.name, partition)
-  if (here !== undefined && here.readRefusal === undefined && isPlacedHere(context, here)) return context.nodeId
+  if (here !== undefined && (here.readRefusal === undefined || here.halt !== undefined) && isPlacedHere(context, here))
+    return context.nodeId
   const replicas = topic.partitions[partition]?.replicas ?? []
   return replicas.find(({ node }) => node !== context.nodeId && context.isConnected(node))?.node ?? 0
 }

@@ -251,6 +251,7 @@ class MemberStream {
       checkPartition(topic, number)
       const partition = await localPartition(this.#context, topic, number)
       if (this.#signal.aborted) return
+      if (partition?.halt !== undefined) throw partition.halt.error
       if (!partition?.leading) {
         const { topics, directory } = this.#context
         const leaderNode = topics.leaderOf(this.#topic.name, number)

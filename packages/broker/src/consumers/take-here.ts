@@ -124,6 +124,7 @@ class LocalTake {
     for (const { partition: number } of fromAnywhere(partitions)) {
       if (this.#open.has(number) || this.#unreadable.has(number)) continue
       const partition = topics.partition(topic.name, number)
+      if (partition?.halt !== undefined) this.#unreadable.set(number, partition.halt.error)
       if (!partition?.leading) continue
       const place = this.#placeIn(partition)
       try {

@@ -2,11 +2,11 @@
 import { Permission } from '@millrace/proto'
 import type { Partition } from '@millrace/topics'
 import { ANY } from '../access/permissions.ts'
-import { ledPartition } from '../catalogue/led-partition.ts'
+import { servedPartition } from '../catalogue/led-partition.ts'
 import type { KafkaCall } from './kafka-call.ts'
 
 /** @throws MillraceError if the client may not read it, or this node does not lead it */
 export async function readablePartition({ access, node }: KafkaCall, topic: string, index: number): Promise<Partition> {
   if (!access.may(Permission.READ, topic)) access.require(Permission.CONSUME, topic, ANY)
-  return await ledPartition(node.context, topic, index)
+  return await servedPartition(node.context, topic, index)
 }

@@ -1,4 +1,4 @@
-/** Gives up damaged records of a partition, on its leader. */
+/** Gives up damaged records of a partition, or the entry at which it has halted, on its leader. */
 import type { ClusterService } from '@millrace/proto'
 import { checkPartition, findTopic } from '../catalogue/topic-lookup.ts'
 import type { Run } from '../cluster/node-call.ts'
@@ -13,10 +13,10 @@ export const giveUpRange: Run<typeof ClusterService.method.giveUpRange> = async 
   // `leading` is false for a leader that waits for damaged entries, since it accepts no proposals.
   if (replica?.handle.status().role === 'leader') {
     const range = await replica.handle.giveUpDamage(without, acceptDataLoss)
-    const { first, last, firstOffset, nextOffset } = range
-    if (acceptDataLoss) log.error({ topic, partition, ...range }, 'records were given up on request of an operator')
+    const { first, last, firstOffset, nextOffset, reason = '' } = range
+    if (acceptDataLoss) log.error({ topic, partition, ...range }, 'entries were given up on request of an operator')
     const entries = { first: BigInt(first), last: BigInt(last) }
-    return { firstOffset: BigInt(firstOffset), nextOffset: BigInt(nextOffset), entries }
+    return { firstOffset: BigInt(firstOffset), nextOffset: BigInt(nextOffset), entries, haltReason: reason }
   }
   const leaderNode = replica?.handle.leaderNode ?? topics.leaderOf(topic, partition)
   const refusal = notLeader(directory, { what: `${topic}/${partition}`, leaderNode, term: replica?.handle.term ?? 0 })

@@ -10,11 +10,12 @@ const CONFIRM_MS = 1_000
 
 /**
  * Resolves when a majority has confirmed that this node still leads, and everything that was committed before the call
- * is applied here.
+ * is applied here; at once in a partition that has halted.
  *
  * @throws MillraceError NO_LEADER if no majority confirms it within a second
  */
 export async function confirmLeadership(topics: Topics, partition: Partition): Promise<void> {
+  if (partition.halt !== undefined) return
   const handle = topics.replicas().find(replica => replica.handle.group === partition.group)?.handle
   const confirmed = handle?.readIndex().then(index => handle.waitApplied(index))
   if (confirmed !== undefined && (await within(CONFIRM_MS, confirmed))) return

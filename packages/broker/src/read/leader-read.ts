@@ -8,6 +8,7 @@ import type { TopicInfo } from '@millrace/topics'
 import { isPlacedHere, localPartition } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { callLeader } from '../cluster/leader-call.ts'
+import { servesReads } from '../cluster/serves-reads.ts'
 import { retry } from '../support/retry.ts'
 import { type OpenRead, openPartitionRead, type ReadEvent, type ReadOptions } from './partition-read.ts'
 import { openRemoteRead } from './remote-read.ts'
@@ -81,7 +82,7 @@ function openWithRetries(
   const deadline = performance.now() + RETRY_LIMIT_MS
   const attempt = async (): Promise<OpenRead> => {
     const replica = await localPartition(context, topic, partition)
-    if (replica?.leading) return openPartitionRead(context, replica, options)
+    if (replica !== undefined && servesReads(replica)) return openPartitionRead(context, replica, options)
     // A replica that is moving away soon learns of no leader, so it does not count.
     const local = replica !== undefined && isPlacedHere(context, replica) ? replica : undefined
     return callLeader(context, { topic, partition, local, forwarded: false }, async node => {

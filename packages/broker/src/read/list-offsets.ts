@@ -4,10 +4,12 @@ import { type LogService, type PartitionOffsets, PartitionOffsetsSchema } from '
 import type { Partition } from '@millrace/topics'
 import { checkPartition, findTopic } from '../catalogue/topic-lookup.ts'
 import type { PartitionMethod } from '../cluster/node-call.ts'
+import { endOffset } from '../cluster/serves-reads.ts'
 import { confirmLeadership } from './leader-confirmation.ts'
 
 /** Without partitions in the request: all. */
 export const listOffsets: PartitionMethod<typeof LogService.method.listOffsets> = {
+  isRead: true,
   split: async (context, request) => {
     const topic = await findTopic(context, request.topic, request.topicId, Math.max(0, ...request.partitions))
     const all = topic.partitions.map(({ partition }) => partition)
@@ -27,7 +29,7 @@ async function offsetsOf(partition: Partition, time: bigint | undefined): Promis
   const offsets = create(PartitionOffsetsSchema, {
     partition: partition.partition,
     logStartOffset: BigInt(partition.logStartOffset),
-    highWatermark: BigInt(partition.highWatermark),
+    highWatermark: BigInt(endOffset(partition)),
   })
   if (time !== undefined) offsets.timeOffset = BigInt(await partition.offsetAtTime(Number(time)))
   return offsets

@@ -29,8 +29,7 @@ test.each([true, false])('a live read ends when its replica halts (any replica: 
   const next = read.events.next()
   await vi.waitFor(() => expect(waits).toHaveBeenCalledTimes(1))
   node.cluster.halt('demo', 0)
-  // Another replica may lead soon.
-  await expect(next).rejects.toMatchObject({ code: anyReplica ? 'PARTITION_HALTED' : 'NO_LEADER' })
+  await expect(next).rejects.toMatchObject({ code: 'PARTITION_HALTED' })
 })
 
 test('a read that is not live ends at the high watermark of its start', async () => {

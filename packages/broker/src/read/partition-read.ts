@@ -9,6 +9,7 @@ import type { Partition } from '@millrace/topics'
 import { isPlacedHere } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { notLeader } from '../cluster/not-leader.ts'
+import { endOffset, servesReads } from '../cluster/serves-reads.ts'
 import { confirmLeadership } from './leader-confirmation.ts'
 import { newRecords } from './new-records.ts'
 import { type StartPosition, startOffset } from './start-position.ts'
@@ -70,7 +71,7 @@ export async function openPartitionRead(
   const mayServe = () => checkServes(context, partition, options)
   mayServe()
   if (!options.anyReplica) await confirmLeadership(context.topics, partition)
-  const { highWatermark } = partition
+  const highWatermark = endOffset(partition)
   const start = await startOffset(partition, options.from)
   return {
     partition: partition.partition,
@@ -82,7 +83,7 @@ export async function openPartitionRead(
 }
 
 function checkServes(context: ReadContext, partition: Partition, { anyReplica }: ReadOptions): void {
-  if (partition.leading) return
+  if (servesReads(partition)) return
   const what = `${partition.topic}/${partition.partition}`
   const { leaderNode, term, leaderlessMs } = partition
   if (!anyReplica || !isPlacedHere(context, partition)) throw notLeader(context.directory, { what, leaderNode, term })

@@ -68,7 +68,9 @@ test('a partition that fails does not stop the others', async () => {
   const halted = () => nodes.map(({ topics }) => topics.partition('demo', 3)!.readRefusal?.code)
   await expect.poll(halted).toEqual(['PARTITION_HALTED', 'PARTITION_HALTED'])
   const offset = { position: { case: 'offset' as const, value: 9n } }
-  const partitions = all.map(({ partition }) => (partition === 5 ? { partition, from: offset } : { partition }))
+  const partitions = all.map(({ partition }) =>
+    [3, 5].includes(partition) ? { partition, from: offset } : { partition },
+  )
   const seen = await collect(
     log[0]!.readPartitions({ topic: 'demo', partitions, anyReplica: true, format: Format.RECORDS }),
   )

@@ -32,7 +32,7 @@ function safe(value: bigint, name: string): number {
   throw new MillraceError('INVALID_ARGUMENT', `${name}: ${value} is not in 0 to 2^53 - 1`)
 }
 
-/** @throws MillraceError OFFSET_OUT_OF_RANGE naming the valid range */
+/** @throws MillraceError OFFSET_OUT_OF_RANGE naming the valid range; PARTITION_HALTED for an offset that is not reached */
 export async function startOffset(partition: Partition, from: StartPosition): Promise<number> {
   switch (from.type) {
     case 'earliest':
@@ -46,6 +46,8 @@ export async function startOffset(partition: Partition, from: StartPosition): Pr
     case 'offset': {
       const { logStartOffset, highWatermark } = partition
       if (from.offset >= logStartOffset && from.offset <= highWatermark) return from.offset
+      // The reader may have had these records, and must not start over.
+      if (from.offset > highWatermark && partition.halt !== undefined) throw partition.halt.error
       throw new MillraceError(
         'OFFSET_OUT_OF_RANGE',
         `offset ${from.offset} of ${partition.topic}/${partition.partition} is not in ${logStartOffset} to ${highWatermark}`,

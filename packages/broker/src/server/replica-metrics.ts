@@ -23,8 +23,8 @@ const GAUGES: readonly (readonly [string, string, (replicas: readonly SeenReplic
   ],
   [
     'millrace_halted_replicas',
-    'Replicas on this node that stopped because of damage.',
-    all => sum(all, ({ status }) => Number(status.halted !== undefined)),
+    'Replicas on this node that have halted: they cannot apply an entry, or have found damage.',
+    all => sum(all, ({ status }) => Number(status.halted !== undefined || status.applyFailure !== undefined)),
   ],
   [
     'millrace_state_missing_replicas',

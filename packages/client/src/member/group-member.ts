@@ -266,6 +266,7 @@ export class GroupMember implements PlaceUser, RoomUser {
     if (partition.link !== undefined && now() - partition.joinedMs > STEADY_MS) partition.failures = 0
     partition.link = undefined
     partition.failures++
+    partition.isHalted = reason.code === 'PARTITION_HALTED'
     directory.forget(this.#options.topic)
     await this.#retry(reason, partition.failures, () => this.#attach(partition))
   }
@@ -275,7 +276,9 @@ export class GroupMember implements PlaceUser, RoomUser {
     const { signal } = this.#over
     const { closed } = this.#context
     if (signal.aborted) return
-    if (closed.aborted || !isTransient(reason)) {
+    // A partition that has halted does not end the work in others.
+    const hasOthers = reason.code === 'PARTITION_HALTED' && this.#partitions.some(({ isHalted }) => !isHalted)
+    if (closed.aborted || !(hasOthers || isTransient(reason))) {
       this.#fail(closed.aborted ? cancelled(closed) : reason)
       return
     }
@@ -358,6 +361,7 @@ export class GroupMember implements PlaceUser, RoomUser {
       void this.#rejoin(partition, detailError(event.event.value))
       return
     }
+    partition.isHalted = false
     if (event.event.case === 'handedOut') {
       this.#room.came(event.event.value)
       if (!event.event.value.more) this.#patience.came(runningMs())

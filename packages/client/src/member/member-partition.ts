@@ -13,6 +13,8 @@ export class MemberPartition {
   joinedMs = 0
   /** Attempts in a row to take part here that failed. */
   failures = 0
+  /** The last word of a node was that no replica can go on. */
+  isHalted = false
   readonly #where: string
   readonly #held = new HeldRecords<HandedOutRecord>()
   /** Whether this member may have been given up before it joined the leader. */

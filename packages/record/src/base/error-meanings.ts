@@ -39,7 +39,7 @@ export const ERROR_MEANINGS: Readonly<Record<ErrorCode, string>> = {
   CANCELLED: 'The caller cancelled the call after the write was sent.',
   UNREACHABLE: 'No broker could be reached; nothing was sent.',
   CONNECTION_LOST: 'The connection ended after the write was sent and before the answer arrived.',
-  PARTITION_HALTED: 'A replica found damaged data, which it must not use.',
+  PARTITION_HALTED: 'No replica of the partition can go on; the message says why.',
   RANGE_DAMAGED:
     "The requested records cannot be read from this replica's disk, and are being fetched from other replicas.",
   FORBIDDEN_ORIGIN:

@@ -1,16 +1,20 @@
 /** The errors that clients get when a group on this node does not accept a proposal. */
 import type { GroupHandle, ProposeResult } from '@millrace/raft-node'
 import { MillraceError } from '@millrace/record'
+import { haltOf } from './replica-halt.ts'
 
 /** The part of a group handle that the errors are made from. */
 export type Leadership = Pick<GroupHandle, 'leaderNode' | 'term' | 'status'>
 
 /**
- * The error for a replica that does not lead: NOT_LEADER with the leader's node, LEADER_STARTING or NO_LEADER.
+ * The error for a replica that does not lead: NOT_LEADER with the leader's node, LEADER_STARTING or NO_LEADER;
+ * PARTITION_HALTED where no replica can go on.
  *
  * @param what name of the group in the message, such as `orders/3`
  */
 export function notLeading(group: Leadership, what: string, reason?: string): MillraceError {
+  const halt = haltOf(group, what)
+  if (halt !== undefined) return halt.refusal
   const { leaderNode, term } = group
   const because = reason === undefined ? '' : ` (${reason})`
   const details = { leaderNode, term }
@@ -43,7 +47,7 @@ export function droppedProposal(
     case 'diskFull':
       return new MillraceError('DISK_FULL', message, { details })
     case 'halted':
-      return new MillraceError('PARTITION_HALTED', message, { details })
+      return haltOf(group, what)?.refusal ?? new MillraceError('PARTITION_HALTED', message, { details })
     default: {
       const refused = `the node refused what was proposed to ${what}: ${reason}: ${message}`
       return new MillraceError('INTERNAL', refused, { details, outcome: 'not_stored' })

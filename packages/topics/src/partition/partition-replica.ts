@@ -14,6 +14,7 @@ import { performance, wallMs } from '@millrace/record/real-timers'
 import { ClusterLevel } from '../base/cluster-level.ts'
 import { InvariantError } from '../base/invariant-error.ts'
 import { droppedProposal, notLeading } from '../base/proposal-errors.ts'
+import { haltOf, type ReplicaHalt } from '../base/replica-halt.ts'
 import type { RecordAges } from '../time/record-ages.ts'
 import { checkAppendBatch } from './append-batch-check.ts'
 import type { Refusal } from './append-decision.ts'
@@ -28,7 +29,7 @@ import {
 } from './identified-appends.ts'
 import { readError } from './log-errors.ts'
 import { proposeLogStart } from './log-start.ts'
-import type { AppendBatch, AppendDone, Partition, ReadResult } from './partition.ts'
+import type { AppendBatch, AppendDone, Partition, PartitionHalt, ReadResult } from './partition.ts'
 import type { PartitionMachine } from './partition-machine.ts'
 import { PendingAppend, type SentWithIds } from './pending-append.ts'
 import { producerKey, type StoredBatch } from './producer-table.ts'
@@ -84,7 +85,8 @@ export class PartitionReplica implements Partition {
   #leaderlessSinceMs: number | undefined
   /** The log start for which the last trim was complete. Entries may remain below it when it lies within a batch. */
   #trimmedFor = 0
-  #halted: string | undefined
+  /** False: it is certain that the replica has not halted. Saves asking for the status of the group. */
+  #mayHaveHalted = true
   #closed: MillraceError | undefined
 
   constructor(
@@ -119,10 +121,9 @@ export class PartitionReplica implements Partition {
       },
     })
     this.#ages = ages
-    this.#halted = handle.status().halted
     this.#noteLeader()
     handle.observe(event => {
-      if (event.type === 'halted') this.#halt()
+      if (event.type === 'halted') this.#noteHalt()
       else if (event.type === 'leader') this.#noteLeader()
     })
   }
@@ -185,7 +186,7 @@ export class PartitionReplica implements Partition {
   }
 
   #appendRefusal(): MillraceError | undefined {
-    return this.#refusal() ?? (this.leading ? undefined : notLeading(this.handle, this.#name))
+    return this.#closed ?? (this.leading ? undefined : notLeading(this.handle, this.#name))
   }
 
   /** Decides about a batch, and proposes it. Only on the leader. */
@@ -211,9 +212,9 @@ export class PartitionReplica implements Partition {
   }
 
   async read(fromOffset: number, bytesMax: number): Promise<ReadResult> {
-    const unusable = this.readRefusal
-    if (unusable !== undefined) throw unusable
     const highWatermark = this.machine.nextOffset
+    const unusable = fromOffset < highWatermark ? this.#logRefusal() : this.readRefusal
+    if (unusable !== undefined) throw unusable
     if (!(fromOffset >= this.logStartOffset && fromOffset <= highWatermark)) throw this.#outOfRange(fromOffset)
     if (fromOffset === highWatermark) return { frames: [], nextOffset: fromOffset, highWatermark }
     const behind = this.#logBehindState()
@@ -227,7 +228,7 @@ export class PartitionReplica implements Partition {
   }
 
   async offsetAtTime(timeMs: number): Promise<number> {
-    const unusable = this.readRefusal ?? this.#logBehindState()
+    const unusable = this.#logRefusal() ?? this.#logBehindState()
     if (unusable !== undefined) throw unusable
     try {
       const stamped = await this.handle.log.offsetAtTime(timeMs)
@@ -246,7 +247,7 @@ export class PartitionReplica implements Partition {
 
   /** Whether the replica is neither halted nor closed. */
   get usable(): boolean {
-    return this.#refusal() === undefined
+    return this.#closed === undefined && this.#halt === undefined
   }
 
   async startLogAt(offset: number): Promise<number> {
@@ -410,16 +411,25 @@ export class PartitionReplica implements Partition {
     }
   }
 
-  #refusal(): MillraceError | undefined {
-    if (this.#closed !== undefined) return this.#closed
-    if (this.#halted === undefined) return undefined
-    const message = `partition ${this.#name} is halted on this node: ${this.#halted}`
-    return new MillraceError('PARTITION_HALTED', message)
+  get #halt(): ReplicaHalt | undefined {
+    const halt = this.#mayHaveHalted ? haltOf(this.handle, this.#name) : undefined
+    this.#mayHaveHalted = halt !== undefined
+    return halt
   }
 
-  /** Without its state the replica does not know which records may be read. */
+  get halt(): PartitionHalt | undefined {
+    const error = this.#halt?.refusal
+    return error?.code === 'PARTITION_HALTED' ? { error, endOffset: this.handle.log.end.nextOffset } : undefined
+  }
+
   get readRefusal(): MillraceError | undefined {
-    const unusable = this.#refusal()
+    return this.#logRefusal() ?? this.halt?.error
+  }
+
+  /** Why not even the records below the high watermark can be read. Without its state the replica does not know them. */
+  #logRefusal(): MillraceError | undefined {
+    const halt = this.#halt
+    const unusable = this.#closed ?? (halt?.serves === false ? halt.refusal : undefined)
     if (unusable !== undefined || !this.machine.isStateMissing) return unusable
     const message = `partition ${this.#name} has no state on this node until that of another replica is here; read from another one, or try again`
     return new MillraceError('REPLICA_BEHIND', message)
@@ -443,8 +453,8 @@ export class PartitionReplica implements Partition {
     else this.#leaderlessSinceMs ??= this.#nowMs()
   }
 
-  #halt(): void {
-    this.#halted = this.handle.status().halted ?? 'unknown reason'
+  #noteHalt(): void {
+    this.#mayHaveHalted = true
     this.machine.waiters.wakeAll()
   }
 

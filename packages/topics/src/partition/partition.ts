@@ -74,6 +74,14 @@ export interface ReadResult {
   readonly highWatermark: number
 }
 
+/** No replica that runs can go on. */
+export interface PartitionHalt {
+  /** PARTITION_HALTED, with the reason. */
+  readonly error: MillraceError
+  /** Offset after the last record in the log. A read that ends before it is not complete. */
+  readonly endOffset: number
+}
+
 export interface Partition {
   readonly topic: string
   readonly partition: number
@@ -93,8 +101,11 @@ export interface Partition {
   readonly logBytes: number
   /** Records that wait to come, as far as they are applied here. */
   readonly scheduled: number
+  /** Undefined while a replica may be able to go on. Otherwise every replica serves the records below its high watermark. */
+  readonly halt: PartitionHalt | undefined
   /**
-   * Why reads are refused now: the replica is closed, halted or without its state. Undefined when they are possible.
+   * Why no more records come here: the replica is closed or without its state, or the partition has halted. Undefined while
+   * they may.
    */
   readonly readRefusal: MillraceError | undefined
 

@@ -107,6 +107,6 @@ test('a consumer hears at once that a partition has halted', async () => {
   node.cluster.halt('demo', 1)
   expect(await answer).toEqual([
     [0, KafkaError.NONE],
-    [0, KafkaError.NOT_LEADER_OR_FOLLOWER],
+    [0, KafkaError.KAFKA_STORAGE_ERROR],
   ])
 })

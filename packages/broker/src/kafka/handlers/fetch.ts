@@ -2,6 +2,7 @@
 import { type APIS, type DraftOf, KafkaError, type MessageOf } from '@millrace/kafka'
 import { nextTurn, performance } from '@millrace/record/real-timers'
 import type { Partition } from '@millrace/topics'
+import { servesReads } from '../../cluster/serves-reads.ts'
 import { newRecords, type ReadPlace } from '../../read/new-records.ts'
 import { startOffset } from '../../read/start-position.ts'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
@@ -92,7 +93,11 @@ class PartitionFetch {
 
   /** Whether the client has to hear something at once. */
   get isOver(): boolean {
-    return this.#error !== KafkaError.NONE || this.#partition?.leading !== true
+    return this.#error !== KafkaError.NONE || !this.#isServed
+  }
+
+  get #isServed(): boolean {
+    return this.#partition !== undefined && servesReads(this.#partition)
   }
 
   /** Where it goes on. Undefined: it cannot. */
@@ -111,8 +116,12 @@ class PartitionFetch {
     if (partition === undefined || this.isOver) return 0
     const before = this.bytes
     try {
-      if (partition.readRefusal !== undefined) throw partition.readRefusal
-      if (partition.highWatermark <= this.#offset) return 0
+      if (partition.highWatermark <= this.#offset) {
+        // Clients drop the records of an answer with an error.
+        this.isFull = before > 0 && partition.readRefusal !== undefined
+        if (before === 0 && partition.readRefusal !== undefined) throw partition.readRefusal
+        return 0
+      }
       const room = Math.min(bytesMax, this.#wanted.partitionMaxBytes - before)
       this.isFull = room <= 0 && !isFirst
       if (this.isFull) return 0
@@ -135,7 +144,7 @@ class PartitionFetch {
 
   answer(): PartitionAnswer {
     const partition = this.#partition
-    const isMoved = this.#error === KafkaError.NONE && partition?.leading !== true
+    const isMoved = this.#error === KafkaError.NONE && !this.#isServed
     const highWatermark = partition?.highWatermark ?? -1
     return {
       partitionIndex: this.#wanted.partition,

@@ -1,4 +1,4 @@
-/** `millrace cluster lost-range`: goes on without records that no replica can read any more. Loud on purpose. */
+/** `millrace cluster lost-range`: goes on without records that no replica can read, or an entry that none can apply. Loud on purpose. */
 import { ClusterService, type GiveUpRangeResponse } from '@millrace/proto'
 import { Command, Option } from 'commander'
 import { change } from '../../cluster/node-api.ts'
@@ -20,7 +20,9 @@ const TIMEOUT_MS = 30_000
 export function lostRangeCommand(terminal: Terminal): Command {
   return addClusterOptions(
     new Command('lost-range')
-      .description('give up records that are damaged on every replica, so that their partition goes on without them')
+      .description(
+        'give up records that are damaged on every replica, or the entry at which a partition has halted, so that it goes on',
+      )
       .argument('<TOPIC>', 'name of the topic')
       .argument('<PARTITION>', 'number of the partition', (text: string) => parseCount(text, 'PARTITION', 0))
       .addOption(
@@ -39,16 +41,18 @@ async function lostRange(terminal: Terminal, topic: string, partition: number, f
   const given = await change(clusterOf(flags), ClusterService.method.giveUpRange, request, TIMEOUT_MS)
   if (flags.json === true)
     terminal.print(JSON.stringify({ topic, partition, ...jsonOf(given), givenUp: acceptDataLoss }))
+  else if (given.haltReason !== '') printEntry(terminal, `${topic}/${partition}`, given, acceptDataLoss)
   else printRange(terminal, `${topic}/${partition}`, given, acceptDataLoss)
-  if (!acceptDataLoss) throw refusal(topic, partition, without)
+  if (!acceptDataLoss) throw refusal(topic, partition, without, given)
 }
 
-function jsonOf({ firstOffset, nextOffset, entries }: GiveUpRangeResponse): object {
+function jsonOf({ firstOffset, nextOffset, entries, haltReason }: GiveUpRangeResponse): object {
   return {
     firstOffset: Number(firstOffset),
     nextOffset: Number(nextOffset),
     firstEntry: Number(entries?.first ?? 0n),
     lastEntry: Number(entries?.last ?? 0n),
+    ...(haltReason !== '' && { haltReason }),
   }
 }
 
@@ -60,6 +64,19 @@ function printRange(terminal: Terminal, name: string, given: GiveUpRangeResponse
   for (const line of isGivenUp ? GIVEN_UP : WHAT_IS_LOST) terminal.print(line)
 }
 
+function printEntry(terminal: Terminal, name: string, given: GiveUpRangeResponse, isGivenUp: boolean): void {
+  terminal.print(
+    terminal.paint('red', `${name}: no replica can apply entry ${given.entries?.first}: ${given.haltReason}`),
+  )
+  for (const line of isGivenUp ? ['It is skipped: the partition goes on behind it.'] : WHAT_A_SKIP_COSTS)
+    terminal.print(line)
+}
+
+const WHAT_A_SKIP_COSTS = [
+  'If it is skipped, all records stay, and what else the entry says is lost, such as a record for later. The partition forgets',
+  'its producers and the ids of records, so what is repeated may be stored twice. Consumer groups may handle records again.',
+]
+
 const WHAT_IS_LOST = [
   'No replica that was asked can read them, and none has a state that is past them. They were acknowledged; they are lost.',
   'The partition goes on behind them, with the same offsets. It forgets its producers: one that goes on begins a new epoch,',
@@ -70,10 +87,14 @@ const GIVEN_UP = [
   'They are given up: the partition goes on behind them. Keep the folders: what is damaged is still in them.',
 ]
 
-function refusal(topic: string, partition: number, without: readonly number[]): CliError {
+function refusal(topic: string, partition: number, without: readonly number[], given: GiveUpRangeResponse): CliError {
   const nodes = without.map(node => ` --without ${node}`).join('')
+  const first =
+    given.haltReason === ''
+      ? 'start every node that may still have them, then'
+      : 'a version that can apply the entry loses nothing. If you cannot wait for one,'
   return new CliError(
-    `nothing was changed: start every node that may still have them, then say millrace cluster lost-range ${topic} ${partition}${nodes} --accept-data-loss`,
+    `nothing was changed: ${first} say millrace cluster lost-range ${topic} ${partition}${nodes} --accept-data-loss`,
     EXIT.usage,
   )
 }
