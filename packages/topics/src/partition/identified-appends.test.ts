@@ -105,6 +105,18 @@ describe('the answer names the place of each record', () => {
     at.group.commit()
     expect(append(at, numbered(['x', 'x'], 1))).toEqual(['4', '=4'])
   })
+
+  test('when a batch comes again while another one brings an id of it whose time is over', async () => {
+    const at = await partition()
+    append(at, identified(['first', 'a']))
+    at.group.commit()
+    const batch = numbered(['a', 'b'], 0)
+    append(at, batch)
+    at.group.commit()
+    nowMs += WINDOW_MS
+    append(at, identified(['a']))
+    expect(append(at, batch)).toEqual(['=1', '2'])
+  })
 })
 
 test('a record that is there is found whatever has become of the condition', async () => {

@@ -51,6 +51,7 @@ interface Options {
 export interface Identified {
   readonly hashes: readonly (Buffer | undefined)[]
   readonly ids: BatchIds
+  /** Among the records that are stored: those that are under way have no place yet. */
   readonly find: FindId
 }
 
@@ -110,8 +111,8 @@ export class IdentifiedAppends {
       done.failed(error)
       return
     }
-    const find = this.#finding(new Map())
-    const ids = new BatchIds(hashes, find)
+    const { find } = this.#options
+    const ids = this.#idsOf(hashes, find)
     const others = Array.from(ids.added.keys(), id => this.#searches.get(id)).find(search => search !== undefined)
     const questions = others === undefined ? this.#questions(batch, hashes, ids) : []
     if (others !== undefined) this.#holdUntil(producer, others.over, again)
@@ -166,8 +167,9 @@ export class IdentifiedAppends {
     }
   }
 
-  #finding(elsewhere: ReadonlyMap<string, IdPlace>): FindId {
-    return (id, hash) => this.#accepted.get(id)?.place ?? this.#options.find(id, hash) ?? elsewhere.get(id)
+  /** Records that are under way count as well as those that `find` knows. */
+  #idsOf(hashes: readonly (Buffer | undefined)[], find: FindId): BatchIds {
+    return new BatchIds(hashes, (id, hash) => this.#accepted.get(id)?.place ?? find(id, hash))
   }
 
   /** One for each partition that may have some of the records. */
@@ -210,8 +212,9 @@ export class IdentifiedAppends {
       // A leader in between had not noted the ids, and may have told others to go on.
       if (handle.leading && handle.term !== term)
         throw new MillraceError('NO_LEADER', `${topic}/${partition} had an election while it looked for ids`)
-      const find = this.#finding(foundIn(questions, answers))
-      this.#options.take(batch, producer, done, { hashes, ids: new BatchIds(hashes, find), find })
+      const elsewhere = foundIn(questions, answers)
+      const find: FindId = (id, hash) => this.#options.find(id, hash) ?? elsewhere.get(id)
+      this.#options.take(batch, producer, done, { hashes, ids: this.#idsOf(hashes, find), find })
     } catch (error) {
       done.failed(error)
     } finally {
