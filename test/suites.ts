@@ -62,6 +62,6 @@ export const SUITES: readonly Suite[] = [
   endToEnd('end-to-end-secure', 'secure'),
 
   counted('simulation-long', 'night', [SIMULATION, '--seeds', String(NIGHT_SEEDS)]),
-  counted('consumers-long', 'night', [SIMULATION, '--only', 'consumers,moved-keys', '--seeds', '10000']),
+  counted('partitions-long', 'night', [SIMULATION, '--only', 'partitions', '--seeds', '10000']),
   counted('mutants-all', 'night', [MUTANTS]),
 ]

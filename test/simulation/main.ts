@@ -2,10 +2,11 @@
  * `pnpm sim [--seeds N] [--from S]`: runs seeds S … S + N − 1, one in four twice, and counts faults, operations and
  * transitions. Ends with `N passed, N failed`. Every second seed also runs in the host of a node; `--hosted` runs all
  * seeds only there, `--unhosted` none. From 100 seeds on, a fault, operation or transition that never occurred is a
- * failure, too. `--seconds N` runs as many seeds as fit in that time. Then as many seeds of the simulations of one
- * mechanism each run; `--only consumers,moved-keys` runs just these.
+ * failure, too. `--seconds N` runs as many seeds as fit in that time. Then the simulations of partitions and of
+ * changes run; `--only partitions` runs just one of them, and `--only consumers,schedules` partitions with these focuses.
  *
  * `pnpm sim --seed S [--without NAME,NAME] [--safety-ms N] [--trace]` runs one schedule and prints its result.
+ * `pnpm sim --only NAME --seed S [--trace]` does the same for another simulation.
  */
 import { parseArgs } from 'node:util'
 import {
@@ -20,8 +21,8 @@ import {
 import { coverageText, failureText } from './report.ts'
 import { seedPool } from './seed-pool.ts'
 import type { SeedReport } from './seed-worker.ts'
-import { runSmall, type SmallTally } from './small-runs.ts'
-import { CHECKOUT, SMALL_SIMULATIONS, type SmallSimulation } from './sources.ts'
+import { runSmall } from './small-runs.ts'
+import { CHECKOUT, loadSmall, SMALL_SIMULATIONS, type SmallSimulation } from './sources.ts'
 
 /** Number of failures that are shrunk and shown with their events. More would fill the screen. */
 const SHOWN_MAX = 3
@@ -30,6 +31,8 @@ const COVERAGE_SEEDS = 100
 const PROGRESS_MS = 10_000
 /** Every fourth seed runs twice, to check that equal schedules give equal runs. */
 const TWICE_EVERY = 4
+/** Seeds of partitions for each run of Raft groups. They take turns at their focus. */
+const PARTITION_SEEDS = 3
 
 const { values } = parseArgs({
   options: {
@@ -167,23 +170,10 @@ async function runMany(from: number, count: number, endMs: number): Promise<bool
   const missing = covers ? neverOccurred(tally.counts) : []
   for (const name of missing) print(`NEVER OCCURRED: ${name}`)
   const ran = tally.passed + tally.failed
-  const small = await runAll(SMALL_SIMULATIONS, from, ran)
-  return printVerdict(tally.passed + small.passed, tally.failed + missing.length + small.failed)
-}
-
-async function runAll(
-  names: readonly SmallSimulation[],
-  from: number,
-  count: number,
-  endMs?: number,
-): Promise<SmallTally> {
-  let [passed, failed] = [0, 0]
-  for (const name of names) {
-    const tally = await runSmall(name, from, count, endMs)
-    passed += tally.passed
-    failed += tally.failed
-  }
-  return { passed, failed }
+  const partitions = await runSmall('partitions', PARTITION_SEEDS * from, PARTITION_SEEDS * ran)
+  const changes = await runSmall('changes', from, ran)
+  const failed = tally.failed + missing.length + partitions.failed + changes.failed
+  return printVerdict(tally.passed + partitions.passed + changes.passed, failed)
 }
 
 function printVerdict(passed: number, failed: number): boolean {
@@ -191,23 +181,38 @@ function printVerdict(passed: number, failed: number): boolean {
   return failed === 0
 }
 
+function smallSimulationOf(name: string): SmallSimulation {
+  const found = SMALL_SIMULATIONS.find(other => other === name)
+  if (found === undefined) throw new RangeError(`--only ${name}: must be one of ${SMALL_SIMULATIONS.join(', ')}`)
+  return found
+}
+
 async function runOnly(text: string, from: number, count: number, endMs: number): Promise<boolean> {
-  const names = text.split(',').map(name => {
-    const found = SMALL_SIMULATIONS.find(other => other === name)
-    if (found === undefined) throw new RangeError(`--only ${name}: must be one of ${SMALL_SIMULATIONS.join(', ')}`)
-    return found
-  })
-  const { passed, failed } = await runAll(names, from, count, endMs)
+  let [passed, failed] = [0, 0]
+  for (const name of text.split(',').map(smallSimulationOf)) {
+    const tally = await runSmall(name, from, count, endMs)
+    passed += tally.passed
+    failed += tally.failed
+  }
   return printVerdict(passed, failed)
+}
+
+/** Runs one seed of another simulation in this thread. */
+async function replayOnly(name: string, seed: number): Promise<boolean> {
+  const runSeed = await loadSmall(CHECKOUT, smallSimulationOf(name), values.trace ? print : undefined)
+  const { failure } = await runSeed(seed)
+  if (failure !== undefined) print(failure.message)
+  return failure === undefined ? printVerdict(1, 0) : printVerdict(0, 1)
 }
 
 /** With `--seconds`: more seeds than any machine runs in that time. */
 const SEEDS_IN_TIME = 100_000
 
 async function run(): Promise<boolean> {
-  if (values.seed !== undefined) return replay(numberOf('seed', values.seed))
+  const { seed, seconds, only } = values
+  if (seed !== undefined)
+    return only === undefined ? replay(numberOf('seed', seed)) : replayOnly(only, numberOf('seed', seed))
   const from = numberOf('from', values.from)
-  const { seconds, only } = values
   const count = seconds === undefined ? numberOf('seeds', values.seeds) : SEEDS_IN_TIME
   const endMs =
     seconds === undefined ? Number.POSITIVE_INFINITY : performance.now() + 1000 * numberOf('seconds', seconds)

@@ -17,8 +17,6 @@ function print(text: string): void {
 
 interface Find {
   readonly seed: number
-  /** Number of seeds that were run. */
-  readonly seeds: number
   readonly invariant: string
 }
 
@@ -36,15 +34,13 @@ async function hunt<Task, Report>(
   endOf: (report: Report) => { readonly seed: number; readonly failure: { readonly invariant: string } | undefined },
 ): Promise<Find | undefined> {
   let next = 1
-  let ran = 0
   let found: Find | undefined
   try {
     await pool.run(
       () => (next <= seeds ? taskOf(next++) : undefined),
       report => {
-        ran++
         const { seed, failure } = endOf(report)
-        if (failure !== undefined) found ??= { seed, seeds: ran, invariant: failure.invariant }
+        if (failure !== undefined) found ??= { seed, invariant: failure.invariant }
         return found === undefined
       },
     )
@@ -98,7 +94,7 @@ async function run(mutant: Mutant): Promise<boolean> {
     else if (await failsAnyway(found.seed, mutant)) {
       print(`FAILED  ${mutant.name}: seed ${found.seed} also fails without the defect; fix \`pnpm sim\` first`)
       return false
-    } else print(`found   ${mutant.name}: after ${found.seeds} seeds, "${found.invariant}", ${seconds()}`)
+    } else print(`found   ${mutant.name}: seed ${found.seed}, "${found.invariant}", ${seconds()}`)
     return found !== undefined
   } finally {
     copy.remove()

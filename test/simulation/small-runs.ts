@@ -1,4 +1,4 @@
-/** Runs seeds of the simulations of one mechanism each. A seed takes less than a tenth of a second. */
+/** Runs seeds of the simulations in which Raft is reduced to its results. A seed takes about a tenth of a second or less. */
 import { smallSeedPool } from './seed-pool.ts'
 import { CHECKOUT, type SmallSimulation } from './sources.ts'
 
@@ -8,9 +8,12 @@ export interface SmallTally {
 }
 
 const TITLES: Readonly<Record<SmallSimulation, string>> = {
+  partitions: 'partitions',
+  appends: 'appends',
   consumers: 'consumer groups',
   'moved-keys': 'moved keys',
   schedules: 'scheduled records',
+  mixed: 'all clients at once',
   changes: 'changes',
 }
 const PROGRESS_MS = 10_000
@@ -36,7 +39,7 @@ export async function runSmall(
       else {
         failed++
         print(`${name}, seed ${seed} FAILED: ${failure.message}`)
-        print(`  again: pnpm sim --only ${name} --from ${seed} --seeds 1`)
+        print(`  again: pnpm sim --only ${name} --seed ${seed} --trace`)
       }
       if (performance.now() - printedMs > PROGRESS_MS) {
         printedMs = performance.now()

@@ -1,8 +1,7 @@
 /** Loads the simulations from the checkout, or from a copy with a planted defect. */
 import { pathToFileURL } from 'node:url'
 import type * as changes from '../../packages/testkit/src/change-simulation/index.ts'
-import type * as consumers from '../../packages/testkit/src/consumer-simulation/index.ts'
-import type * as schedules from '../../packages/testkit/src/schedule-simulation/index.ts'
+import type * as partitions from '../../packages/testkit/src/partition-simulation/index.ts'
 import type * as simulation from '../../packages/testkit/src/simulation/index.ts'
 
 /** Absolute path of a folder that contains `packages`. */
@@ -18,8 +17,16 @@ export async function load(sources: Sources): Promise<Library> {
   return (await import(pathToFileURL(index).href)) as Library
 }
 
-/** The simulations of one mechanism each. */
-export const SMALL_SIMULATIONS = ['consumers', 'moved-keys', 'schedules', 'changes'] as const
+/** The simulations in which Raft is reduced to its results. Those between the first and the last are one focus of the first. */
+export const SMALL_SIMULATIONS = [
+  'partitions',
+  'appends',
+  'consumers',
+  'moved-keys',
+  'schedules',
+  'mixed',
+  'changes',
+] as const
 
 export type SmallSimulation = (typeof SMALL_SIMULATIONS)[number]
 
@@ -31,32 +38,27 @@ export interface SmallRun {
   readonly counts: Readonly<Record<string, number>>
 }
 
-/** @returns runs a seed */
+/** One seed in so many of partitions runs twice, to check that it decides everything. */
+const TWICE_EVERY = 32
+
+/**
+ * @param print gets a line for each event, in simulations of partitions
+ * @returns runs a seed
+ */
 export async function loadSmall(
   sources: Sources,
   name: SmallSimulation,
+  print?: (line: string) => void,
 ): Promise<(seed: number) => SmallRun | Promise<SmallRun>> {
   const from = (folder: string): string => pathToFileURL(`${sources}/packages/testkit/src/${folder}/index.ts`).href
-  if (name === 'consumers') {
-    const { simulateConsumers } = (await import(from('consumer-simulation'))) as typeof consumers
-    return seed => {
-      const { failure, handled, leaders, lostMembers } = simulateConsumers(seed)
-      const counts = { 'records handled': handled, leaders, 'hand-outs of lost members': lostMembers }
-      return { seed, failure: plain(failure), counts }
-    }
-  }
-  if (name === 'moved-keys') {
-    const { simulateMovedKeys } = (await import(from('consumer-simulation'))) as typeof consumers
-    return seed => {
-      const { failure, handled, partitions } = simulateMovedKeys(seed)
-      return { seed, failure: plain(failure), counts: { 'records handled': handled, partitions } }
-    }
-  }
-  if (name === 'schedules') {
-    const { simulateSchedules } = (await import(from('schedule-simulation'))) as typeof schedules
+  if (name !== 'changes') {
+    const { simulatePartitions } = (await import(from('partition-simulation'))) as typeof partitions
+    const focus = name === 'partitions' ? undefined : name
     return async seed => {
-      const { failure, came, moved, leaders } = await simulateSchedules(seed)
-      return { seed, failure: plain(failure), counts: { 'records came': came, 'moved first': moved, leaders } }
+      const { failure, counts, fingerprint } = await simulatePartitions(seed, focus, print)
+      const isRepeated = failure === undefined && seed % TWICE_EVERY === 0
+      const differs = isRepeated && (await simulatePartitions(seed, focus)).fingerprint !== fingerprint
+      return { seed, failure: differs ? RUNS_DIFFER : plain(failure), counts }
     }
   }
   const { simulateChanges } = (await import(from('change-simulation'))) as typeof changes
@@ -65,6 +67,8 @@ export async function loadSmall(
     return { seed, failure: plain(failure), counts: { commands, partitions: groups } }
   }
 }
+
+const RUNS_DIFFER = { invariant: 'a seed decides everything', message: 'two runs of it differ' }
 
 function plain(failure: SmallRun['failure']): SmallRun['failure'] {
   return failure && { invariant: failure.invariant, message: failure.message }

@@ -1,4 +1,5 @@
 /** All defects that the simulator must find. */
+import { APPENDS } from './appends.ts'
 import { CHANGES } from './changes.ts'
 import { CONSUMERS } from './consumers.ts'
 import { ELECTION } from './election.ts'
@@ -7,6 +8,7 @@ import { LOG_STORE } from './log-store.ts'
 import { MEMBERSHIP_AND_READS } from './membership-and-reads.ts'
 import { MOVED_KEYS } from './moved-keys.ts'
 import type { Mutant } from './mutant.ts'
+import { PARTITIONS } from './partitions.ts'
 import { RAFT_NODE } from './raft-node.ts'
 import { REPLICATION } from './replication.ts'
 import { SCHEDULES } from './schedules.ts'
@@ -18,6 +20,8 @@ export const MUTANTS: readonly Mutant[] = [
   ...HOST,
   ...LOG_STORE,
   ...RAFT_NODE,
+  ...PARTITIONS,
+  ...APPENDS,
   ...CONSUMERS,
   ...MOVED_KEYS,
   ...SCHEDULES,

@@ -2,7 +2,7 @@
  * The leader's side of the records that wait in one partition: which of them come next, and for which that may not be decided
  * now. It has no clock, log or connection of its own.
  *
- * The contract with its owner (in a node `ScheduleHost`, in the simulator `SimPartition`):
+ * The contract with its owner (`ScheduleHost`):
  * - It exists as long as one leadership, and is made when all entries from before are applied to `schedules`.
  * - `changing` is called when an entry is proposed that schedules, cancels or copies records, and `changed` when that is
  *   applied, or certain not to be stored.

@@ -2,7 +2,7 @@
  * The leader's side of one consumer group in one partition: who is connected, what they have room for, what they
  * settled, and which change is proposed next. It has no clock, connection or log of its own, and no call waits.
  *
- * The contract with its owner (in a node `EntryPlanner` and `ActiveGroup`, in the simulator `SimLeader`):
+ * The contract with its owner (`EntryPlanner` and `ActiveGroup`):
  * - It exists as long as one leadership, and is made when all entries from before are applied to `state`.
  * - `join`, `begun`, `noteActivity`, `settle`, `settleTaken`, `commitNow`, `closed`, `release`, `takeBack`, `cancel`, `commit`
  *   and `seek` say what has happened, as it happens, on any turn. They propose and send nothing.

@@ -1,4 +1,4 @@
-/** A member of the group: one process whose handlers take time and may fail. Hosts the SDK's `HeldRecords`. */
+/** A member of a group in one partition: a process whose handlers take time and may fail. Hosts the SDK's `HeldRecords`. */
 import {
   blockingExcess,
   freeRoom,
@@ -8,28 +8,36 @@ import {
   Pace,
   type SettledRecord,
 } from '@millrace/client/member'
-import type { MemberMessage } from '@millrace/topics/consumers'
-import type { SimLeader } from './sim-leader.ts'
-import type { World } from './world.ts'
+import type { ConsumerGroupInfo, MemberMessage } from '@millrace/topics/consumers'
+import type { SimReplica } from '../cluster/sim-replica.ts'
+import type { World } from '../cluster/world.ts'
+import { MemberStream, type StreamClient } from './member-stream.ts'
 
-const HEARTBEAT_MS = 100
-export const HANDLERS = 2
+const HEARTBEAT_MS = 400
+const HANDLERS = 2
 /** More records than run at a time, so that some wait in the member. */
 const WINDOW = 4
 
-/** Is notified of what the handlers of all members do. */
+/** Is notified of what the handlers of members do. */
 export interface HandlerObserver {
-  started(member: SimMember, record: HeldRecord): void
-  succeeded(member: SimMember, record: HeldRecord): void
-  failed(member: SimMember, record: HeldRecord): void
+  started(member: Member, record: HeldRecord): void
+  succeeded(member: Member, record: HeldRecord): void
+  failed(member: Member, record: HeldRecord): void
   /** The handler has ended, or was told to stop. */
-  stopped(member: SimMember, record: HeldRecord): void
-  /** How the next handler ends. */
-  result(): HandledAs
-  leader(): SimLeader
+  stopped(member: Member, record: HeldRecord): void
 }
 
-export class SimMember {
+export interface MemberOptions {
+  readonly group: ConsumerGroupInfo
+  readonly observer: HandlerObserver
+  /** The replica that it takes for the leader. */
+  readonly leader: () => SimReplica
+  /** How long the handler of a record takes, and how the next one ends. */
+  readonly handlingMs: (offset: number) => number
+  readonly result: () => HandledAs
+}
+
+export class Member implements StreamClient {
   readonly id: number
   /** Whether it is of a version that does not say what it begins. */
   readonly isOld: boolean
@@ -40,21 +48,24 @@ export class SimMember {
   blockedSinceMs: number | undefined
   /** When its connection last broke, and when it had another one. */
   brokenMs: { readonly since: number; readonly until: number } = { since: 0, until: 0 }
-  /** When it last turned to a leader. */
+  /** When it last turned to a leader that was not deposed. */
   joinedMs = 0
   readonly #world: World
+  readonly #options: MemberOptions
   readonly #observer: HandlerObserver
   readonly #held = new HeldRecords<HeldRecord>()
   readonly #pace = new Pace(HANDLERS)
   readonly #inbox: (() => void)[] = []
-  #stream: { readonly leader: SimLeader; readonly id: number } | undefined
-  #streams = 0
+  /** The last one for each term. */
+  readonly #streams = new Map<number, MemberStream>()
+  #stream: MemberStream | undefined
 
-  constructor(world: World, id: number, observer: HandlerObserver) {
+  constructor(world: World, id: number, options: MemberOptions) {
     this.#world = world
     this.id = id
     this.isOld = id % 4 === 3
-    this.#observer = observer
+    this.#options = options
+    this.#observer = options.observer
     this.#connectSoon()
     this.#sendHeartbeats()
   }
@@ -68,9 +79,19 @@ export class SimMember {
     return this.isAwake && this.#held.running < HANDLERS
   }
 
-  receive(leader: SimLeader, stream: number, message: MemberMessage): void {
+  /** Whether it takes part at the leader of the term. */
+  takesPart(term: number): boolean {
+    return this.#streams.get(term)?.isOpen === true
+  }
+
+  /** Whether it has told the leader of the term what it begins. */
+  hasJoined(term: number): boolean {
+    return this.#streams.get(term)?.hasJoined === true
+  }
+
+  receive(stream: MemberStream, message: MemberMessage): void {
     this.#whenAwake(() => {
-      if (this.#stream?.leader !== leader || this.#stream.id !== stream || !this.#held.follow(leader.term)) return
+      if (this.#stream !== stream) return
       if (message.type === 'handOut') {
         const { fence, records } = message.handOut
         const given = [...records].map(([offset, { lock, attempts }]) => {
@@ -88,17 +109,17 @@ export class SimMember {
   }
 
   /** The leader has answered what this member said at `saidMs`. */
-  answered(leader: SimLeader, stream: number, saidMs: number): void {
+  answered(stream: MemberStream, saidMs: number): void {
     this.#whenAwake(() => {
-      if (this.#stream?.leader !== leader || this.#stream.id !== stream) return
+      if (this.#stream !== stream) return
       this.#held.answered(saidMs)
       this.#work()
     })
   }
 
-  disconnected(leader: SimLeader, stream: number): void {
+  disconnected(stream: MemberStream): void {
     this.#whenAwake(() => {
-      if (this.#stream?.leader !== leader || this.#stream.id !== stream) return
+      if (this.#stream !== stream) return
       this.#stream = undefined
       this.#connectSoon()
     })
@@ -120,17 +141,15 @@ export class SimMember {
     if (stream === undefined || this.brokenMs.until === Number.POSITIVE_INFINITY) return
     const { nowMs } = this.#world
     this.brokenMs = { since: nowMs, until: Number.POSITIVE_INFINITY }
-    this.#world.after(1, () => stream.leader.disconnected(this.id, stream.id, false))
-    this.#world.after(1 + this.#world.random.int(ms), () => this.disconnected(stream.leader, stream.id))
+    this.#world.after(1, () => stream.break())
+    this.#world.after(1 + this.#world.random.int(ms), () => this.disconnected(stream))
   }
 
   /** @param saysSo it leaves the group, and its handlers have stopped */
   end(saysSo: boolean): void {
     this.isUp = false
     this.hasCrashed = !saysSo
-    const stream = this.#stream
-    if (stream === undefined) return
-    this.#world.send(this.#link(stream), () => stream.leader.disconnected(this.id, stream.id, saysSo))
+    this.#stream?.leave(saysSo)
   }
 
   #whenAwake(run: () => void): void {
@@ -145,27 +164,20 @@ export class SimMember {
 
   #connect(): void {
     if (this.#stream !== undefined) return
-    const leader = this.#observer.leader()
-    if (!leader.isUp || !this.#held.follow(leader.term)) {
+    const leader = this.#options.leader()
+    if (!leader.leading || !this.#held.follow(leader.term)) {
       this.#connectSoon()
       return
     }
-    this.#streams++
-    const stream = { leader, id: this.#streams }
+    const credit = { left: 0, handlers: this.isOld ? undefined : HANDLERS }
+    const stream = new MemberStream(this.#world, leader, this.#options.group, this, credit)
+    this.#streams.set(stream.term, stream)
     this.#stream = stream
     const { since, until } = this.brokenMs
     this.brokenMs = { since, until: Math.min(until, this.#world.nowMs) }
-    this.joinedMs = this.#world.nowMs
-    const fences = this.#held.join()
-    this.#world.send(this.#link(stream), () => {
-      if (leader.isUp) leader.connect(this, stream.id, fences)
-      else this.disconnected(leader, stream.id)
-    })
+    if (leader === leader.partition.leader) this.joinedMs = this.#world.nowMs
+    stream.join(this.#held.join())
     this.#report(this.#held.unanswered, this.#held.begun)
-  }
-
-  #link({ leader, id }: { readonly leader: SimLeader; readonly id: number }): string {
-    return `${this.id}.${id} to leader ${leader.term}`
   }
 
   #report(settled: readonly SettledRecord[], begun: readonly HeldRecord[] = []): void {
@@ -174,15 +186,7 @@ export class SimMember {
     const settlements = settled.map(({ fence, offset, outcome }) => ({ fence, offsets: [offset], outcome }))
     const isBlocked = this.#held.running < HANDLERS && this.#held.mayStart(this.#world.nowMs)
     const room = this.isOld ? WINDOW - this.#held.size : freeRoom(this.#room, isBlocked)
-    const saidMs = this.#world.nowMs
-    this.#world.send(this.#link(stream), () =>
-      stream.leader.receive(this.id, stream.id, {
-        room: Math.max(0, room),
-        settlements,
-        begun: this.isOld ? [] : begun,
-        saidMs,
-      }),
-    )
+    stream.say({ room: Math.max(0, room), settlements, begun: this.isOld ? [] : begun, saidMs: this.#world.nowMs })
   }
 
   #sendHeartbeats(): void {
@@ -218,20 +222,13 @@ export class SimMember {
       if (record === undefined) return
       this.#pace.begin(record, nowMs)
       this.#observer.started(this, record)
-      this.#world.after(5 + this.#handlingMs(record.offset), () => this.#whenAwake(() => this.#handled(record)))
+      this.#world.after(5 + this.#options.handlingMs(record.offset), () => this.#whenAwake(() => this.#handled(record)))
     }
-  }
-
-  /** Mostly short. Behind a long one, records wait for a handler, and now and then several long ones follow each other. */
-  #handlingMs(offset: number): number {
-    const { random } = this.#world
-    if (offset % 40 > 33) return 2_000 + random.int(5_000)
-    return random.int(random.chance(0.03) ? (random.chance(0.3) ? 15_000 : 2_500) : 60)
   }
 
   #handled(record: HeldRecord): void {
     this.#pace.end(record, this.#world.nowMs)
-    const result = this.#observer.result()
+    const result = this.#options.result()
     const settled = this.#held.settle(record, result)
     if (settled === undefined) return
     if (result === 'done') this.#observer.succeeded(this, record)

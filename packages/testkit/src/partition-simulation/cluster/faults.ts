@@ -1,0 +1,88 @@
+/** What goes wrong with nodes and partitions. Each fault begins and leaves the cluster able to go on. */
+import { TOPIC_LIMITS } from '@millrace/topics/partitions'
+import { ignoreRefusal, type SimCluster } from './sim-cluster.ts'
+import type { SimNode } from './sim-node.ts'
+import type { SimPartition } from './sim-partition.ts'
+import type { SimReplica } from './sim-replica.ts'
+
+/** Right clocks differ by so much from the real time. */
+export const SKEW_MS = 1_000
+
+export type FaultName =
+  | 'deposed leader'
+  | 'crash'
+  | 'snapshot'
+  | 'stall'
+  | 'throttle'
+  | 'lost range'
+  | 'removed records'
+  | 'skewed clocks'
+  | 'wrong clock'
+
+export const FAULTS: Readonly<Record<FaultName, (cluster: SimCluster, partition: SimPartition) => unknown>> = {
+  'deposed leader': (cluster, partition) => partition.elect(otherThan(cluster, partition, partition.leader.process.id)),
+  crash: cluster => crash(cluster, cluster.world.random.pick(cluster.nodes)),
+  snapshot: sendSnapshot,
+  stall: ({ world }, partition) => {
+    partition.stalledUntilMs = world.nowMs + world.random.int(600)
+  },
+  throttle: ({ world }, partition) => {
+    partition.throttledUntilMs = world.nowMs + world.random.int(300)
+  },
+  'lost range': loseRange,
+  'removed records': removeRecords,
+  'skewed clocks': ({ world, nodes }) => {
+    for (const node of nodes) node.aheadMs = world.random.int(SKEW_MS / 2)
+  },
+  'wrong clock': setClocks,
+}
+
+function otherThan({ world }: SimCluster, { replicas }: SimPartition, node: number): SimReplica {
+  return world.random.pick([...replicas.values()].filter(({ process }) => process.id !== node))
+}
+
+/** The node starts again at once. @param losing a partition that it leads */
+async function crash(cluster: SimCluster, node: SimNode, losing?: SimPartition): Promise<void> {
+  node.process.crash()
+  const led = cluster.partitions.filter(({ leader }) => leader.process.id === node.id)
+  const started = led.map(partition => partition.elect(otherThan(cluster, partition, node.id), partition === losing))
+  await node.restart(cluster.partitions)
+  await started[losing === undefined ? 0 : led.indexOf(losing)]
+}
+
+async function sendSnapshot(cluster: SimCluster, partition: SimPartition): Promise<void> {
+  const { leader } = partition
+  const replica = otherThan(cluster, partition, leader.process.id)
+  if (leader.leading && replica.isFollower) await replica.restoreFrom(leader)
+}
+
+/** Entries pile up, and are damaged on all replicas before any has applied them. Often the log is trimmed right after that. */
+async function loseRange(cluster: SimCluster, partition: SimPartition): Promise<void> {
+  const { world, nodes } = cluster
+  const stallMs = world.random.int(600)
+  partition.stalledUntilMs = world.nowMs + stallMs
+  await world.sleep(stallMs)
+  await crash(cluster, nodes.find(({ process }) => process === partition.leader.process)!, partition)
+  if (world.random.chance(0.5)) await removeRecords(cluster, partition)
+  else await partition.leader.process.retention.look()
+}
+
+/** An operator removes the records so far, and retention has its next pass. */
+async function removeRecords(_: SimCluster, { leader }: SimPartition): Promise<void> {
+  await leader.replica.startLogAt(leader.replica.highWatermark).catch(ignoreRefusal)
+  await leader.process.retention.look()
+}
+
+/** At most one of them is wrong. */
+function setClocks({ world: { random }, nodes }: SimCluster): void {
+  const wrong = random.pick(nodes)
+  for (const node of nodes) {
+    const isWrong = node === wrong && random.chance(0.7)
+    const offMs = isWrong ? 20_000 + random.int(1_000_000) : random.int(SKEW_MS)
+    const aheadMs = random.chance(0.5) ? offMs : -offMs
+    // A node cannot tell a small change of its clock from one that runs a little fast, whatever it was before.
+    const movedMs = Math.abs(aheadMs - node.aheadMs)
+    const isUnseen = movedMs > 2 * SKEW_MS && movedMs <= TOPIC_LIMITS.clockSkewMaxMs + SKEW_MS
+    node.aheadMs = isUnseen ? aheadMs + Math.sign(aheadMs) * 3 * TOPIC_LIMITS.clockSkewMaxMs : aheadMs
+  }
+}

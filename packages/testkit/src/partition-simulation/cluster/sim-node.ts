@@ -1,0 +1,61 @@
+/** What a node keeps over restarts: its clock, which may be wrong, its catalogue and its files. */
+import { MemoryLogStore } from '@millrace/log-store/memory'
+import { CatalogueState, MemoryStateStore } from '@millrace/topics/partitions'
+import { BIRTH } from './frames.ts'
+import type { SimPartition } from './sim-partition.ts'
+import { type Peers, SimProcess } from './sim-process.ts'
+import { SimReplica } from './sim-replica.ts'
+import type { World } from './world.ts'
+
+const SEGMENT_BYTES_MAX = 1_000
+
+export class SimNode {
+  readonly id: number
+  readonly catalogue: CatalogueState = new CatalogueState(undefined, () => undefined)
+  /** How far its clock is ahead of the real time. */
+  aheadMs = 0
+  process: SimProcess
+  readonly #world: World
+  readonly #peers: Peers
+  readonly #logStore = new MemoryLogStore({ schedule: queueMicrotask, segmentBytesMax: SEGMENT_BYTES_MAX })
+  readonly #stateStore = new MemoryStateStore()
+
+  constructor(world: World, id: number, peers: Peers) {
+    this.#world = world
+    this.id = id
+    this.#peers = peers
+    this.process = new SimProcess(world, this, peers)
+  }
+
+  async create(partition: SimPartition): Promise<void> {
+    await this.#logStore.create(partition.group, { replicaId: this.id, base: BIRTH })
+    this.#open(partition)
+  }
+
+  /**
+   * Starts after a crash. A replica whose checkpoint is lost replays its log, or takes a snapshot if that was trimmed.
+   *
+   * @param partitions other nodes lead all of them
+   */
+  async restart(partitions: readonly SimPartition[]): Promise<void> {
+    const { random } = this.#world
+    this.process = new SimProcess(this.#world, this, this.#peers)
+    for (const partition of partitions) {
+      const isLost = random.chance(0.3)
+      if (isLost) await this.#stateStore.drop(partition.group)
+      const replica = this.#open(partition)
+      if (replica.machine.isStateMissing) await replica.restoreFrom(partition.leader)
+      else {
+        this.#world.count(replica.machine.restoredIndex === 0 ? 'starts from a log' : 'starts from a checkpoint')
+        replica.catchUp()
+      }
+    }
+  }
+
+  #open(partition: SimPartition): SimReplica {
+    const log = this.#logStore.groups().find(({ group }) => group === partition.group)!
+    const replica = new SimReplica(this.#world, partition, this.process, { log, stateStore: this.#stateStore })
+    partition.replicas.set(this.id, replica)
+    return replica
+  }
+}

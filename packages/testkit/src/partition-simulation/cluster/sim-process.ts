@@ -1,0 +1,168 @@
+/** A node from its start to its crash: the product's time, schedules, consumer groups and retention, wired as in a broker. */
+import type { Clock, GroupHandle, NodeEvent } from '@millrace/raft-node'
+import {
+  type AppendBatch,
+  type AppendDone,
+  type Appended,
+  type CatalogueState,
+  ClusterLevel,
+  ClusterTime,
+  ConsumerGroups,
+  type PartitionMachine,
+  PartitionReplica,
+  RecordAges,
+  Retention,
+  Schedules,
+  TOPIC_LIMITS,
+  WantedReplicas,
+} from '@millrace/topics/partitions'
+import { Violation } from '../../simulation/invariants/violation.ts'
+import type { SimReplica } from './sim-replica.ts'
+import { START_MS, type World } from './world.ts'
+
+export const TOPIC = 'orders'
+
+/** The machine on which a process runs. */
+interface Host {
+  readonly id: number
+  readonly aheadMs: number
+  readonly catalogue: CatalogueState
+}
+
+/** What a process needs of the other nodes. */
+export interface Peers {
+  callLeader<T>(partition: number, run: (leader: SimReplica) => Promise<T>): Promise<T>
+  /** How far the clocks of those that answer are ahead of this node's. */
+  skewsMs(node: Host): readonly number[]
+  /** Hears each time of day by which a partition goes. */
+  noteTime(timeMs: number): void
+}
+
+/** Warnings are normal while there are faults, unless they quote an error that nobody meant to throw. */
+const DEFECT = /\b(Type|Range|Reference|Invariant)Error\b/
+
+export function appendTo(
+  target: { append(batch: AppendBatch, done: AppendDone): void },
+  batch: AppendBatch,
+): Promise<Appended> {
+  return new Promise((stored, failed) => target.append(batch, { stored, failed }))
+}
+
+export class SimProcess {
+  readonly id: number
+  readonly level: ClusterLevel
+  readonly schedules: Schedules
+  readonly consumers: ConsumerGroups
+  readonly retention: Retention
+  /** Called when it crashes. */
+  readonly onCrash: Set<() => void> = new Set()
+  isUp = true
+  readonly #world: World
+  readonly #catalogue: CatalogueState
+  readonly #peers: Peers
+  readonly #clock: Pick<Clock, 'wallMs' | 'monotonicMs' | 'setTimer'>
+  readonly #time: ClusterTime
+  readonly #ages: RecordAges
+  readonly #replicas: PartitionReplica[] = []
+
+  constructor(world: World, host: Host, peers: Peers) {
+    this.id = host.id
+    this.#world = world
+    this.#catalogue = host.catalogue
+    this.#peers = peers
+    this.level = new ClusterLevel(() => host.catalogue.counters.featureLevel)
+    // As in a real process, the time of day has whole milliseconds and the monotonic clock has not.
+    const originMs = world.nowMs - world.random.fraction()
+    const clock = {
+      wallMs: () => START_MS + world.nowMs + host.aheadMs,
+      monotonicMs: () => world.nowMs - originMs,
+      setTimer: (delayMs: number, run: () => void) => this.#setTimer(delayMs, run),
+    }
+    const time = new ClusterTime(clock)
+    const log = (event: NodeEvent): void => this.#log(event)
+    this.#clock = clock
+    this.#time = time
+    this.#ages = new RecordAges(clock, undefined, log)
+    const common = {
+      clock,
+      log,
+      machine: { state: host.catalogue },
+      level: this.level,
+      hasSpace: () => true,
+      replicas: () => this.#replicas,
+    }
+    this.schedules = new Schedules({ ...common, time, recordsMax: TOPIC_LIMITS.scheduledRecordsMax })
+    this.schedules.appendTo = (_, partition, batch) => peers.callLeader(partition, to => appendTo(to.replica, batch))
+    // Nothing is proposed to the catalogue here.
+    this.consumers = new ConsumerGroups({ ...common, timeMs: () => time.wallMs(), proposals: undefined as never })
+    this.consumers.openKeys = (group, question) =>
+      peers.callLeader(question.partition, to => to.consumers.openKeys(group, question))
+    this.retention = this.#newRetention(host)
+    this.retention.start()
+  }
+
+  timeMs(): number {
+    const timeMs = this.#time.wallMs()
+    this.#peers.noteTime(timeMs)
+    return timeMs
+  }
+
+  open(partition: number, machine: PartitionMachine, handle: GroupHandle): PartitionReplica {
+    const replica = new PartitionReplica(TOPIC, partition, machine, handle, {
+      ages: this.#ages,
+      nowMs: this.#clock.monotonicMs,
+      timeMs: () => this.timeMs(),
+      level: this.level,
+      others: {
+        placesOf: topic => this.schedules.placesOfIds(topic),
+        ask: (_, question) => this.#peers.callLeader(question.partition, to => to.replica.findIds(question)),
+      },
+    })
+    this.#replicas.push(replica)
+    this.schedules.host(replica)
+    return replica
+  }
+
+  crash(): void {
+    this.isUp = false
+    for (const run of this.onCrash) run()
+  }
+
+  #newRetention(host: Host): Retention {
+    const topic = () => this.#catalogue.topic(TOPIC)!.info
+    return new Retention({
+      clock: this.#clock,
+      time: this.#time,
+      ages: this.#ages,
+      timing: { retentionIntervalMs: this.#world.random.between(2_000, 4_000) },
+      hasSpace: () => true,
+      peerSkewsMs: async () => this.#peers.skewsMs(host),
+      log: event => this.#log(event),
+      replicas: () => {
+        const wanted = new WantedReplicas(this.#catalogue, this.id, '')
+        return this.#replicas.map(replica => ({ plan: wanted.plans.get(replica.group)!, replica }))
+      },
+      groups: () => this.#replicas.map(({ group }) => group),
+      configOf: () => topic().config,
+      consumedBefore: replica => this.consumers.doneBefore(topic().id, replica),
+      beforeRemoval: (replica, offset) => this.consumers.beginBefore(topic().id, replica, offset),
+      beforeTrim: replica => this.schedules.host(replica).makeRoom(),
+    })
+  }
+
+  #setTimer(delayMs: number, run: () => void): { cancel(): void } {
+    let isCancelled = false
+    this.#world.after(Math.ceil(delayMs), () => this.isUp && !isCancelled && run())
+    return {
+      cancel: () => {
+        isCancelled = true
+      },
+    }
+  }
+
+  #log({ level, message }: NodeEvent): void {
+    if (!this.isUp) return
+    this.#world.trace?.(`node ${this.id}, ${level}: ${message}`)
+    if (level === 'error' || DEFECT.test(message)) this.#world.fail(new Violation('no node logs an error', message))
+  }
+}

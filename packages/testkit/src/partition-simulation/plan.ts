@@ -1,0 +1,182 @@
+/** What a seed draws: the cluster, its faults and its clients. With everything on at once no mechanism gets far. */
+import { CONSUMER_LIMITS } from '@millrace/topics/consumers'
+import { TOPIC_LIMITS, WORK_SIZES } from '@millrace/topics/partitions'
+import type { RandomStream } from '../simulation/base/random-stream.ts'
+import type { FaultName } from './cluster/faults.ts'
+import type { ClusterSettings, SimCluster } from './cluster/sim-cluster.ts'
+import { Appends } from './workloads/appends.ts'
+import { KafkaPositions } from './workloads/kafka-positions.ts'
+import { KeyedRecords } from './workloads/keyed-records.ts'
+import { Reminders } from './workloads/reminders.ts'
+import { Workers, type WorkersFault } from './workloads/workers.ts'
+import type { Workload } from './workloads/workload.ts'
+
+export const FOCUSES = ['appends', 'consumers', 'moved-keys', 'schedules', 'mixed'] as const
+
+/** What a run is mostly about. */
+export type Focus = (typeof FOCUSES)[number]
+
+export interface Plan extends ClusterSettings {
+  readonly faultsEndMs: number
+  /** One is drawn at a time, so a name that is there twice occurs twice as often. */
+  readonly faults: readonly FaultName[]
+  /** Between two faults, at most. */
+  readonly faultPauseMs: number
+  /** How many partitions are added each time, in the first half of the faults. */
+  readonly growths: readonly number[]
+  /** Limits of the product, and what they are in this run. */
+  readonly limits: readonly (readonly [limits: object, values: object])[]
+  readonly workloads: (cluster: SimCluster) => readonly Workload[]
+}
+
+/** Programs know new partitions after this time. */
+const SWITCH_MS = 2_000
+
+const LEADER_FAULTS: readonly FaultName[] = ['deposed leader', 'deposed leader', 'crash', 'snapshot']
+const MEMBER_FAULTS: readonly WorkersFault[] = ['blocked member', 'blocked member', 'ended member', 'ended member']
+
+export function drawPlan(focus: Focus, random: RandomStream): Plan {
+  const common = { level: random.pick([7, 8, 8]), retentionBytes: 0, lostAnswersShare: 0.05, growths: [] }
+  const plan = { ...common, limits: [], ...PLANS[focus](random) }
+  const sizes = random.chance(0.7) ? smallSizes(random) : {}
+  return { ...plan, limits: [...plan.limits, [WORK_SIZES, sizes], [TOPIC_LIMITS, { newPartitionsKnownMs: SWITCH_MS }]] }
+}
+
+type FocusPlan = Partial<Plan> & Pick<Plan, 'partitions' | 'faultsEndMs' | 'faults' | 'faultPauseMs' | 'workloads'>
+
+const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
+  appends(random) {
+    const faults = [...LEADER_FAULTS, ...some(random, ['stall', 'throttle', 'lost range', 'wrong clock'])]
+    const plan = { programs: random.between(2, 5), pauseMs: 200, hasRightClocks: !faults.includes('wrong clock') }
+    return {
+      partitions: random.between(1, 2),
+      growths: growths(random, random.int(3)),
+      retentionBytes: random.pick([0, 3_000]),
+      faults,
+      faultsEndMs: 10_000,
+      faultPauseMs: 1_500,
+      workloads: cluster => [new Appends(cluster, plan)],
+    }
+  },
+
+  consumers(random) {
+    const names = keyNames(random, random.between(2, 8))
+    // In every other run, one key has most of the records.
+    const busy = random.chance(0.5) ? Array.from({ length: 2 * names.length }, () => names[0]!) : []
+    const keys = [...names, ...busy, ...(random.chance(0.7) ? [null, null] : [])]
+    const operations = ['frozen member', 'seek', 'taken back', 'removed open records'] as const
+    const faults = [...MEMBER_FAULTS, 'broken connection', 'broken connection', ...some(random, operations)] as const
+    const failures = ['failed', 'failed', 'parked', 'returned'] as const
+    return {
+      partitions: 1,
+      faults: LEADER_FAULTS,
+      faultsEndMs: 40_000,
+      faultPauseMs: 5_000,
+      workloads: cluster => [
+        new KeyedRecords(cluster, { records: random.between(60, 160), keys: [keys], pauseMs: 300, isInTime: true }),
+        new Workers(cluster, {
+          members: 4,
+          faults,
+          faultPauseMs: 2_500,
+          failures,
+          hasSlowHandlers: true,
+          isOrderly: false,
+        }),
+      ],
+    }
+  },
+
+  'moved-keys'(random) {
+    const isOrderly = random.chance(0.6)
+    const keys = keyNames(random, random.between(2, 12)).map(key => [key])
+    const records = { records: random.between(60, 120), keys, pauseMs: random.pick([200, 800]), isInTime: isOrderly }
+    const faults = [...MEMBER_FAULTS, 'seek'] as const
+    const failures = ['failed', 'returned'] as const
+    return {
+      partitions: random.between(1, 2),
+      growths: growths(random, random.between(1, 3)),
+      // A program that waits for a lost answer appends to a former partition later than it may.
+      lostAnswersShare: isOrderly ? 0 : 0.05,
+      faults: isOrderly ? LEADER_FAULTS : [...LEADER_FAULTS, 'skewed clocks'],
+      faultsEndMs: 8_000,
+      faultPauseMs: 3_000,
+      workloads: cluster => [
+        new KeyedRecords(cluster, records),
+        new Workers(cluster, { members: 2, faults, faultPauseMs: 1_500, failures, hasSlowHandlers: false, isOrderly }),
+      ],
+    }
+  },
+
+  schedules(random) {
+    const others = some(random, ['stall', 'throttle', 'lost range', 'removed records'])
+    return {
+      partitions: random.between(1, 2),
+      growths: growths(random, random.int(3)),
+      retentionBytes: random.pick([1, 1, 3_000]),
+      lostAnswersShare: 0.15,
+      faults: [...LEADER_FAULTS, 'crash', 'wrong clock', 'wrong clock', ...others],
+      faultsEndMs: 30_000,
+      faultPauseMs: 2_000,
+      workloads: cluster => [new Reminders(cluster, { programs: random.between(1, 6), repeating: random.int(3) })],
+    }
+  },
+
+  mixed(random) {
+    const others = some(random, ['stall', 'throttle', 'lost range', 'removed records', 'wrong clock'])
+    const faults = [...MEMBER_FAULTS, 'broken connection', 'seek', 'taken back'] as const
+    const failures = ['failed', 'parked', 'returned'] as const
+    return {
+      partitions: random.between(1, 2),
+      growths: growths(random, random.int(2)),
+      retentionBytes: random.pick([0, 1, 5_000]),
+      limits: random.chance(0.5) ? [[CONSUMER_LIMITS, { openMax: 10, offsetsAheadMax: 40 }]] : [],
+      faults: [...LEADER_FAULTS, ...others],
+      faultsEndMs: 10_000,
+      faultPauseMs: 1_500,
+      workloads: cluster => [
+        new Appends(cluster, { programs: 2, pauseMs: 500, hasRightClocks: !others.includes('wrong clock') }),
+        new Reminders(cluster, { programs: 2, repeating: 1 }),
+        new Workers(cluster, {
+          members: 2,
+          faults,
+          faultPauseMs: 3_000,
+          failures,
+          hasSlowHandlers: false,
+          isOrderly: false,
+        }),
+        new KafkaPositions(cluster),
+      ],
+    }
+  },
+}
+
+/** Each is there in every other run. */
+function some<const T>(random: RandomStream, all: readonly T[]): readonly T[] {
+  return all.filter(() => random.chance(0.5))
+}
+
+function growths(random: RandomStream, times: number): readonly number[] {
+  return Array.from({ length: times }, () => random.between(1, 2))
+}
+
+function keyNames(random: RandomStream, count: number): readonly string[] {
+  return Array.from({ length: count }, () => `key${random.next()}`)
+}
+
+/** So that few records reach every limit. */
+function smallSizes(random: RandomStream): Record<keyof typeof WORK_SIZES, number> {
+  return {
+    pageRows: random.pick([4, 8]),
+    blockRows: 16,
+    usageMarkBytesMin: 200,
+    plannedRecords: random.pick([2, 6]),
+    entryRecords: 4,
+    largeRoom: 4,
+    scannedRecords: 3,
+    copiedRecords: 3,
+    leavingRecords: 3,
+    releasedRecords: 3,
+    repeatedRecords: 1,
+    pagesAtOnce: 2,
+  }
+}

@@ -1,0 +1,116 @@
+/** The stream of a member at the node that it takes for the leader: passes on what both say, as a broker does. */
+import type { HeldRecord } from '@millrace/client/member'
+import type { ConsumerGroupInfo, Credit, MemberMessage, Settlement } from '@millrace/topics/consumers'
+import type { MemberChannel } from '@millrace/topics/partitions'
+import { Violation } from '../../simulation/invariants/violation.ts'
+import { ignoreRefusal } from '../cluster/sim-cluster.ts'
+import type { SimReplica } from '../cluster/sim-replica.ts'
+import type { World } from '../cluster/world.ts'
+
+/** What a member says. */
+export interface Said {
+  readonly room: number
+  readonly settlements: readonly Settlement[]
+  /** What the member begins to handle. */
+  readonly begun: readonly HeldRecord[]
+  /** Comes back as a sign that it has arrived. */
+  readonly saidMs: number
+}
+
+/** The member's end of a stream. */
+export interface StreamClient {
+  readonly id: number
+  receive(stream: MemberStream, message: MemberMessage): void
+  answered(stream: MemberStream, saidMs: number): void
+  disconnected(stream: MemberStream): void
+}
+
+export class MemberStream {
+  readonly term: number
+  /** Whether the node has taken the member in, and whether it takes part still. */
+  hasJoined = false
+  isOpen = false
+  readonly #world: World
+  readonly #to: SimReplica
+  readonly #group: ConsumerGroupInfo
+  readonly #client: StreamClient
+  readonly #channel: MemberChannel
+  /** What the member has called done, by fence and offset. */
+  readonly #done = new Set<string>()
+  readonly #end = (): void => {
+    this.#shut()
+    this.#world.send(this.#channel, () => this.#client.disconnected(this))
+  }
+
+  constructor(world: World, to: SimReplica, group: ConsumerGroupInfo, client: StreamClient, credit: Credit) {
+    this.#world = world
+    this.#to = to
+    this.term = to.term
+    this.#group = group
+    this.#client = client
+    this.#channel = { member: client.id, credit, send: message => this.#send(message), end: this.#end }
+  }
+
+  /** @param fences the hand-outs that the member holds */
+  join(fences: readonly number[]): void {
+    this.#world.send(this, () => {
+      if (this.#to.term !== this.term) return this.#end()
+      try {
+        if (!this.#to.leading) return this.#end()
+        this.#to.consumers.join(this.#group, this.#channel, 0, fences)
+      } catch (error) {
+        ignoreRefusal(error)
+        return this.#end()
+      }
+      this.hasJoined = true
+      this.isOpen = true
+      this.#to.process.onCrash.add(this.#end)
+    })
+  }
+
+  say({ room, settlements, begun, saidMs }: Said): void {
+    this.#world.send(this, () => {
+      if (!this.isOpen) return
+      const { consumers } = this.#to
+      const { member, credit } = this.#channel
+      const { id } = this.#group
+      for (const { fence, offsets, outcome } of settlements)
+        if (outcome === 'done') for (const offset of offsets) this.#done.add(`${fence}/${offset}`)
+      consumers.noteActivity(id, member)
+      credit.left = room
+      for (const { fence, offset } of begun) consumers.begun(id, member, fence, [offset])
+      consumers.settle(id, member, settlements)
+      this.#world.send(this.#channel, () => this.#client.answered(this, saidMs))
+    })
+  }
+
+  /** The node learns that the member is gone, after all that it has said. */
+  leave(hasLeft: boolean): void {
+    this.#world.send(this, () => this.break(hasLeft))
+  }
+
+  /** The node learns it at once, and what is on its way there is lost. */
+  break(hasLeft = false): void {
+    if (!this.isOpen) return
+    this.#shut()
+    this.#to.consumers.leave(this.#group.id, this.#channel, hasLeft)
+  }
+
+  #shut(): void {
+    this.isOpen = false
+    this.#to.process.onCrash.delete(this.#end)
+  }
+
+  #send(message: MemberMessage): void {
+    if (message.type === 'ended' && message.as === 'settled') this.#checkSettled(message.fence, message.offsets)
+    this.#world.send(this.#channel, () => this.#client.receive(this, message))
+  }
+
+  #checkSettled(fence: number, offsets: readonly number[]): void {
+    const { partition } = this.#to
+    if (partition.leader !== this.#to) return
+    const state = partition.state.consumers.get(this.#group.id)
+    const open = offsets.find(offset => this.#done.has(`${fence}/${offset}`) && !state?.isSettled(offset))
+    if (open !== undefined) this.#world.fail(new Violation('what a member is told is settled is so', `record ${open}`))
+  }
+}

@@ -1,0 +1,153 @@
+/**
+ * A consumer group with members in every partition. They block, crash, leave and lose their connections, and their handlers
+ * fail. An operator seeks, takes records back and releases parked ones. Once faults are over, every record must get settled.
+ */
+import type { HandledAs } from '@millrace/client/member'
+import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
+import { GroupChecks } from '../checks/group-checks.ts'
+import { MovedKeyChecks } from '../checks/moved-key-checks.ts'
+import { ignoreRefusal, type SimCluster } from '../cluster/sim-cluster.ts'
+import type { SimPartition } from '../cluster/sim-partition.ts'
+import type { SimReplica } from '../cluster/sim-replica.ts'
+import { Member } from './member.ts'
+import type { Workload } from './workload.ts'
+
+export type WorkersFault =
+  | 'blocked member'
+  | 'frozen member'
+  | 'ended member'
+  | 'broken connection'
+  | 'seek'
+  | 'taken back'
+  | 'removed open records'
+
+export interface WorkersPlan {
+  /** In a partition, at most. */
+  readonly members: number
+  /** One is drawn at a time, so a name that is there twice occurs twice as often. */
+  readonly faults: readonly WorkersFault[]
+  readonly faultPauseMs: number
+  /** How handlers end that do not succeed. */
+  readonly failures: readonly HandledAs[]
+  /** Whether some handlers take seconds. Then no record may wait behind them while another handler is idle. */
+  readonly hasSlowHandlers: boolean
+  /** As for {@link MovedKeyChecks}. */
+  readonly isOrderly: boolean
+}
+
+const SETTINGS = { attemptsMax: 1_000, backoffMinMs: 20, backoffMaxMs: 200, deathsMax: 3, isPaused: false }
+const IDLE_CHECK_MS = 400
+const RELEASE_MS = 2_000
+
+export class Workers implements Workload {
+  readonly #cluster: SimCluster
+  readonly #plan: WorkersPlan
+  readonly #group: ConsumerGroupInfo
+  /** By partition. */
+  readonly #checks: GroupChecks[] = []
+  #members = 0
+  /** For each partition the records that have to be settled. Records that repeat go on coming after them. */
+  #ends: readonly number[] | undefined
+
+  constructor(cluster: SimCluster, plan: WorkersPlan) {
+    const { world } = cluster
+    this.#cluster = cluster
+    this.#plan = plan
+    this.#group = cluster.createGroup({ name: 'workers', order: 'key', ...SETTINGS })
+    new MovedKeyChecks(cluster, this.#group.id, plan.isOrderly)
+    cluster.onPartition.push(partition => this.#begin(partition))
+    cluster.onCommitted.push(committed => this.#checks[committed.partition.number]!.committed(committed))
+    world.repeat(plan.faultPauseMs, () => world.hasFaults && this.#injectFault(world.random.pick(plan.faults)))
+  }
+
+  unfinished(): string | undefined {
+    this.#ends ??= this.#cluster.partitions.map(({ records }) => records.length)
+    for (const [partition, { state, members }] of this.#checks.entries()) {
+      if (state === undefined) return `the group has not begun in partition ${partition}`
+      const open = Array.from({ length: this.#ends[partition]! }).findIndex((_, offset) => !state.isSettled(offset))
+      if (open >= 0) return `record ${open} of partition ${partition} is not settled`
+      // One that was given up finds out when it goes on.
+      if ([...members.values()].some(({ isUp, isAwake }) => isUp && !isAwake)) return 'a member is blocked'
+    }
+    return undefined
+  }
+
+  #begin(partition: SimPartition): void {
+    const { world } = this.#cluster
+    const checks = new GroupChecks(world, partition, this.#group)
+    this.#checks.push(checks)
+    for (let i = world.random.between(1, this.#plan.members); i > 0; i--) this.#addMember(partition)
+    if (this.#plan.hasSlowHandlers) world.repeat(IDLE_CHECK_MS, () => checks.checkIdle())
+    world.repeat(RELEASE_MS, () => {
+      const parked = [...(checks.state?.listed ?? [])].filter(([, { dueMs }]) => dueMs === undefined)
+      const offsets = parked.map(([offset]) => offset).sort((a, b) => a - b)
+      if (offsets.length > 0)
+        this.#operate(partition, to => to.consumers.release(this.#group, { offsets, drop: false }))
+    })
+  }
+
+  #addMember(partition: SimPartition): void {
+    const { world } = this.#cluster
+    const observer = this.#checks[partition.number]!
+    const member = new Member(world, ++this.#members, {
+      group: this.#group,
+      observer,
+      leader: () => this.#cluster.addressed(partition),
+      handlingMs: offset => this.#handlingMs(offset),
+      result: () => (world.hasFaults && world.random.chance(0.15) ? world.random.pick(this.#plan.failures) : 'done'),
+    })
+    observer.members.set(member.id, member)
+  }
+
+  /** Mostly short. Behind a long one, records wait for a handler, and now and then several long ones follow each other. */
+  #handlingMs(offset: number): number {
+    const { random, hasFaults } = this.#cluster.world
+    if (!hasFaults) return random.int(60)
+    if (!this.#plan.hasSlowHandlers) return random.int(random.chance(0.05) ? 2_000 : 60)
+    if (offset % 40 > 33) return 2_000 + random.int(5_000)
+    return random.int(random.chance(0.03) ? (random.chance(0.3) ? 15_000 : 2_500) : 60)
+  }
+
+  #operate({ number }: SimPartition, run: (replica: SimReplica) => Promise<unknown>): void {
+    this.#cluster.call(number, run).catch(ignoreRefusal)
+  }
+
+  #injectFault(fault: WorkersFault): void {
+    const { world, partitions } = this.#cluster
+    const { random } = world
+    const partition = random.pick(partitions)
+    const { members, robbedMs, state } = this.#checks[partition.number]!
+    const member = random.pick([...members.values()].filter(({ isUp }) => isUp))
+    world.trace?.(`${fault}: partition ${partition.number}, member ${member.id}`)
+    const faults: Record<WorkersFault, () => void> = {
+      'blocked member': () => member.block(50 + random.int(5_000)),
+      'frozen member': () => member.block(random.chance(0.3) ? 50_000 : 5_000),
+      'ended member': () => {
+        member.end(random.chance(0.5))
+        this.#addMember(partition)
+      },
+      'broken connection': () => member.breakConnection(random.chance(0.3) ? 20_000 : 100),
+      seek: () => this.#seek(random.chance(0.5) ? partitions : [partition]),
+      'taken back': () =>
+        this.#operate(partition, to => {
+          robbedMs.set(member.id, world.nowMs)
+          return to.consumers.takeBack(this.#group, { member: member.id })
+        }),
+      'removed open records': () =>
+        this.#operate(partition, ({ replica }) =>
+          replica.startLogAt(Math.min(replica.highWatermark, (state?.cursor ?? 0) + random.int(4))),
+        ),
+    }
+    faults[fault]()
+  }
+
+  /** Partitions are moved one by one. */
+  #seek(partitions: readonly SimPartition[]): void {
+    const { world } = this.#cluster
+    const toStart = world.random.chance(0.4)
+    for (const partition of partitions) {
+      const offset = toStart ? 0 : world.random.int(partition.records.length + 1)
+      world.after(world.random.int(300), () => this.#operate(partition, to => to.consumers.seek(this.#group, offset)))
+    }
+  }
+}

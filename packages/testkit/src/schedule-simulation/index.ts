@@ -1,1 +1,0 @@
-export { type ScheduleRun, simulateSchedules } from './simulate-schedules.ts'
