@@ -120,6 +120,8 @@ export interface GroupStatus {
   readonly state?: StateRepair
   /** Why this replica no longer takes part; absent while it does. */
   readonly halted?: string
+  /** It has ended in good order, and `halted` names no failure. Absent otherwise. */
+  readonly isClosed?: true
   /** Absent while entries are applied. */
   readonly applyFailure?: ApplyFailure
   readonly followers: readonly {

@@ -80,6 +80,7 @@ export class GroupReplica {
   #configuration: GroupConfiguration
   #configurationIndex: LogIndex
   #halted: string | undefined
+  #isClosed = false
 
   /** Each part may use those that are built before it at once, and the others once this returns. */
   constructor({ services, turns, ticking, log, machine, opening }: GroupReplicaOptions) {
@@ -116,6 +117,11 @@ export class GroupReplica {
   /** Why the replica takes no part any more; undefined while it does. */
   get halted(): string | undefined {
     return this.#halted
+  }
+
+  /** It takes no part any more, and nothing has failed. */
+  get isClosed(): boolean {
+    return this.#isClosed
   }
 
   get configuration(): GroupConfiguration {
@@ -345,6 +351,7 @@ export class GroupReplica {
   /** Ends the replica in good order. */
   close(reason: string): void {
     if (this.#halted !== undefined) return
+    this.#isClosed = true
     this.#end(reason, true, new MillraceError('SHUTTING_DOWN', `group ${this.group}: ${reason}`))
     this.observers.notify({ type: 'closed' })
   }

@@ -65,6 +65,7 @@ export class RaftGroupHandle implements GroupHandle {
       configurationIndex: replica.configurationIndex,
       membersFinal: halted === undefined && core.configurationFinal,
       ...(halted === undefined ? {} : { halted }),
+      ...(replica.isClosed && { isClosed: true }),
       ...(applyFailure && { applyFailure }),
       ...(damage && { damage }),
       ...(state && { state }),

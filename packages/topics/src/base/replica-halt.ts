@@ -11,12 +11,12 @@ export interface ReplicaHalt {
 
 /**
  * @param name of the partition, such as `orders/3`
- * @returns undefined where the replica has not halted
+ * @returns undefined where the replica has not halted, or is closed
  */
 export function haltOf(handle: Pick<GroupHandle, 'status'>, name: string): ReplicaHalt | undefined {
-  const { halted, applyFailure, configuration, replica, role, leaderNode, term } = handle.status()
+  const { halted, isClosed, applyFailure, configuration, replica, role, leaderNode, term } = handle.status()
   const reason = halted ?? (applyFailure && `entry ${applyFailure.index} cannot be applied: ${applyFailure.reason}`)
-  if (reason === undefined) return undefined
+  if (reason === undefined || isClosed) return undefined
   const serves = halted === undefined
   const isEverywhere = serves ? applyFailure?.isEverywhere : configuration.voters.every(voter => voter === replica)
   if (isEverywhere) return { refusal: new MillraceError('PARTITION_HALTED', `${name} has halted: ${reason}`), serves }
