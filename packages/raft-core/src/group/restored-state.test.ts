@@ -66,6 +66,14 @@ function applyToHole(replica: TestReplica): void {
 }
 
 describe('a replica whose state is missing', () => {
+  it('ends its campaign when the state is lost, and begins none', () => {
+    const replica = loaded()
+    replica.step({ type: 'campaign' })
+    expect(replica.group.status().role).toBe('candidate')
+    replica.step({ type: 'stateLost' })
+    expect(campaigns(replica)).toBe(false)
+  })
+
   it('never campaigns: neither after a timeout, nor on evidence, nor for a transfer', () => {
     const replica = withoutState()
     expect(campaigns(replica)).toBe(false)

@@ -8,6 +8,12 @@ import type { RestoredState } from '../interface/input.ts'
 import type { GroupState } from './group-state.ts'
 import { configurationOutsideLog, leaveJointWhenApplied } from './membership.ts'
 import { commitTo } from './replication.ts'
+import { becomeFollower } from './roles.ts'
+
+export function handleStateLost<P>(s: GroupState<P>): void {
+  s.stateMissing = true
+  if (s.role !== 'follower') becomeFollower(s, s.term, NONE)
+}
 
 export function handleStateRestored<P>(s: GroupState<P>, state: RestoredState): void {
   s.stateMissing = false

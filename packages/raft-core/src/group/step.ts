@@ -22,7 +22,7 @@ import { applyConfigEntry } from './membership.ts'
 import { dropped, handleForwarded, propose, proposeConfigChange } from './proposals.ts'
 import { handleReadResponse, requestRead } from './reads.ts'
 import { draftsOf } from './replication.ts'
-import { handleStateRestored } from './restored-state.ts'
+import { handleStateLost, handleStateRestored } from './restored-state.ts'
 import { becomeFollower } from './roles.ts'
 import {
   handleCompacted,
@@ -103,6 +103,9 @@ function stepNotice<P>(s: GroupState<P>, input: Exclude<Input<P>, { type: Answer
       break
     case 'holeFilled':
       handleHoleFilled(s, input)
+      break
+    case 'stateLost':
+      handleStateLost(s)
       break
     case 'stateRestored':
       handleStateRestored(s, input.state)

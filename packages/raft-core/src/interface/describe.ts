@@ -171,6 +171,7 @@ export function describeInput(input: Input): string {
     case 'campaign':
     case 'leaseReads':
     case 'forgetLeader':
+    case 'stateLost':
     case 'stepDown':
       return input.type
   }

@@ -51,6 +51,8 @@ export type Input<P = unknown> =
       readonly terms: readonly TermRun[]
       readonly configurations: readonly Entry<P>[]
     }
+  /** The state of the state machine is unusable until `stateRestored`. A leader or a candidate becomes a follower. */
+  | { readonly type: 'stateLost' }
   /** The state of the state machine was replaced, but not the log. */
   | { readonly type: 'stateRestored'; readonly state: RestoredState }
   /** The leader steps down, because it lacks entries that it cannot get. Another replica may have them. */

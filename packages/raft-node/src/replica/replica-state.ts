@@ -125,6 +125,10 @@ export class ReplicaState {
         },
         async () => undefined,
       )
+    } catch (error) {
+      // As a leader it would never accept a proposal, and keep others from leading.
+      if (!applier.replacing) this.#replica.inbox.input({ type: 'stateLost' })
+      throw error
     } finally {
       this.#held.drop()
     }
