@@ -24,7 +24,10 @@ export interface StateView {
 export interface MachineSnapshots {
   readonly kind: 'applied' | 'base'
   readonly store: SnapshotStore
-  /** Makes a view, synchronously, between two batches of entries. */
+  /**
+   * Makes a view, synchronously, between two batches of entries. After `apply` has failed, it is of an earlier state, at least
+   * that of the newest checkpoint.
+   */
   view(): StateView
   /**
    * Replaces the state by the content of a view. Durable, or sure to be read from the store's newest snapshot at the next

@@ -34,6 +34,7 @@ export abstract class CheckpointedMachine implements StateMachine {
   readonly group: number
   readonly snapshots?: MachineSnapshots
   readonly #name: string
+  readonly #stateStore: StateStore
   readonly #checkpoints: CheckpointWriter
   #applied: AppliedPosition
   #nextIndex: number
@@ -51,6 +52,7 @@ export abstract class CheckpointedMachine implements StateMachine {
     }
     this.group = group
     this.#name = name
+    this.#stateStore = stateStore
     this.#applied = stored?.applied ?? { index: 0, term: 0 }
     // The log of a joining replica has no base yet. It may be sent the snapshot of a new group, whose state is empty.
     this.#nextIndex = (stored?.applied.index ?? Math.max(base.index, BIRTH_INDEX)) + 1
@@ -151,10 +153,11 @@ export abstract class CheckpointedMachine implements StateMachine {
     if (this.#isApplying) throw new InvariantError(`${this.#name}: entry ${this.#nextIndex} was not applied as a whole`)
   }
 
+  /** After a frame that could not be applied, the checkpoint is the newest whole state. The log continues it. */
   #view(): StateView {
-    this.#assertWhole()
-    const applied = this.#applied
-    const entries = this.stateEntries()
+    const stored = this.#isApplying ? this.#stateStore.load(this.group) : undefined
+    if (stored === undefined) this.#assertWhole()
+    const { applied, entries } = stored ?? { applied: this.#applied, entries: this.stateEntries() }
     return { applied, content: () => encodeStateSnapshot(applied, entries), release: () => undefined }
   }
 

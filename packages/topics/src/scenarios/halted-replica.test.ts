@@ -1,6 +1,7 @@
 /** Replicas with a planted defect: they cannot apply the records that contain `poison`. */
 import { crc32, type Frame, framePayload } from '@millrace/record'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { notLeading } from '../base/proposal-errors.ts'
 import { MemoryStateStore } from '../checkpoints/memory-state-store.ts'
 import { PartitionMachine } from '../partition/partition-machine.ts'
 import type { PartitionReplica } from '../partition/partition-replica.ts'
@@ -101,6 +102,42 @@ test('replicas that get no state vote and store, and their leader hands over to 
   await until(() => replica(3).leading)
   expect(await answerOf(3, 'after')).toMatchObject({ baseOffset: 2 })
   await until(() => running().every(({ handle }) => handle.log.end.nextOffset === 3))
+})
+
+test('a replica whose state was lost in the attempt to take another one is not elected', async () => {
+  defective = [1]
+  vi.spyOn(replica(1).machine.snapshots!, 'restore').mockRejectedValue(new Error('an unknown format'))
+  await answerOf(1, 'poison')
+  await until(() => replica(1).handle.status().state?.missing)
+  const leader = await until(() => running().find(({ leading }) => leading))
+  leader.handle.transferLeadership(1)
+  const answers = cluster.appendUntilStored('t', 0, batchOf('after'))
+  await until(() => replica(1).handle.log.end.nextOffset === 3)
+  expect(await answers).toMatchObject({ baseOffset: 2 })
+})
+
+test('a leader that has halted still brings a replica level whose entries are trimmed', async () => {
+  cluster.kill(3)
+  await cluster.append('t', 0, batchOf('trimmed'))
+  await replica(1).startLogAt(2)
+  await replica(1).trimLog()
+  expect(replica(1).handle.log.base.nextOffset).toBe(2)
+  await haltAll('poison')
+  await cluster.start(3)
+  await until(() => running().length === 3 && running().every(({ halt }) => halt !== undefined))
+  await giveUp(true)
+  await until(() => running().every(({ highWatermark }) => highWatermark === 3))
+})
+
+test('a single replica that is closed has not halted', async () => {
+  const config = { replication: 1 }
+  const { topic } = await cluster.onLeader(topics => topics.create({ name: 'one', config, ifNotExists: true }))
+  await cluster.opened(topic)
+  const { handle } = cluster.leader('one', 0) as PartitionReplica
+  const closed = new Promise(resolve => handle.observe(({ type }) => type === 'closed' && resolve(type)))
+  await cluster.onLeader(topics => topics.delete('one'))
+  await closed
+  expect(notLeading(handle, 'one/0').code).toBe('NO_LEADER')
 })
 
 test('once no replica can go on, each says so with the reason, and serves what lies before', async () => {
