@@ -18,6 +18,8 @@ const HALTED = { code: 'PARTITION_HALTED', message: expect.stringMatching(REASON
 
 /** It belongs to partition 0. */
 const KEY = 'c'
+/** It belongs to partition 1. */
+const OTHER_KEY = 'a'
 
 type Applying = { applyFrame(frame: { bytes: Uint8Array }): unknown }
 
@@ -111,8 +113,12 @@ test('so are callers over HTTP, who still get the jobs of other partitions', asy
     const read = await (await fetch(`${topic}/records?from=earliest&partition=0`)).text()
     expect(read).toMatch(/before[\s\S]*PARTITION_HALTED/)
   }
+  const take = `${urls[0]}/v1/topics/jobs/groups/workers/take`
   await jobs.append({ partition: 1, value: 'elsewhere' })
-  expect(await post(`${urls[0]}/v1/topics/jobs/groups/workers/take`, {})).toMatchObject({ text: /elsewhere/ })
+  expect((await post(take, {})).text).toContain('elsewhere')
+  const waiting = post(`${take}?waitMs=30000`, {})
+  await jobs.schedule({ key: OTHER_KEY, value: 'later', delayMs: 3_000 })
+  expect((await waiting).text).toContain('later')
 })
 
 test('Kafka clients read what lies before the entry, and their appends fail', async () => {

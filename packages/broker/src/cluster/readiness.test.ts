@@ -6,7 +6,7 @@ const topics = {
   catalogue: { leaderNode: 2 },
   waitCatalogue: async () => undefined,
   list: () => [{ name: 'scratch', partitions: [{ partition: 0, group: 1, replicas: [{ node: 1 }] }] }],
-  replicas: () => [{ topic: 'scratch', partition: 0, handle: { group: 1, leaderNode: 0 } }],
+  replicas: () => [{ topic: 'scratch', partition: 0, handle: { group: 1, leaderNode: 0, status: () => ({}) } }],
 } as unknown as Topics
 
 const clock = vi.hoisted(() => ({ nowMs: 0 }))

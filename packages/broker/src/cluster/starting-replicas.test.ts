@@ -6,6 +6,7 @@ import { StartingReplicas } from './starting-replicas.ts'
 interface FakeReplica {
   leaderNode: number
   leading?: boolean
+  applyFailure?: { isEverywhere: boolean }
   applied: number
   /** What its leader has committed. */
   committed: number
@@ -24,7 +25,7 @@ const topics = {
   ],
   replicas: () =>
     [...replicas].map(([group, replica]) => {
-      const status = () => ({ applied: replica.applied, lastIndex: replica.applied })
+      const status = () => ({ ...replica, lastIndex: replica.applied })
       const { leaderNode, leading = false } = replica
       const handle = { group, leaderNode, leading, status, readIndex: async () => replica.committed }
       return { topic: 'orders', partition: group - 1, handle: handle as unknown as GroupHandle, highWatermark: 0 }
@@ -50,6 +51,17 @@ test('does not wait for replicas that lead', () => {
   for (const replica of replicas.values()) Object.assign(replica, { leaderNode: 1, leading: true })
   starting.look(nowMs)
   expect(starting.areLevel).toBe(true)
+})
+
+test('does not wait for a partition that has halted, and names it', async () => {
+  const applyFailure = { isEverywhere: false }
+  Object.assign(replicas.get(2)!, { committed: 900, applyFailure })
+  await look()
+  expect(starting.waiting(nowMs)).toHaveLength(1)
+  applyFailure.isEverywhere = true
+  await look()
+  expect(starting.waiting(nowMs)).toEqual([])
+  expect(starting.givenUp(nowMs)).toEqual([{ topic: 'orders', partition: 1, what: 'has halted' }])
 })
 
 test('waits until each replica has what its leader had committed', async () => {

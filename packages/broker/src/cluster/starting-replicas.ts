@@ -1,7 +1,7 @@
 /**
  * The replicas with which a node starts, and which of them have not been level with their leader since. Whoever replaces
  * nodes one by one must not go on before that. But a replica that makes no progress is given up after a while: its
- * partition may have lost its majority, and the node serves all others.
+ * partition may have lost its majority, and the node serves all others. One whose partition has halted is given up at once.
  */
 import type { Topics } from '@millrace/topics'
 
@@ -74,6 +74,7 @@ export class StartingReplicas {
       // A leader that serves is level with itself.
       if (!placed.has(group) || handle?.leading === true) this.#left.delete(group)
       else if (handle === undefined) note(replica, 'is not open yet', open.size, nowMs)
+      else if (handle.status().applyFailure?.isEverywhere) giveUp(replica, 'has halted')
       else if (handle.leaderNode === 0) note(replica, NO_LEADER, replica.progress, nowMs)
       else {
         const { applied, lastIndex, receiving } = handle.status()
@@ -105,6 +106,11 @@ export class StartingReplicas {
   #troubles(isMeant: (replica: StartingReplica) => boolean): readonly PartitionTrouble[] {
     return [...this.#left.values()].filter(isMeant).map(({ trouble }) => trouble)
   }
+}
+
+function giveUp(replica: StartingReplica, what: string): void {
+  replica.trouble = { ...replica.trouble, what }
+  replica.progressAtMs = Number.NEGATIVE_INFINITY
 }
 
 function note(replica: StartingReplica, what: string, progress: number, nowMs: number): void {

@@ -198,7 +198,8 @@ class ClusterTake {
 
   #failed(node: number, member: number, error: MillraceError): void {
     if (error.outcome === 'unknown') void returnAllOf(this.#context, this.#request, member)
-    if (ERRORS[error.code].otherNodeMayHelp) {
+    // A partition that has halted does not end the wait for the others.
+    if (ERRORS[error.code].otherNodeMayHelp || error.code === 'PARTITION_HALTED') {
       this.#troubles.set(node, error)
       return
     }

@@ -179,7 +179,10 @@ test('records that a group has not done are removed only by force', async () => 
   await append('a')
   await take(0)
   const trim = (query = '') => call(1, `/jobs/records?partition=0&before=1${query}`, undefined, 'DELETE')
-  expect(await trim()).toMatchObject({ status: 409, error: { code: 'GROUP_BEHIND', message: /billing \(1 records\)/ } })
+  expect(await trim()).toMatchObject({
+    status: 409,
+    error: { code: 'GROUP_BEHIND', message: expect.stringContaining('billing (1 records)') },
+  })
   expect(await trim('&force=true')).toMatchObject({ status: 200, logStartOffset: 1 })
   expect(await trim()).toMatchObject({ status: 200 })
 })
