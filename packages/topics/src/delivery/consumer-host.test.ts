@@ -5,6 +5,7 @@ import type { MemberMessage } from '../consumers/leader/group-leader.ts'
 import { KeyPlaces } from '../consumers/leader/key-places.ts'
 import type { KeyAnswer, KeyQuestion } from '../consumers/leader/moved-keys.ts'
 import type { ConsumerGroupInfo } from '../consumers/state/consumer-group-info.ts'
+import { ConsumerGroupState } from '../consumers/state/consumer-group-state.ts'
 import { CONSUMER_LIMITS } from '../consumers/state/consumer-limits.ts'
 import { batch, PartitionFixture } from '../testing/partition-fixture.ts'
 import type { MemberChannel } from './active-group.ts'
@@ -137,6 +138,26 @@ test('a change of a group without members is answered, although keys of a backlo
   await settle()
   expect(done).toHaveBeenCalledOnce()
   expect(host.state(GROUP.id)?.cursor).toBe(0)
+})
+
+test('after an entry that contradicts the groups, calls have an answer and members begin again', async () => {
+  append('a', 'b')
+  await settle()
+  const first = new Member(1, 0)
+  host.join(GROUP, first, 0, [])
+  await settle()
+  using _defect = vi.spyOn(ConsumerGroupState.prototype, 'apply').mockImplementationOnce(() => {
+    throw new TypeError('undefined is not a function')
+  })
+  const failed = vi.fn()
+  host.seek(GROUP, 1).catch(failed)
+  await settle()
+  expect(failed).toHaveBeenCalledWith(expect.objectContaining({ outcome: 'unknown' }))
+  expect(first.end).toHaveBeenCalledWith(expect.objectContaining({ code: 'LEADER_STARTING' }))
+  const again = new Member(1, 10)
+  host.join(GROUP, again, 0, [])
+  await settle()
+  expect(again.take()).toEqual([0, 1])
 })
 
 test('a group begins to read at its start, and new records join the disk write of their append', async () => {
