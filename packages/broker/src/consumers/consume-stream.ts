@@ -142,6 +142,8 @@ class MemberStream {
   readonly #links = new Map<number, PartitionLink>()
   #queue: { readonly partition: number; readonly term: number; readonly message: Message }[] = []
   readonly #withdrawn: number[] = []
+  /** Records that the member still expects. More than its credit while hand-outs are on their way. */
+  #expected = 0
   #pong = 0n
   #hasLeft = false
   #isOver = false
@@ -201,6 +203,8 @@ class MemberStream {
   left(partition: number, error: MillraceError): void {
     const link = this.#links.get(partition)
     this.#links.delete(partition)
+    // What was planned there never comes, and the member would keep its room for it. It gives back what is too much.
+    if (link !== undefined) this.credit.left = Math.max(this.credit.left, this.#expected)
     this.#queue.push({ partition, term: link?.partition.term ?? 0, message: { type: 'left', error } })
     this.#changed.notify()
   }
@@ -230,9 +234,11 @@ class MemberStream {
       this.#links.get(settled.partition)?.host.settle(group, this.member, [settlementOf(settled)])
     if (request.urgent) for (const link of this.#links.values()) link.host.commitNow(group)
     this.credit.left += request.grant
+    this.#expected += request.grant
     if (request.withdraw > 0) {
       const given = Math.min(request.withdraw, this.credit.left)
       this.credit.left -= given
+      this.#expected = Math.max(0, this.#expected - given)
       this.#withdrawn.push(given)
     }
     if (request.grant > 0) for (const link of this.#links.values()) link.host.wake(group)
@@ -285,6 +291,7 @@ class MemberStream {
         continue
       }
       for await (const part of this.#records(partition, message.handOut)) {
+        this.#expected = Math.max(0, this.#expected - countOffsets(part.offsets))
         events.push(create(ConsumeEventSchema, { ...head, event: { case: 'handedOut', value: part } }))
         if (!part.more) continue
         yield create(ConsumeResponseSchema, { events })
@@ -306,8 +313,10 @@ class MemberStream {
   async *#records(number: number, handOut: HandOut) {
     const link = this.#links.get(number)
     if (link === undefined) return
-    const removed = (offsets: readonly number[]): void =>
+    const removed = (offsets: readonly number[]): void => {
+      this.credit.left += offsets.length
       link.host.settle(this.#group.id, this.member, [{ fence: handOut.fence, offsets, outcome: 'returned' }])
+    }
     try {
       yield* handedOutParts(link.partition, handOut, removed)
     } catch (error) {
