@@ -132,7 +132,15 @@ test('Kafka clients read what lies before the entry, and their appends fail', as
   await admin.disconnect()
 })
 
-test('cluster status, the console and the metrics name it', async () => {
+test('cluster status, descriptions, the console and the metrics name it', async () => {
+  expect((await millrace('groups', 'describe', 'jobs', 'workers')).stdout).toMatch(REASON)
+  const withReplica = urls[replicas().findIndex(replica => replica !== undefined)]!
+  expect((await millrace('topics', 'describe', 'jobs', '--url', withReplica)).stdout).toMatch(REASON)
+  for (const url of urls) {
+    await using other = connect(url)
+    const { partitions } = await other.topics.describe('jobs')
+    expect(partitions.map(({ haltReason }) => haltReason)).toEqual([HALTED.message, undefined])
+  }
   const status = await millrace('cluster', 'status')
   expect(status.stdout).toMatch(REASON)
   expect(status.stdout).toContain('millrace cluster lost-range jobs 0')

@@ -20,6 +20,7 @@ export function topicMessage(topics: Topics, info: TopicInfo): Topic {
         logStartOffset: BigInt(here?.logStartOffset ?? 0),
         highWatermark: BigInt(here?.highWatermark ?? 0),
         scheduled: BigInt(here?.scheduled ?? 0),
+        ...(here?.halt && { haltReason: here.halt.error.message }),
       })
     }),
   })

@@ -72,8 +72,7 @@ function addPartitions({ nodeId }: BrokerContext, topics: readonly Topic[], desc
   for (const { partitions } of topics) {
     for (const partition of partitions) {
       if (partition.nodes.includes(nodeId)) continue
-      const { leaderNode, term, logStartOffset, highWatermark, scheduled } = known.get(partition.group) ?? partition
-      Object.assign(partition, { leaderNode, term, logStartOffset, highWatermark, scheduled })
+      Object.assign(partition, known.get(partition.group), { nodes: partition.nodes })
     }
   }
 }

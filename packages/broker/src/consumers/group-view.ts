@@ -32,6 +32,7 @@ export const describeGroup: SharedMethod<typeof GroupService.method.describeGrou
     const partitions = await Promise.all(
       topic.partitions.flatMap(({ partition }) => {
         const local = context.topics.partition(topic.name, partition)
+        if (local?.halt) return [create(GroupPartitionSchema, { partition, haltReason: local.halt.error.message })]
         return local?.leading ? [partitionView(context, group, local, !request.withoutRecords)] : []
       }),
     )

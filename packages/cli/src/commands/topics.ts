@@ -145,6 +145,7 @@ function printTopic(terminal: Terminal, topic: Topic): void {
     String(partition.highWatermark),
   ])
   for (const line of tableLines(columns, rows)) terminal.print(line)
+  for (const { haltReason } of topic.partitions) if (haltReason) terminal.print(terminal.paint('red', haltReason))
   const scheduled = topic.partitions.reduce((sum, partition) => sum + Number(partition.scheduled), 0)
   if (scheduled > 0)
     terminal.print(`${formatCounted(scheduled, 'record')} to come later: millrace schedules list ${topic.name}`)

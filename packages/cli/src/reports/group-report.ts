@@ -75,7 +75,8 @@ export function printGroup(terminal: Terminal, group: GroupDescription, nowMs: n
   for (const state of ['parked', 'waiting', 'handedOut'] as const) printState(terminal, group, state, nowMs)
 }
 
-function printProblems(terminal: Terminal, { partition, stoppedAt, full }: GroupPartition): void {
+function printProblems(terminal: Terminal, { partition, stoppedAt, full, haltReason }: GroupPartition): void {
+  if (haltReason !== undefined) terminal.print(`\n${terminal.paint('red', haltReason)}`)
   if (stoppedAt > 0)
     terminal.print(
       `\n${terminal.paint('red', `partition ${partition} is stopped`)}: entry ${stoppedAt} contradicts its state; millrace groups seek starts it again`,

@@ -45,6 +45,8 @@ export interface GroupPartition {
   readonly partition: number
   /** 0: no leader answers, and the rest is not known. */
   readonly leaderNode: number
+  /** Why no replica of the partition can go on; absent while one can. */
+  readonly haltReason?: string
   readonly highWatermark: number
   /** Every record below it is done, waits for another attempt, or is parked. */
   readonly cursor: number
@@ -391,6 +393,7 @@ function partitionOf(partition: WirePartition): GroupPartition {
   return {
     partition: partition.partition,
     leaderNode: partition.leaderNode,
+    ...(partition.haltReason && { haltReason: partition.haltReason }),
     highWatermark: Number(highWatermark),
     cursor: Number(cursor),
     unsettled: Number(unsettled),

@@ -40,6 +40,8 @@ export interface PartitionDescription {
   readonly nodes: readonly number[]
   /** 0: none is known to the node that answers. */
   readonly leaderNode: number
+  /** Why no replica can go on; absent while one can. */
+  readonly haltReason?: string
   readonly term: number
   /** As the node that answers knows them. */
   readonly logStartOffset: number
@@ -169,6 +171,7 @@ function described(topic: WireTopic): TopicDescription {
     name: topic.name,
     config: topicSettings(topic.config ?? {}),
     partitions: topic.partitions.map(partition => ({
+      ...(partition.haltReason && { haltReason: partition.haltReason }),
       partition: partition.partition,
       nodes: partition.nodes,
       leaderNode: partition.leaderNode,
