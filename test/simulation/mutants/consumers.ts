@@ -6,6 +6,7 @@ import type { Mutant } from './mutant.ts'
 const STATE = 'topics/consumers/state/consumer-group-state.ts'
 const DISPATCHER = 'topics/consumers/leader/dispatcher.ts'
 const LEADER = 'topics/consumers/leader/group-leader.ts'
+const MEMBERS = 'topics/consumers/leader/member-table.ts'
 const SETTLEMENTS = 'topics/consumers/leader/settlements.ts'
 const MEMBER = 'client/member/held-records.ts'
 const ROOM = 'client/member/room.ts'
@@ -22,7 +23,7 @@ export const CONSUMERS: readonly Mutant[] = [
         from: 'if (ends.length + releases.length + starts.length === 0)',
         to: `for (const { member, offsets, locks } of starts) {
       const records = new Map(offsets.map((offset, i) => [offset, { lock: locks[i]!, attempts: 0, deaths: 0 }]))
-      this.#tell(member, { type: 'handOut', handOut: { fence: 1000 * this.#nowMs, member, leaseMs: 0, records } })
+      this.#members.tell(member, { type: 'handOut', handOut: { fence: 1000 * this.#members.nowMs, member, leaseMs: 0, records } })
     }
     if (ends.length + releases.length + starts.length === 0)`,
       },
@@ -129,7 +130,7 @@ export const CONSUMERS: readonly Mutant[] = [
     simulation: 'consumers',
     edits: [
       {
-        file: LEADER,
+        file: MEMBERS,
         from: 'lastActiveMs: -awaitedMs',
         to: 'lastActiveMs: -SILENT_MS - 1',
       },
@@ -178,7 +179,7 @@ export const CONSUMERS: readonly Mutant[] = [
     name: 'all-records-of-a-dead-member-count-a-death',
     description: 'records that a dead member never began come back as if it could have died of them',
     simulation: 'consumers',
-    edits: [{ file: LEADER, from: 'const isKnown = credit.handlers !== undefined', to: 'const isKnown = false' }],
+    edits: [{ file: MEMBERS, from: 'const isKnown = credit.handlers !== undefined', to: 'const isKnown = false' }],
   },
   {
     name: 'no-record-of-a-dead-member-counts-a-death',

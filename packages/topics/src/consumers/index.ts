@@ -1,5 +1,6 @@
 export * from './leader/group-leader.ts'
 export { type Growth, KeyPlaces } from './leader/key-places.ts'
+export { CLOSED_MS, type Credit, type MemberInfo, type MemberMessage, SILENT_MS } from './leader/member-table.ts'
 export * from './leader/moved-keys.ts'
 export type { Settlement } from './leader/settlements.ts'
 export type { ChangePosition, GroupChange, GroupCommit, Outcome, Release } from './state/consumer-change.ts'

@@ -1,6 +1,7 @@
 /** A consumer group that members use now, on the leader of one partition. */
 import type { MillraceError } from '@millrace/record'
-import type { Credit, GroupLeader, MemberInfo, MemberMessage } from '../consumers/leader/group-leader.ts'
+import type { GroupLeader } from '../consumers/leader/group-leader.ts'
+import type { Credit, MemberInfo, MemberMessage } from '../consumers/leader/member-table.ts'
 import type { GroupChange } from '../consumers/state/consumer-change.ts'
 import type { ConsumerGroupInfo } from '../consumers/state/consumer-group-info.ts'
 import type { ChangeEffect } from '../consumers/state/consumer-group-state.ts'

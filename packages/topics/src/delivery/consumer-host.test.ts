@@ -1,8 +1,8 @@
 /** The consumer groups of a partition on its leader, over a group whose entries the test commits. */
 import { keyHash, MillraceError, partitionOf, RecordSetBuilder } from '@millrace/record'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import type { MemberMessage } from '../consumers/leader/group-leader.ts'
 import { KeyPlaces } from '../consumers/leader/key-places.ts'
+import type { MemberMessage } from '../consumers/leader/member-table.ts'
 import type { KeyAnswer, KeyQuestion } from '../consumers/leader/moved-keys.ts'
 import type { ConsumerGroupInfo } from '../consumers/state/consumer-group-info.ts'
 import { ConsumerGroupState } from '../consumers/state/consumer-group-state.ts'

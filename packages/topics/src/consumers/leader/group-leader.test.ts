@@ -2,7 +2,8 @@ import { expect, test } from 'vitest'
 import type { GroupChange } from '../state/consumer-change.ts'
 import { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { HandOutRecords } from '../state/hand-out-records.ts'
-import { CLOSED_MS, type Credit, GroupLeader, SILENT_MS } from './group-leader.ts'
+import { GroupLeader } from './group-leader.ts'
+import { CLOSED_MS, type Credit, SILENT_MS } from './member-table.ts'
 
 const SETTINGS = { attemptsMax: 10, backoffMinMs: 1_000, backoffMaxMs: 1_000, deathsMax: 3, isPaused: false }
 const MEMBER = 7

@@ -1,6 +1,6 @@
 /**
- * The leader's side of one consumer group in one partition: who is connected, what they have room for, what they
- * settled, and which change is proposed next. It has no clock, connection or log of its own, and no call waits.
+ * The leader's side of one consumer group in one partition: what members have settled, what operators ask for,
+ * and which change is proposed next. It has no clock, connection or log of its own, and no call waits.
  *
  * The contract with its owner (`EntryPlanner` and `ActiveGroup`):
  * - It exists as long as one leadership, and is made when all entries from before are applied to `state`.
@@ -23,8 +23,17 @@ import {
   type OpenRecord,
 } from '../state/consumer-group-state.ts'
 import { NO_LOCK } from '../state/consumer-limits.ts'
-import { Dispatcher, type MemberRoom } from './dispatcher.ts'
+import { Dispatcher } from './dispatcher.ts'
 import { HandOutRate } from './hand-out-rate.ts'
+import {
+  type Credit,
+  lostEnds,
+  type Member,
+  type MemberInfo,
+  type MemberMessage,
+  type MemberStatus,
+  MemberTable,
+} from './member-table.ts'
 import type { MovedKeys } from './moved-keys.ts'
 import { type RecordEnd, type Settlement, Settlements } from './settlements.ts'
 
@@ -49,68 +58,10 @@ export interface PartitionSettings extends GroupSettings {
 
 export const DEATHS_MAX_DEFAULT = 3
 
-/** Who a member is, for people. */
-export interface MemberInfo {
-  /** As it calls itself. */
-  readonly name: string
-  readonly address: string
-  /** Empty: it has none. */
-  readonly identity: string
-  /** When it began to take part here: time of day. */
-  readonly joinedMs: number
-}
-
-export type MemberMessage =
-  /** Records to be handled. Sent again after a change of leaders if the member did not list them. */
-  | { readonly type: 'handOut'; readonly handOut: HandOut }
-  /** All that the member still holds of a hand-out that it listed. */
-  | { readonly type: 'holds'; readonly fence: number; readonly offsets: readonly number[] }
-  /** These records are no longer the member's. `taken`: what it says about them does not count. */
-  | {
-      readonly type: 'ended'
-      readonly fence: number
-      readonly offsets: readonly number[]
-      readonly as: 'settled' | 'parked' | 'taken'
-    }
-  /** Records wait, and the member has no room here. */
-  | { readonly type: 'waiting' }
-
 /** What a caller without a stream says about a record that it has taken. */
 export interface TakenResult extends Partial<Pick<Settlement, 'outcome' | 'delayMs' | 'error'>> {
   readonly fence: number
   readonly offset: number
-}
-
-/** What a member has told this node, for all partitions. */
-export interface Credit {
-  /** Records that it can take, whatever partition they are from. */
-  left: number
-  /**
-   * How many the member handles at a time. One that says this also says which records it begins, before it does. Undefined:
-   * each record that it holds may have begun.
-   */
-  readonly handlers?: number | undefined
-  /** Whether it is being stopped: when it goes away, the records that it holds have not killed it. */
-  isStopping?: boolean
-  /** Handlers that run on after their time limit. */
-  overdueHandlers?: number
-}
-
-interface Member {
-  /** Undefined: it has not come back yet. */
-  readonly info: MemberInfo | undefined
-  readonly leaseMs: number
-  readonly credit: Credit
-  /** When it last gave a sign of life; on the clock of {@link GroupLeader.tick}. */
-  lastActiveMs: number
-  /** When it got its last record, or lost one to others; undefined: it never did. */
-  servedMs: number | undefined
-  /** Records that it has done. */
-  done: number
-  /** `awaited`: it holds records since before this leader, and may come back. */
-  connection: 'awaited' | 'open' | 'closed' | 'left'
-  /** Whether it knows that records wait for room. */
-  knowsWaiting: boolean
 }
 
 /** A change that was proposed, with what is needed to take it back. */
@@ -154,12 +105,6 @@ export interface Commit {
   isCounted: boolean
 }
 
-/** A member whose connection closed may be restarting: its records wait for it. */
-export const CLOSED_MS = 5_000
-/** A member that says nothing for so long, or does not come back after a change of leaders, has lost its records. */
-export const SILENT_MS = 45_000
-/** A longer pause between two ticks was one of this process: it says nothing about the members. */
-const TICK_GAP_MAX_MS = 1_000
 /** How long a settlement that nobody waits for may wait for an entry that leaves anyway. */
 const SETTLE_DELAY_MS = 1_000
 
@@ -181,9 +126,8 @@ export class GroupLeader {
   readonly state: ConsumerGroupState
   readonly moved: MovedKeys | undefined
   readonly #group: number
-  readonly #members = new Map<number, Member>()
+  readonly #members: MemberTable
   #settlements = new Settlements()
-  readonly #messages: { readonly member: number; readonly message: MemberMessage }[] = []
   readonly #random: () => number
   readonly #settings: () => PartitionSettings
   readonly #rate = new HandOutRate()
@@ -197,9 +141,6 @@ export class GroupLeader {
   readonly #underWay: Proposed[] = []
   /** When settlements have to be proposed. */
   #settleByMs = Number.POSITIVE_INFINITY
-  /** Time as members see it: it stands still while this process does. */
-  #nowMs = 0
-  #tickedMs: number | undefined
 
   constructor({ group, state, settings, random, timeMs, awaitedMs = 0, moved }: GroupLeaderOptions) {
     this.#group = group
@@ -208,9 +149,7 @@ export class GroupLeader {
     this.#random = random
     this.moved = moved
     this.#dispatcher = new Dispatcher(state, 0, timeMs, moved)
-    // They have as long to come back as a silent one, from the beginning of the term.
-    for (const { member, leaseMs } of state.handOuts.values())
-      this.#members.set(member, { ...newMember(leaseMs, { left: 0 }, 'awaited'), lastActiveMs: -awaitedMs })
+    this.#members = new MemberTable(state.handOuts.values(), awaitedMs)
   }
 
   get dispatcher(): Dispatcher {
@@ -219,18 +158,12 @@ export class GroupLeader {
 
   /** Records that the connected members have room for. */
   get room(): number {
-    const credits = new Set<Credit>()
-    for (const { connection, credit } of this.#members.values()) if (connection === 'open') credits.add(credit)
-    let room = 0
-    for (const { left } of credits) room += left
-    return room
+    return this.#members.room
   }
 
   /** Whether a member has room and never got a record. */
   get hasNewcomer(): boolean {
-    for (const { connection, credit, servedMs } of this.#members.values())
-      if (servedMs === undefined && connection === 'open' && credit.left > 0) return true
-    return false
+    return this.#members.hasNewcomer
   }
 
   /** Whether there is nothing to do until somebody joins. */
@@ -245,22 +178,12 @@ export class GroupLeader {
 
   /** Time until `nextChange` may have something although nothing has happened. */
   get restMs(): number {
-    return Math.min(this.#dispatcher.nextDueMs, this.#settleByMs, this.#rate.nextMs) - this.#nowMs
+    return Math.min(this.#dispatcher.nextDueMs, this.#settleByMs, this.#rate.nextMs) - this.#members.nowMs
   }
 
   /** The members, with those that hold records and have not come back yet. */
-  members(): readonly {
-    readonly member: number
-    readonly connection: Member['connection']
-    readonly info: MemberInfo | undefined
-    readonly overdueHandlers: number
-    readonly done: number
-  }[] {
-    return [...this.#members].map(([member, known]) => {
-      const { info, credit, done } = known
-      const connection = this.#isSilent(known) ? 'closed' : known.connection
-      return { member, connection, info, overdueHandlers: credit.overdueHandlers ?? 0, done }
-    })
+  members(): readonly MemberStatus[] {
+    return this.#members.list()
   }
 
   /**
@@ -270,16 +193,16 @@ export class GroupLeader {
    * @param credit changes with what the member says, and with what it is given
    */
   join(member: number, leaseMs: number, fences: readonly number[], credit: Credit, info?: MemberInfo): void {
-    this.#members.set(member, { ...newMember(leaseMs, credit, 'open'), lastActiveMs: this.#nowMs, info })
+    this.#members.join(member, leaseMs, credit, info)
     for (const fence of fences) {
       const handOut = this.state.handOuts.get(fence)
       const offsets = handOut?.member === member ? handOut.records.offsets() : []
-      this.#tell(member, { type: 'holds', fence, offsets })
+      this.#members.tell(member, { type: 'holds', fence, offsets })
     }
     for (const handOut of this.state.handOuts.values()) {
       if (handOut.member !== member || fences.includes(handOut.fence)) continue
       // It is sent part by part, while records of it may end.
-      this.#tell(member, { type: 'handOut', handOut: { ...handOut, records: handOut.records.copy() } })
+      this.#members.tell(member, { type: 'handOut', handOut: { ...handOut, records: handOut.records.copy() } })
     }
   }
 
@@ -290,8 +213,7 @@ export class GroupLeader {
   }
 
   noteActivity(member: number): void {
-    const known = this.#members.get(member)
-    if (known !== undefined) known.lastActiveMs = this.#nowMs
+    this.#members.noteActivity(member)
   }
 
   /**
@@ -300,10 +222,7 @@ export class GroupLeader {
    * @param hasLeft the member does not come back: its records are free at once
    */
   closed(member: number, hasLeft = false): void {
-    const known = this.#members.get(member)
-    if (known === undefined) return
-    known.connection = hasLeft ? 'left' : 'closed'
-    known.lastActiveMs = this.#nowMs
+    this.#members.closed(member, hasLeft)
   }
 
   /** @param isAwaited somebody waits until it is committed */
@@ -328,7 +247,7 @@ export class GroupLeader {
           this.#dispatcher.isAwaited(records!.lockOf(offset)!)
       }
       if (held.length === 0) continue
-      this.#settleByMs = Math.min(this.#settleByMs, this.#nowMs + (isUrgent ? 0 : SETTLE_DELAY_MS))
+      this.#settleByMs = Math.min(this.#settleByMs, this.#members.nowMs + (isUrgent ? 0 : SETTLE_DELAY_MS))
     }
   }
 
@@ -336,10 +255,10 @@ export class GroupLeader {
   #tellEnded(member: number, fence: number, offsets: readonly number[], outcome: Settlement['outcome']): void {
     const isKnown = (offset: number): boolean => this.#isAsSettled(offset, outcome)
     const taken = offsets.filter(offset => !isKnown(offset))
-    if (taken.length > 0) this.#tell(member, { type: 'ended', fence, offsets: taken, as: 'taken' })
+    if (taken.length > 0) this.#members.tell(member, { type: 'ended', fence, offsets: taken, as: 'taken' })
     const known = offsets.filter(isKnown)
     const as = outcome === 'parked' ? 'parked' : 'settled'
-    if (known.length > 0) this.#tell(member, { type: 'ended', fence, offsets: known, as })
+    if (known.length > 0) this.#members.tell(member, { type: 'ended', fence, offsets: known, as })
   }
 
   /**
@@ -367,7 +286,7 @@ export class GroupLeader {
 
   /** Everything that was settled is proposed with the next change. */
   commitNow(): void {
-    if (!this.#settlements.isEmpty) this.#settleByMs = this.#nowMs
+    if (!this.#settlements.isEmpty) this.#settleByMs = this.#members.nowMs
   }
 
   release(release: Release): void {
@@ -397,9 +316,8 @@ export class GroupLeader {
 
   /** To be called several times a second, and before `nextChange`. */
   tick(nowMs: number): void {
-    this.#nowMs += Math.min(nowMs - (this.#tickedMs ?? nowMs), TICK_GAP_MAX_MS)
-    this.#tickedMs = nowMs
-    this.#dispatcher.advance(this.#nowMs)
+    this.#members.tick(nowMs)
+    this.#dispatcher.advance(this.#members.nowMs)
   }
 
   /**
@@ -412,20 +330,20 @@ export class GroupLeader {
     const isFirst = this.#underWay.length === 0
     const isAlone = this.hasMore || this.#underWay[0]?.isAlone === true
     if (isAlone) return isFirst ? this.#nextAlone() : undefined
+    const { isPaused, deathsMax, ratePerSecond = 0 } = this.#settings()
     const lost = this.#lostMembers()
     const settled = this.#settlements.ends(this.state, (settlement, record) => this.#endOf(settlement, record))
-    const ends = [...settled, ...this.#lostEnds(lost), ...this.#takenEnds()]
+    const ends = [...settled, ...lostEnds(lost, this.state, this.#dispatcher, deathsMax), ...this.#takenEnds()]
     const releases = this.#releases
     const takeBacks = this.#takeBacks
     const failing = this.#failingLocks(ends)
-    const { isPaused, deathsMax, ratePerSecond = 0 } = this.#settings()
     const isOpen = mayHandOut && this.state.stoppedAt === 0 && !isPaused
-    this.#rate.advance(this.#nowMs, ratePerSecond)
+    this.#rate.advance(this.#members.nowMs, ratePerSecond)
     const starts = isOpen
-      ? this.#dispatcher.plan(this.#withRoom(), this.#allFailing(failing), deathsMax, this.#rate.allowed)
+      ? this.#dispatcher.plan(this.#members.withRoom(), this.#allFailing(failing), deathsMax, this.#rate.allowed)
       : []
-    this.#tellOfWaiting(isOpen)
-    const isDue = lost.size + releases.length + takeBacks.length > 0 || this.#settleByMs <= this.#nowMs
+    this.#members.tellOfWaiting(isOpen && this.#dispatcher.hasReady)
+    const isDue = lost.size + releases.length + takeBacks.length > 0 || this.#settleByMs <= this.#members.nowMs
     if (starts.length === 0 && !(isFirst && isDue)) return undefined
     const settlements = this.#settlements
     this.#releases = []
@@ -436,10 +354,8 @@ export class GroupLeader {
     if (ends.length + releases.length + starts.length === 0) return undefined
     this.#underWay.push({ settlements, releases, takeBacks, starts, lost, failing })
     for (const { member, offsets } of starts) {
-      const known = this.#members.get(member)!
-      known.credit.left -= offsets.length
+      this.#members.gave(member, offsets.length)
       this.#rate.took(offsets.length)
-      known.servedMs = this.#nowMs
     }
     return { ...head, ends, releases, starts }
   }
@@ -448,7 +364,7 @@ export class GroupLeader {
   applied(change: GroupChange, { ended, started, cancelled, commit }: ChangeEffect): void {
     const { starts = [], takeBacks = [], lost, cancels = [], commits = [] } = this.#underWay.shift() ?? {}
     if (change.seek === undefined && commit !== 'back') this.#dispatcher.ended(ended)
-    else this.#dispatcher = new Dispatcher(this.state, this.#nowMs, 0, this.moved)
+    else this.#dispatcher = new Dispatcher(this.state, this.#members.nowMs, 0, this.moved)
     for (const { offsets } of change.releases ?? []) this.#dispatcher.released(offsets)
     this.#dispatcher.cancelled(cancelled)
     for (const cancellation of cancels) cancellation.isCancelled = cancelled.includes(cancellation.offset)
@@ -457,11 +373,10 @@ export class GroupLeader {
       // A member that was given up did not return them, and may have said meanwhile that they are done.
       const wasTaken =
         outcome === 'returned' && (lost?.has(member) === true || this.#wasTakenBack(takeBacks, member, offsets))
-      const known = this.#members.get(member)
-      if (known !== undefined && outcome === 'done') known.done += offsets.length
-      this.#tell(member, { type: 'ended', fence, offsets, as: wasTaken ? 'taken' : ENDED_AS[outcome] })
+      if (outcome === 'done') this.#members.countDone(member, offsets.length)
+      this.#members.tell(member, { type: 'ended', fence, offsets, as: wasTaken ? 'taken' : ENDED_AS[outcome] })
     }
-    for (const handOut of started) this.#tell(handOut.member, { type: 'handOut', handOut })
+    for (const handOut of started) this.#members.tell(handOut.member, { type: 'handOut', handOut })
     this.#takeBack(notStarted(starts, started))
   }
 
@@ -475,12 +390,12 @@ export class GroupLeader {
     this.#releases.unshift(...proposed.releases)
     this.#takeBacks.unshift(...(proposed.takeBacks ?? []))
     this.#settlements.addAll(proposed.settlements)
-    if (!this.#settlements.isEmpty) this.#settleByMs = this.#nowMs
+    if (!this.#settlements.isEmpty) this.#settleByMs = this.#members.nowMs
     this.#takeBack(proposed.starts)
   }
 
   takeMessages(): readonly { readonly member: number; readonly message: MemberMessage }[] {
-    return this.#messages.splice(0)
+    return this.#members.takeMessages()
   }
 
   /** Whether a record that the member does not hold is as if this was taken in before its connection was lost. */
@@ -517,36 +432,9 @@ export class GroupLeader {
   /** Records that were planned for members and did not get there. */
   #takeBack(starts: readonly Pick<HandOutStart, 'member' | 'offsets'>[]): void {
     for (const { member, offsets } of starts) {
-      const known = this.#members.get(member)
-      if (known !== undefined) known.credit.left += offsets.length
+      this.#members.returnRoom(member, offsets.length)
       this.#dispatcher.ended([{ fence: 0, member, offsets, outcome: 'superseded' }])
     }
-  }
-
-  #tell(member: number, message: MemberMessage): void {
-    if (this.#members.get(member)?.connection === 'open') this.#messages.push({ member, message })
-  }
-
-  /** Its room may be with another node, which has nothing for it. */
-  #tellOfWaiting(isOpen: boolean): void {
-    const isWaiting = isOpen && this.#dispatcher.hasReady
-    for (const [member, known] of this.#members) {
-      if (known.credit.left > 0 || !isWaiting) known.knowsWaiting = false
-      else if (!known.knowsWaiting) {
-        known.knowsWaiting = true
-        this.#tell(member, { type: 'waiting' })
-      }
-    }
-  }
-
-  #withRoom(): MemberRoom[] {
-    return [...this.#members]
-      .filter(([, member]) => member.connection === 'open' && member.credit.left > 0 && !this.#isSilent(member))
-      .sort(([, a], [, b]) => (a.servedMs ?? 0) - (b.servedMs ?? 0))
-      .map(([member, { leaseMs, credit }]) => {
-        // A call for records ends with the first ones, and gets as many as it can.
-        return { member, leaseMs, room: credit.left, handlers: leaseMs > 0 ? 0 : credit.handlers }
-      })
   }
 
   #failingLocks(ends: readonly HandOutEnd[]): ReadonlySet<number> {
@@ -578,25 +466,11 @@ export class GroupLeader {
     return Math.min(backoffMaxMs, backoffMinMs * 2 ** attempts) * (0.5 + this.#random() / 2)
   }
 
-  #isSilent({ connection, lastActiveMs, leaseMs }: Member): boolean {
-    // A call that waits for records says nothing: its lease begins when it ends.
-    if (connection === 'open' && leaseMs > 0) return false
-    const allowedMs = leaseMs > 0 ? leaseMs : connection === 'closed' ? CLOSED_MS : SILENT_MS
-    return this.#nowMs - lastActiveMs > allowedMs
-  }
-
-  /**
-   * Members that have left, or were silent for too long, and still hold records. Those that are not connected and hold
-   * nothing are forgotten: each call that takes records is a member, so there may be thousands in a minute.
-   */
+  /** Members whose records have to be taken back, and are not by a change that is under way. */
   #lostMembers(): ReadonlyMap<number, Member> {
-    const lost = new Map<number, Member>()
-    for (const [member, known] of this.#members) {
-      const isHolder = this.#dispatcher.isHolder(member)
-      if (!isHolder && known.connection !== 'open') this.#members.delete(member)
-      if (!isHolder || (known.connection !== 'left' && !this.#isSilent(known))) continue
-      if (!this.#underWay.some(change => change.lost.get(member) === known)) lost.set(member, known)
-    }
+    const lost = this.#members.lost(this.#dispatcher)
+    for (const [member, known] of lost)
+      if (this.#underWay.some(change => change.lost.get(member) === known)) lost.delete(member)
     if (lost.size === 0) return lost
     // Records that are on their way to a member are not in the state yet.
     const holders = new Set(Array.from(this.state.handOuts.values(), ({ member }) => member))
@@ -622,39 +496,8 @@ export class GroupLeader {
     )
     if (found === undefined) return false
     found.taken += offsets.length
-    const known = this.#members.get(member)
-    if (known !== undefined) known.servedMs = this.#nowMs
+    this.#members.noteServed(member)
     return true
-  }
-
-  /** Those that come again first, and what was not begun after them: it may stand before a begun one of its key. */
-  #lostEnds(lost: ReadonlyMap<number, Member>): readonly HandOutEnd[] {
-    if (lost.size === 0) return []
-    const held = [...this.state.handOuts.values()].filter(({ member }) => lost.has(member))
-    const deaths = held.flatMap(({ fence, member, records }) => {
-      const { connection, credit } = lost.get(member)!
-      if (connection === 'left' || credit.isStopping === true) return []
-      const isKnown = credit.handlers !== undefined
-      return this.#deathsOf(
-        fence,
-        isKnown ? [...records].filter(([at]) => this.#dispatcher.hasBegun(at)) : [...records],
-      )
-    })
-    return [...deaths, ...held.map(({ fence }): HandOutEnd => ({ fence, outcome: 'returned' }))]
-  }
-
-  /** A record that was begun at so many deaths is parked: it may be what kills. */
-  #deathsOf(fence: number, records: readonly (readonly [number, OpenRecord])[]): readonly HandOutEnd[] {
-    const { deathsMax } = this.#settings()
-    const isLast = ({ deaths }: OpenRecord): boolean => deaths + 1 >= deathsMax
-    const lost = deathsMax === 1 ? '1 member was' : `${deathsMax} members were`
-    const error = `${lost} lost while ${deathsMax === 1 ? 'it' : 'they'} held it`
-    const parked = records.filter(([, record]) => isLast(record)).map(([offset]) => offset)
-    const died = records.filter(([, record]) => !isLast(record)).map(([offset]) => offset)
-    const ends: HandOutEnd[] = []
-    if (parked.length > 0) ends.push({ fence, offsets: parked, outcome: 'parked', error })
-    if (died.length > 0) ends.push({ fence, offsets: died, outcome: 'died', error: 'the member was lost' })
-    return ends
   }
 }
 
@@ -674,19 +517,6 @@ const ENDED_AS = {
   superseded: 'taken',
   died: 'taken',
 } as const
-
-function newMember(leaseMs: number, credit: Credit, connection: Member['connection']): Member {
-  return {
-    info: undefined,
-    leaseMs,
-    credit,
-    lastActiveMs: 0,
-    servedMs: undefined,
-    done: 0,
-    connection,
-    knowsWaiting: false,
-  }
-}
 
 /** Planned records that the entry did not hand out, because retention had taken them or the group was stopped. */
 function notStarted(planned: readonly HandOutStart[], started: readonly HandOut[]): readonly HandOutStart[] {
