@@ -24,6 +24,7 @@ let at: PartitionFixture
 let host: ScheduleHost
 let nowMs: number
 let featureLevel: number
+let doClocksAgree: boolean
 let timers: { at: number; run: () => void }[]
 
 /** Lets time pass, and everything happen that is due. */
@@ -74,6 +75,7 @@ const hashOf = (id: string, key?: string): Uint8Array =>
 beforeEach(async () => {
   nowMs = 1_000_000
   timers = []
+  doClocksAgree = true
   featureLevel = FEATURE_LEVEL
   at = await PartitionFixture.create(undefined, { segmentBytesMax: 1_000 }, 0, {
     level: new ClusterLevel(() => featureLevel),
@@ -96,7 +98,7 @@ beforeEach(async () => {
       },
     },
     dueMs: () => time.dueMs(false),
-    timeMs: () => time.dueMs(false),
+    timeMs: () => (doClocksAgree ? time.dueMs(false) : undefined),
     hasSpace: () => true,
     hasRoom: () => true,
     released: () => undefined,
@@ -250,6 +252,15 @@ describe('a repeated record', () => {
     await append(scheduled('a', 'other', { everyMs: 2_000n }))
     await pass(1_999)
     expect(records()).toHaveLength(1)
+  })
+
+  test('goes on after it has come while the clocks of the cluster disagreed', async () => {
+    await append(scheduled('a', 'tick', { everyMs: 10_000n }))
+    doClocksAgree = false
+    await pass(15_000)
+    doClocksAgree = true
+    await pass(5_000)
+    expect(records()).toEqual(['tick at 1010000 for 1010000', 'tick at 1020000 for 1020000'])
   })
 
   test('comes by its cron expression', async () => {
