@@ -181,6 +181,19 @@ describe('after a topic has got more partitions', () => {
 
   const settled = (): Promise<void> => new Promise(resolve => setImmediate(resolve))
 
+  test('a repeat from a former partition makes one that has lost entries agree on its ids', async () => {
+    const [first, , last] = await topic(async () => undefined)
+    append(first!, batchOf(['a']))
+    await settled()
+    first!.group.commit()
+    last!.machine.schedules.noteLoss()
+    const answer = append(last!, batchOf(['a']))
+    await settled()
+    last!.group.commit()
+    // The leader says what holds only in a partition that has had a command.
+    expect([answer, last!.machine.schedules.isActive]).toEqual([['LEADER_STARTING'], true])
+  })
+
   test('the leader finds records in the former partitions of their key', async () => {
     const [first, , last] = await topic(async () => undefined)
     append(first!, batchOf(['a', 'b']))

@@ -318,8 +318,8 @@ export class PartitionReplica implements Partition {
       return
     }
     const { isActive, isInterrupted } = this.machine.schedules
-    // From the first command on, replicas look at ids.
-    if (added !== undefined && !isActive) this.#propose(NOTHING, '', UNHEARD)
+    // From the first command on, replicas look at ids, and the leader says what holds after a loss.
+    if (!isActive && (added !== undefined || isInterrupted)) this.#propose(NOTHING, '', UNHEARD)
     // When the leader has said what holds, replicas forget all ids that came until then.
     if (isInterrupted) {
       done.failed(new MillraceError('LEADER_STARTING', `${this.#name} takes ids again soon, after a loss of entries`))
