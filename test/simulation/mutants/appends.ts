@@ -60,7 +60,6 @@ export const APPENDS: readonly Mutant[] = [
         to: 'const find = (id, hash) => this.#accepted.get(id)?.place ?? this.#options.find(id, hash)',
       },
     ],
-    seeds: 1_000,
   },
   {
     name: 'rest-of-an-import-is-refused',

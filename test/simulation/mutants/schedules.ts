@@ -44,7 +44,7 @@ export const SCHEDULES: readonly Mutant[] = [
       {
         file: 'topics/schedules/partition-schedules.ts',
         from: 'this.waiting.move(Number(numbers[i]), place)',
-        to: 'if (this.waiting.state(Number(numbers[i])) === 0) this.waiting.schedule({ ...place, dueMs: at.timeMs, repetition: 0 }, false)\n      else this.waiting.move(Number(numbers[i]), place)',
+        to: 'if (this.waiting.state(Number(numbers[i])) === 0) this.waiting.schedule({ ...place, dueMs: at.timestamp, repetition: 0 }, false)\n      else this.waiting.move(Number(numbers[i]), place)',
       },
     ],
   },

@@ -36,7 +36,7 @@ const LEADER_FAULTS: readonly FaultName[] = ['deposed leader', 'deposed leader',
 const MEMBER_FAULTS: readonly WorkersFault[] = ['blocked member', 'blocked member', 'ended member', 'ended member']
 
 export function drawPlan(focus: Focus, random: RandomStream): Plan {
-  const common = { level: random.pick([7, 8, 8]), retentionBytes: 0, lostAnswersShare: 0.05, growths: [] }
+  const common = { level: random.pick([7, 8, 8]), retentionBytes: 0, skewMs: 0, lostAnswersShare: 0.05, growths: [] }
   const plan = { ...common, limits: [], ...PLANS[focus](random) }
   const sizes = random.chance(0.7) ? smallSizes(random) : {}
   return { ...plan, limits: [...plan.limits, [WORK_SIZES, sizes], [TOPIC_LIMITS, { newPartitionsKnownMs: SWITCH_MS }]] }
@@ -70,10 +70,10 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
     return {
       partitions: 1,
       faults: LEADER_FAULTS,
-      faultsEndMs: 40_000,
+      faultsEndMs: 30_000,
       faultPauseMs: 5_000,
       workloads: cluster => [
-        new KeyedRecords(cluster, { records: random.between(60, 160), keys: [keys], pauseMs: 300, isInTime: true }),
+        new KeyedRecords(cluster, { records: random.between(60, 130), keys: [keys], pauseMs: 300, isInTime: true }),
         new Workers(cluster, {
           members: 4,
           faults,
@@ -88,21 +88,22 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
 
   'moved-keys'(random) {
     const isOrderly = random.chance(0.6)
-    const keys = keyNames(random, random.between(2, 12)).map(key => [key])
-    const records = { records: random.between(60, 120), keys, pauseMs: random.pick([200, 800]), isInTime: isOrderly }
-    const faults = [...MEMBER_FAULTS, 'seek'] as const
+    const keys = keyNames(random, random.between(2, 10)).map(key => [key])
+    const records = { records: 100, keys, pauseMs: keys.length * random.pick([40, 100]), isInTime: isOrderly }
+    const faults = [...MEMBER_FAULTS, 'blocked member', 'seek', 'seek'] as const
     const failures = ['failed', 'returned'] as const
     return {
       partitions: random.between(1, 2),
       growths: growths(random, random.between(1, 3)),
       // A program that waits for a lost answer appends to a former partition later than it may.
       lostAnswersShare: isOrderly ? 0 : 0.05,
-      faults: isOrderly ? LEADER_FAULTS : [...LEADER_FAULTS, 'skewed clocks'],
-      faultsEndMs: 8_000,
+      skewMs: isOrderly ? 0 : 4_000,
+      faults: LEADER_FAULTS,
+      faultsEndMs: 6_000,
       faultPauseMs: 3_000,
       workloads: cluster => [
         new KeyedRecords(cluster, records),
-        new Workers(cluster, { members: 2, faults, faultPauseMs: 1_500, failures, hasSlowHandlers: false, isOrderly }),
+        new Workers(cluster, { members: 2, faults, faultPauseMs: 1_000, failures, hasSlowHandlers: false, isOrderly }),
       ],
     }
   },
@@ -115,8 +116,8 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
       retentionBytes: random.pick([1, 1, 3_000]),
       lostAnswersShare: 0.15,
       faults: [...LEADER_FAULTS, 'crash', 'wrong clock', 'wrong clock', ...others],
-      faultsEndMs: 30_000,
-      faultPauseMs: 2_000,
+      faultsEndMs: 20_000,
+      faultPauseMs: 1_500,
       workloads: cluster => [new Reminders(cluster, { programs: random.between(1, 6), repeating: random.int(3) })],
     }
   },
@@ -131,7 +132,7 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
       retentionBytes: random.pick([0, 1, 5_000]),
       limits: random.chance(0.5) ? [[CONSUMER_LIMITS, { openMax: 10, offsetsAheadMax: 40 }]] : [],
       faults: [...LEADER_FAULTS, ...others],
-      faultsEndMs: 10_000,
+      faultsEndMs: 7_000,
       faultPauseMs: 1_500,
       workloads: cluster => [
         new Appends(cluster, { programs: 2, pauseMs: 500, hasRightClocks: !others.includes('wrong clock') }),

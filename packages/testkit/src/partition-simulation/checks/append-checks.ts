@@ -90,8 +90,8 @@ export class AppendChecks {
   }
 
   /** @param isLeader whether the node that refuses was the leader when it was asked */
-  refused(call: AppendCall, { code, outcome }: MillraceError, isLeader: boolean): void {
-    const detail = (): string => `${nameOf(call)} was told ${code}`
+  refused(call: AppendCall, { code, outcome, message }: MillraceError, isLeader: boolean): void {
+    const detail = (): string => `${nameOf(call)} was told ${code}: ${message}`
     this.#cluster.world.trace?.(detail())
     if (outcome === 'not_stored') call.openAttempts--
     const isStored = call.records.some(({ value }) => this.#stored.has(value))

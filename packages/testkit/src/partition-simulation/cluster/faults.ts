@@ -16,7 +16,6 @@ export type FaultName =
   | 'throttle'
   | 'lost range'
   | 'removed records'
-  | 'skewed clocks'
   | 'wrong clock'
 
 export const FAULTS: Readonly<Record<FaultName, (cluster: SimCluster, partition: SimPartition) => unknown>> = {
@@ -31,9 +30,6 @@ export const FAULTS: Readonly<Record<FaultName, (cluster: SimCluster, partition:
   },
   'lost range': loseRange,
   'removed records': removeRecords,
-  'skewed clocks': ({ world, nodes }) => {
-    for (const node of nodes) node.aheadMs = world.random.int(SKEW_MS / 2)
-  },
   'wrong clock': setClocks,
 }
 

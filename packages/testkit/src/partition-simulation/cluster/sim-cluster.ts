@@ -21,6 +21,8 @@ export interface ClusterSettings {
   readonly level: number
   /** 0: all records are kept. */
   readonly retentionBytes: number
+  /** Clocks differ by up to so much from the start. */
+  readonly skewMs: number
   /** Of the calls while there are faults. */
   readonly lostAnswersShare: number
 }
@@ -48,7 +50,7 @@ export class SimCluster implements Peers {
     this.world = world
     this.#settings = settings
     this.level = level
-    this.nodes = NODES.map(id => new SimNode(world, id, this))
+    this.nodes = NODES.map(id => new SimNode(world, id, this, world.random.int(settings.skewMs)))
     for (const node of NODES) this.#found({ type: 'registerNode', node, clientUrl: '', peerAddress: '' })
     this.#found({ type: 'raiseFeatureLevel', level })
     const config = { partitions, replication: NODES.length, retentionMs: 0, retentionBytes }

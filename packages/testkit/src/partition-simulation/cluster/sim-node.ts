@@ -13,16 +13,17 @@ export class SimNode {
   readonly id: number
   readonly catalogue: CatalogueState = new CatalogueState(undefined, () => undefined)
   /** How far its clock is ahead of the real time. */
-  aheadMs = 0
+  aheadMs: number
   process: SimProcess
   readonly #world: World
   readonly #peers: Peers
   readonly #logStore = new MemoryLogStore({ schedule: queueMicrotask, segmentBytesMax: SEGMENT_BYTES_MAX })
   readonly #stateStore = new MemoryStateStore()
 
-  constructor(world: World, id: number, peers: Peers) {
+  constructor(world: World, id: number, peers: Peers, aheadMs: number) {
     this.#world = world
     this.id = id
+    this.aheadMs = aheadMs
     this.#peers = peers
     this.process = new SimProcess(world, this, peers)
   }

@@ -75,7 +75,7 @@ export class SimProcess {
     const originMs = world.nowMs - world.random.fraction()
     const clock = {
       wallMs: () => START_MS + world.nowMs + host.aheadMs,
-      monotonicMs: () => world.nowMs - originMs,
+      monotonicMs: () => world.readClock() - originMs,
       setTimer: (delayMs: number, run: () => void) => this.#setTimer(delayMs, run),
     }
     const time = new ClusterTime(clock)

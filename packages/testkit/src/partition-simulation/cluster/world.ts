@@ -1,10 +1,13 @@
 /** Time and randomness of one run, connections that deliver in order, and the failure that ends the run. */
 import { EventQueue } from '../../simulation/base/event-queue.ts'
 import { RandomStream } from '../../simulation/base/random-stream.ts'
-import { Violation } from '../../simulation/invariants/violation.ts'
+import { invariant, Violation } from '../../simulation/invariants/violation.ts'
 
 /** When a run begins, in milliseconds since 1970. */
 export const START_MS = 1_800_000_000_000
+
+/** A node that reads its clock so often in one moment is in a loop. */
+const READINGS_MAX = 100_000
 
 export class World {
   readonly random: RandomStream
@@ -19,6 +22,7 @@ export class World {
   /** In this simulation the unit of the event queue is a millisecond, not a microsecond. */
   readonly #queue = new EventQueue()
   readonly #arrivals = new WeakMap<object, number>()
+  #readings = 0
 
   constructor(seed: number, print?: (line: string) => void) {
     this.random = new RandomStream(seed, 'partitions')
@@ -28,6 +32,12 @@ export class World {
   /** Whole milliseconds since the run began. */
   get nowMs(): number {
     return this.#queue.nowUs
+  }
+
+  /** The same for a node. @throws Violation where that would wait indefinitely without letting time pass */
+  readClock(): number {
+    invariant(++this.#readings < READINGS_MAX, 'no node loops without waiting', () => new Error().stack!)
+    return this.nowMs
   }
 
   after(delayMs: number, run: () => void): void {
@@ -65,6 +75,7 @@ export class World {
 
   /** @returns false: the run has failed, or there is no event before `limitMs` */
   runNext(limitMs: number): boolean {
+    this.#readings = 0
     return this.failure === undefined && this.#queue.runNext(limitMs)
   }
 }

@@ -93,7 +93,12 @@ export class Reminders implements Workload {
     const answered = this.#checks.cancel(reminder)
     const attempt = (): Promise<boolean> =>
       this.#cluster.call(this.#homeOf(reminder), async to => {
-        answered(await to.schedules.cancel(hash))
+        // Waiting records are copied for a trim while the cancellation is under way.
+        const meetsTrim = world.random.chance(0.2)
+        if (meetsTrim) await to.replica.startLogAt(to.replica.highWatermark)
+        const cancelled = to.schedules.cancel(hash)
+        if (meetsTrim) void to.process.retention.look()
+        answered(await cancelled)
         return true
       })
     while (!(await attempt().catch(ignoreRefusal))) await world.sleep(world.random.between(20, 120))

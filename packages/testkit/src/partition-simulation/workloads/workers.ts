@@ -37,7 +37,7 @@ export interface WorkersPlan {
 
 const SETTINGS = { attemptsMax: 1_000, backoffMinMs: 20, backoffMaxMs: 200, deathsMax: 3, isPaused: false }
 const IDLE_CHECK_MS = 400
-const RELEASE_MS = 2_000
+const OPERATOR_MS = 2_000
 
 export class Workers implements Workload {
   readonly #cluster: SimCluster
@@ -78,12 +78,18 @@ export class Workers implements Workload {
     this.#checks.push(checks)
     for (let i = world.random.between(1, this.#plan.members); i > 0; i--) this.#addMember(partition)
     if (this.#plan.hasSlowHandlers) world.repeat(IDLE_CHECK_MS, () => checks.checkIdle())
-    world.repeat(RELEASE_MS, () => {
-      const parked = [...(checks.state?.listed ?? [])].filter(([, { dueMs }]) => dueMs === undefined)
-      const offsets = parked.map(([offset]) => offset).sort((a, b) => a - b)
-      if (offsets.length > 0)
-        this.#operate(partition, to => to.consumers.release(this.#group, { offsets, drop: false }))
-    })
+    world.repeat(OPERATOR_MS, () => this.#tidyUp(partition, checks))
+  }
+
+  /** Releases parked records. Where handlers are fast, waiting for a member that is gone would be most of the run. */
+  #tidyUp(partition: SimPartition, { state, members }: GroupChecks): void {
+    if (state === undefined) return
+    const parked = [...state.listed].filter(([, { dueMs }]) => dueMs === undefined)
+    const offsets = parked.map(([offset]) => offset).sort((a, b) => a - b)
+    if (offsets.length > 0) this.#operate(partition, to => to.consumers.release(this.#group, { offsets, drop: false }))
+    if (this.#cluster.world.hasFaults || this.#plan.hasSlowHandlers) return
+    const gone = [...state.handOuts.values()].find(({ member }) => !members.get(member)!.isUp)
+    if (gone !== undefined) this.#takeBack(partition, gone.member)
   }
 
   #addMember(partition: SimPartition): void {
@@ -116,7 +122,7 @@ export class Workers implements Workload {
     const { world, partitions } = this.#cluster
     const { random } = world
     const partition = random.pick(partitions)
-    const { members, robbedMs, state } = this.#checks[partition.number]!
+    const { members, state } = this.#checks[partition.number]!
     const member = random.pick([...members.values()].filter(({ isUp }) => isUp))
     world.trace?.(`${fault}: partition ${partition.number}, member ${member.id}`)
     const faults: Record<WorkersFault, () => void> = {
@@ -128,17 +134,20 @@ export class Workers implements Workload {
       },
       'broken connection': () => member.breakConnection(random.chance(0.3) ? 20_000 : 100),
       seek: () => this.#seek(random.chance(0.5) ? partitions : [partition]),
-      'taken back': () =>
-        this.#operate(partition, to => {
-          robbedMs.set(member.id, world.nowMs)
-          return to.consumers.takeBack(this.#group, { member: member.id })
-        }),
+      'taken back': () => this.#takeBack(partition, member.id),
       'removed open records': () =>
         this.#operate(partition, ({ replica }) =>
           replica.startLogAt(Math.min(replica.highWatermark, (state?.cursor ?? 0) + random.int(4))),
         ),
     }
     faults[fault]()
+  }
+
+  #takeBack(partition: SimPartition, member: number): void {
+    this.#operate(partition, to => {
+      this.#checks[partition.number]!.robbedMs.set(member, this.#cluster.world.nowMs)
+      return to.consumers.takeBack(this.#group, { member })
+    })
   }
 
   /** Partitions are moved one by one. */
