@@ -30,7 +30,7 @@ export const describeGroup: SharedMethod<typeof GroupService.method.describeGrou
   handle: async (context, request) => {
     const { topic, group } = await findGroup(context, request)
     const partitions = await Promise.all(
-      topic.partitions.flatMap(({ partition }) => {
+      topic.partitions.flatMap<GroupPartition | Promise<GroupPartition>>(({ partition }) => {
         const local = context.topics.partition(topic.name, partition)
         if (local?.halt) return [create(GroupPartitionSchema, { partition, haltReason: local.halt.error.message })]
         return local?.leading ? [partitionView(context, group, local, !request.withoutRecords)] : []

@@ -126,6 +126,7 @@ describe('what a browser loads', () => {
     expect(outside).toEqual([
       '@bufbuild/protobuf',
       '@bufbuild/protobuf/codegenv2',
+      '@bufbuild/protobuf/reflect',
       '@bufbuild/protobuf/wkt',
       '@connectrpc/connect',
       '@connectrpc/connect-web',

@@ -18,7 +18,8 @@ async function answerTo(known: readonly string[] | undefined): Promise<unknown> 
     waitCatalogue: async () => undefined,
     list: () =>
       waiting.map(({ topic, ...place }) => ({ name: topic, partitions: [{ ...place, replicas: [{ node: 1 }] }] })),
-    replicas: () => waiting.map(({ group, ...replica }) => ({ ...replica, handle: { group, leaderNode: 0 } })),
+    replicas: () =>
+      waiting.map(({ group, ...replica }) => ({ ...replica, handle: { group, leaderNode: 0, status: () => ({}) } })),
   }
   const stop = new AbortController()
   onTestFinished(() => stop.abort())
