@@ -224,7 +224,10 @@ export class MovedKeys {
       else if (turn.next !== undefined || this.#mayHaveMore(key, seenToMs)) later.push(key)
       this.#noteQuestion(key, turn, from, !goesFirst)
     }
-    return { first, later, isOver: first.length === 0 && this.#isOverFor(from, seenToMs, timeMs) }
+    const isOver = first.length === 0 && this.#isOverFor(from, seenToMs, timeMs)
+    // The other partition asks no more, which would have ended what it allowed. A parked record may still be released.
+    if (isOver) this.#allowed.clear()
+    return { first, later, isOver }
   }
 
   /** Undefined: the question does not count. */
