@@ -26,6 +26,13 @@ export const MOVED_KEYS: readonly Mutant[] = [
     edits: [{ file: KEYS, from: 'this.#over.delete(from)', to: '' }],
   },
   {
+    name: 'released-record-does-not-ask',
+    description: 'a parked record is handed out again although its partition has told others that it has nothing left',
+    simulation,
+    seeds: 2_000,
+    edits: [{ file: KEYS, from: 'if (isOver) this.#allowed.clear()', to: '' }],
+  },
+  {
     name: 'seek-is-not-told',
     description: 'after a seek, other partitions go on with what they were allowed',
     simulation,

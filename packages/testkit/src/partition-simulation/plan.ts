@@ -91,7 +91,8 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
     const keys = keyNames(random, random.between(2, 10)).map(key => [key])
     const records = { records: 100, keys, pauseMs: keys.length * random.pick([40, 100]), isInTime: isOrderly }
     const faults = [...MEMBER_FAULTS, 'blocked member', 'seek', 'seek'] as const
-    const failures = ['failed', 'returned'] as const
+    // A parked record loses its place in the order.
+    const failures = ['failed', 'returned', ...(isOrderly ? [] : (['parked'] as const))] as const
     return {
       partitions: random.between(1, 2),
       growths: growths(random, random.between(1, 3)),
