@@ -107,7 +107,6 @@ export const CONSUMERS: readonly Mutant[] = [
     name: 'seek-ends-the-first-hand-out-first',
     description: 'a member hears of an earlier record of a key first, and goes on with a later one that was taken, too',
     simulation: 'consumers',
-    seeds: 600,
     edits: [
       { file: STATE, from: '[...this.#handOuts.values()].reverse().map(', to: '[...this.#handOuts.values()].map(' },
     ],

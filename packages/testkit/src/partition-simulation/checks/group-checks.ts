@@ -51,6 +51,10 @@ export class GroupChecks implements HandlerObserver {
   readonly #takenMs = new Map<string, number>()
   /** Those that were taken because the member was thought dead. */
   readonly #givenUp = new Set<string>()
+  /** Those that a seek took, with its epoch. */
+  readonly #sought = new Map<string, number>()
+  /** By member, lock and epoch of such a seek: the last record that the member has dropped because of it. */
+  readonly #dropped = new Map<string, HeldRecord>()
 
   constructor(world: World, partition: SimPartition, group: ConsumerGroupInfo) {
     this.#world = world
@@ -75,6 +79,9 @@ export class GroupChecks implements HandlerObserver {
     invariant(!this.#givenUp.has(name), 'a member that was given up starts nothing', detail)
     const isKnown = (this.#takenMs.get(name) ?? Number.POSITIVE_INFINITY) < member.joinedMs
     invariant(!isKnown, 'a member asks what is left before it goes on', detail)
+    const dropped = this.#dropped.get(`${member.id} ${lock} ${this.#sought.get(name)}`)
+    const skips = lock !== 0 && dropped !== undefined && dropped.fence < fence && dropped.offset < offset
+    invariant(!skips, 'after a seek a member does not go on with later records of a key', detail)
     const before = this.#openBefore(record)
     const hasFailed = before.some(earlier => this.#failed.has(nameOf(member, earlier)))
     invariant(!hasFailed, 'after a failure later records of the key wait', detail)
@@ -102,8 +109,11 @@ export class GroupChecks implements HandlerObserver {
     this.#failed.add(nameOf(member, offset))
   }
 
-  stopped(member: Member, { offset }: HeldRecord): void {
+  stopped(member: Member, record: HeldRecord): void {
+    const { fence, offset, lock, outcome } = record
     this.#running.delete(nameOf(member, offset))
+    const epoch = this.#sought.get(`${fence}/${offset}`)
+    if (outcome === undefined && epoch !== undefined) this.#dropped.set(`${member.id} ${lock} ${epoch}`, record)
   }
 
   /** To be called several times a second, where nothing but members and leaders holds records up. */
@@ -155,7 +165,10 @@ export class GroupChecks implements HandlerObserver {
   #changed(applied: AppliedChange, term: number): void {
     const { change, effect } = applied
     this.#world.trace?.(`  ${JSON.stringify(change)}`)
-    if (change.seek !== undefined) this.#beginAgain()
+    if (change.seek !== undefined) {
+      this.#beginAgain()
+      for (const name of this.#held) this.#sought.set(name, change.epoch)
+    }
     for (const ended of effect.ended) this.#ended(ended, term)
     this.#checkTakenBack(applied)
     for (const { fence, records } of effect.started)

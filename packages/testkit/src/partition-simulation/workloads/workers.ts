@@ -122,7 +122,7 @@ export class Workers implements Workload {
     const { world, partitions } = this.#cluster
     const { random } = world
     const partition = random.pick(partitions)
-    const { members, state } = this.#checks[partition.number]!
+    const { members } = this.#checks[partition.number]!
     const member = random.pick([...members.values()].filter(({ isUp }) => isUp))
     world.trace?.(`${fault}: partition ${partition.number}, member ${member.id}`)
     const faults: Record<WorkersFault, () => void> = {
@@ -135,10 +135,7 @@ export class Workers implements Workload {
       'broken connection': () => member.breakConnection(random.chance(0.3) ? 20_000 : 100),
       seek: () => this.#seek(random.chance(0.5) ? partitions : [partition]),
       'taken back': () => this.#takeBack(partition, member.id),
-      'removed open records': () =>
-        this.#operate(partition, ({ replica }) =>
-          replica.startLogAt(Math.min(replica.highWatermark, (state?.cursor ?? 0) + random.int(4))),
-        ),
+      'removed open records': () => void this.#removeOpen(partition, member.id),
     }
     faults[fault]()
   }
@@ -148,6 +145,15 @@ export class Workers implements Workload {
       this.#checks[partition.number]!.robbedMs.set(member, this.#cluster.world.nowMs)
       return to.consumers.takeBack(this.#group, { member })
     })
+  }
+
+  /** Retention reaches records that are handled now, or that are just being handed out again. */
+  async #removeOpen(partition: SimPartition, member: number): Promise<void> {
+    const { world } = this.#cluster
+    if (world.random.chance(0.5)) this.#takeBack(partition, member)
+    await world.sleep(world.random.int(10))
+    const offset = (this.#checks[partition.number]!.state?.cursor ?? 0) + world.random.int(4)
+    this.#operate(partition, ({ replica }) => replica.startLogAt(Math.min(replica.highWatermark, offset)))
   }
 
   /** Partitions are moved one by one. */
