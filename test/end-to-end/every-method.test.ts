@@ -60,6 +60,7 @@ function callsOf(own: string): Calls {
     ['ConsoleService/SearchRecords', { topic: own, terms: ['a'] }],
     ['ConsoleService/GetRecords', { topic: own, records: [{ partition: 1, offset: '0' }] }],
     ['ConsoleService/DescribeRecord', { topic: own, partition: 1, offset: '0' }],
+    ['LogService/FindIds', { topic: own, partition: 1, from: 0 }, forNodes],
     ['GroupService/FinishTake', { member: '1' }, forNodes],
     ['GroupService/OpenKeys', { ...group, partition: 1, keys: [7] }, forNodes],
     [
@@ -109,6 +110,7 @@ const NEWER = [
   ...ConsoleService.methods.map(({ name }) => `ConsoleService/${name}`),
   'LogService/CancelScheduled',
   'LogService/ListScheduled',
+  'LogService/FindIds',
   'AccessService/NoteUses',
 ]
 
