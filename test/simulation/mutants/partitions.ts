@@ -18,6 +18,7 @@ export const PARTITIONS: readonly Mutant[] = [
     description:
       'a repeated record that has come while clocks disagreed is not given its next time when they agree again',
     simulation: 'schedules',
+    seeds: 3_000,
     edits: [{ file: 'topics/scheduling/record-release.ts', from: ', askAgainMs)', to: ')' }],
   },
   {

@@ -116,7 +116,7 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
       growths: growths(random, random.int(3)),
       retentionBytes: random.pick([1, 1, 3_000]),
       lostAnswersShare: 0.15,
-      faults: [...LEADER_FAULTS, 'crash', 'wrong clock', 'wrong clock', ...others],
+      faults: [...LEADER_FAULTS, 'returning leader', 'returning leader', 'wrong clock', 'wrong clock', ...others],
       faultsEndMs: 20_000,
       faultPauseMs: 1_500,
       workloads: cluster => [new Reminders(cluster, { programs: random.between(1, 6), repeating: random.int(3) })],

@@ -11,6 +11,7 @@ export const SKEW_MS = 1_000
 export type FaultName =
   | 'deposed leader'
   | 'crash'
+  | 'returning leader'
   | 'snapshot'
   | 'stall'
   | 'throttle'
@@ -21,6 +22,7 @@ export type FaultName =
 export const FAULTS: Readonly<Record<FaultName, (cluster: SimCluster, partition: SimPartition) => unknown>> = {
   'deposed leader': (cluster, partition) => partition.elect(otherThan(cluster, partition, partition.leader.process.id)),
   crash: cluster => crash(cluster, cluster.world.random.pick(cluster.nodes)),
+  'returning leader': leadAfterRestart,
   snapshot: sendSnapshot,
   stall: ({ world }, partition) => {
     partition.stalledUntilMs = world.nowMs + world.random.int(600)
@@ -44,6 +46,14 @@ async function crash(cluster: SimCluster, node: SimNode, losing?: SimPartition):
   const started = led.map(partition => partition.elect(otherThan(cluster, partition, node.id), partition === losing))
   await node.restart(cluster.partitions)
   await started[losing === undefined ? 0 : led.indexOf(losing)]
+}
+
+/** The node whose clock is furthest ahead starts again, and leads before it has compared its clock. */
+async function leadAfterRestart(cluster: SimCluster, partition: SimPartition): Promise<void> {
+  const node = cluster.nodes.reduce((a, b) => (a.aheadMs >= b.aheadMs ? a : b))
+  await crash(cluster, node)
+  const replica = partition.replicas.get(node.id)!
+  if (replica !== partition.leader) await partition.elect(replica)
 }
 
 async function sendSnapshot(cluster: SimCluster, partition: SimPartition): Promise<void> {
