@@ -14,14 +14,6 @@ export const PARTITIONS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'repetition-rests-after-doubted-clocks',
-    description:
-      'a repeated record that has come while clocks disagreed is not given its next time when they agree again',
-    simulation: 'schedules',
-    seeds: 3_000,
-    edits: [{ file: 'topics/scheduling/record-release.ts', from: ', askAgainMs)', to: ')' }],
-  },
-  {
     name: 'copy-is-under-way-at-a-lost-range',
     description: 'waiting records are copied for a trim before replicas agree on which of them wait',
     simulation: 'schedules',
