@@ -1,4 +1,4 @@
-// Nodes that are there and do not answer, as behind a broken network. One attempt may take for ever here, so that only the
+// Nodes that are there and do not answer, as behind a broken network. One attempt may never end here, so that only the
 // time limit of the whole call can end it.
 import { type AddressInfo, createServer, type Server } from 'node:net'
 import { afterEach, beforeEach, expect, test } from 'vitest'

@@ -1,5 +1,5 @@
 /**
- * Large arrays that nothing uses at the moment, for whoever needs one next. There can be a builder of record sets for each
+ * Large arrays that nothing uses at the moment, for the next one that needs one. There can be a builder of record sets for each
  * partition, and together they must not keep more than they fill at a time.
  */
 
