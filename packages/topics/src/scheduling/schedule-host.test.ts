@@ -6,10 +6,11 @@ import {
   FEATURE_LEVEL,
   FrameKind,
   framePayload,
+  MillraceError,
   nextOffsetAfter,
   RecordSetReader,
 } from '@millrace/record'
-import { beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test, vi } from 'vitest'
 import { ClusterLevel } from '../base/cluster-level.ts'
 import type { AppendBatch } from '../partition/partition.ts'
 import { recordHash } from '../schedules/record-hash.ts'
@@ -299,4 +300,10 @@ test('a leader whose catalogue is behind keeps its commands back, and goes on wh
   featureLevel = FEATURE_LEVEL
   await pass(60_000)
   expect(records()).toHaveLength(2)
+})
+
+test('a leader that may have been deposed does not say that nothing waits', async () => {
+  vi.spyOn(at.group, 'readIndex').mockRejectedValue(new MillraceError('NO_LEADER', 'no majority confirms it'))
+  await expect(host.cancel(hashOf('a'))).rejects.toMatchObject({ code: 'NO_LEADER' })
+  await expect(host.list(0, 10)).rejects.toMatchObject({ code: 'NO_LEADER' })
 })
