@@ -42,7 +42,7 @@ export function idOf(hash: Uint8Array): string {
 }
 
 /** Of the id and key of each record; undefined: it has no id. @throws MillraceError */
-export function hashesOf({ payload, notes }: AppendBatch): readonly (Buffer | undefined)[] {
+export function hashesOf({ payload, notes }: AppendBatch): readonly (Uint8Array | undefined)[] {
   const set = recordSetIndex(payload)
   return (notes?.ids ?? []).map((id, i) => (id === undefined ? undefined : recordHash(id, set.key(i))))
 }
@@ -55,7 +55,7 @@ export class BatchIds {
   readonly #earlier: readonly (IdPlace | undefined)[]
 
   /** @param hashes from {@link hashesOf} */
-  constructor(hashes: readonly (Buffer | undefined)[], find: FindId) {
+  constructor(hashes: readonly (Uint8Array | undefined)[], find: FindId) {
     const added = new Map<string, NewId>()
     this.#ids = hashes.map(hash => hash && idOf(hash))
     this.#earlier = this.#ids.map((id, i) => {
@@ -117,7 +117,7 @@ export class BatchIds {
  * @returns undefined where nobody knows any more which of its records were new then
  */
 export function answerAgain(
-  hashes: readonly (Buffer | undefined)[],
+  hashes: readonly (Uint8Array | undefined)[],
   { baseOffset, count, timestamp }: StoredBatch,
   find: FindId,
 ): Appended | undefined {

@@ -49,7 +49,7 @@ interface Options {
 
 /** What is known of a batch with ids when it is taken. */
 export interface Identified {
-  readonly hashes: readonly (Buffer | undefined)[]
+  readonly hashes: readonly (Uint8Array | undefined)[]
   readonly ids: BatchIds
   /** Among the records that are stored: those that are under way have no place yet. */
   readonly find: FindId
@@ -104,7 +104,7 @@ export class IdentifiedAppends {
       else done.failed(new MillraceError('THROTTLED', `${held.length} batches of the producer wait, the limit`))
       return
     }
-    let hashes: readonly (Buffer | undefined)[]
+    let hashes: readonly (Uint8Array | undefined)[]
     try {
       hashes = hashesOf(batch)
     } catch (error) {
@@ -168,17 +168,17 @@ export class IdentifiedAppends {
   }
 
   /** Records that are under way count as well as those that `find` knows. */
-  #idsOf(hashes: readonly (Buffer | undefined)[], find: FindId): BatchIds {
+  #idsOf(hashes: readonly (Uint8Array | undefined)[], find: FindId): BatchIds {
     return new BatchIds(hashes, (id, hash) => this.#accepted.get(id)?.place ?? find(id, hash))
   }
 
   /** One for each partition that may have some of the records. */
-  #questions(batch: AppendBatch, hashes: readonly (Buffer | undefined)[], ids: BatchIds): readonly IdQuestion[] {
+  #questions(batch: AppendBatch, hashes: readonly (Uint8Array | undefined)[], ids: BatchIds): readonly IdQuestion[] {
     const { topic, partition: from, others } = this.#options
     const places = others?.placesOf(topic)
     if (places === undefined) return []
     const set = recordSetIndex(batch.payload)
-    const byPartition = new Map<number, Buffer[]>()
+    const byPartition = new Map<number, Uint8Array[]>()
     const asked = new Set<string>()
     for (const [i, hash] of hashes.entries()) {
       if (hash === undefined || !ids.added.has(idOf(hash)) || asked.has(idOf(hash))) continue
@@ -195,7 +195,7 @@ export class IdentifiedAppends {
     batch: AppendBatch,
     producer: string,
     done: AppendDone,
-    hashes: readonly (Buffer | undefined)[],
+    hashes: readonly (Uint8Array | undefined)[],
     { added }: BatchIds,
     questions: readonly IdQuestion[],
   ): Promise<void> {
