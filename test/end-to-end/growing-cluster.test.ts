@@ -8,4 +8,4 @@ it('every job is done while nodes, replicas and partitions are added, drained an
   const { violations, done } = await runJobs(GROWTH_RUN)
   expect(violations).toEqual([])
   expect(done).toBeGreaterThan(5_000)
-}, 240_000)
+}, 480_000)

@@ -10,6 +10,7 @@ import * as broker from '@millrace/broker'
 import * as client from '@millrace/client'
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { packMillrace } from '../../package/pack.ts'
+import { dailyShare } from '../../packages/log-store/src/testing/daily-share.ts'
 import { temporaryFolder } from './testkit.ts'
 
 const CHECKOUT = join(import.meta.dirname, '../..')
@@ -79,6 +80,20 @@ function emptyProject(folder: string): string {
 
 const NPM = ['install', '--prefer-offline', '--no-audit', '--no-fund'] as const
 
+const FROM_GIT = [
+  { how: 'npm', install: (project: string) => run(project, 'npm', ...NPM, `git+file://${CHECKOUT}`) },
+  { how: 'pnpm, with the permissions that docs/install.md shows', install: addByPnpm },
+]
+
+async function addByPnpm(project: string): Promise<void> {
+  const commit = (await run(CHECKOUT, 'git', 'rev-parse', 'HEAD')).trim()
+  const page = readFileSync(join(CHECKOUT, 'docs/install.md'), 'utf8')
+  const [, permissions = ''] = /^```yaml\n(.*?)^```$/ms.exec(page) ?? []
+  const lines = permissions.replace('git+URL', `git+file://${CHECKOUT}`).replace('COMMIT', commit)
+  writeFileSync(join(project, 'pnpm-workspace.yaml'), lines)
+  await run(project, 'npx', '-y', 'pnpm@12', 'add', `git+file://${CHECKOUT}#${commit}`)
+}
+
 describe('the package millrace', () => {
   const folder = temporaryFolder('install')
   const project = join(folder.path, 'project')
@@ -108,7 +123,7 @@ describe('the package millrace', () => {
     mkdirSync(packed)
     tarball = await packMillrace(packed)
     emptyProject(project)
-  })
+  }, 300_000)
   afterAll(() => folder[Symbol.dispose]())
   beforeEach(({ skip }) => {
     if (!hasRegistry) skip('no package registry can be reached')
@@ -207,20 +222,13 @@ describe('the package millrace', () => {
     await expect(failed).rejects.toThrow('Error: millrace needs Node.js 22 or newer; this is 20.20.2')
   })
 
-  it('is installed by npm from git', async () => {
-    const other = inFolder('npm-git')
-    await run(other, 'npm', ...NPM, `git+file://${CHECKOUT}`)
-    expect(await run(other, process.execPath, 'program.js')).toBe('hello\n')
-  })
-
-  it('is installed by pnpm from git, with the permissions that docs/install.md shows', async () => {
-    const other = inFolder('pnpm-git')
-    const commit = (await run(CHECKOUT, 'git', 'rev-parse', 'HEAD')).trim()
-    const page = readFileSync(join(CHECKOUT, 'docs/install.md'), 'utf8')
-    const [, permissions = ''] = /^```yaml\n(.*?)^```$/ms.exec(page) ?? []
-    const lines = permissions.replace('git+URL', `git+file://${CHECKOUT}`).replace('COMMIT', commit)
-    writeFileSync(join(other, 'pnpm-workspace.yaml'), lines)
-    await run(other, 'npx', '-y', 'pnpm@12', 'add', `git+file://${CHECKOUT}#${commit}`)
-    expect(await run(other, process.execPath, 'program.js')).toBe('hello\n')
-  })
+  // Each one installs the tools and builds the package, which takes minutes: they take turns.
+  for (const turn of dailyShare(FROM_GIT.length, FROM_GIT.length)) {
+    const { how, install } = FROM_GIT[turn]!
+    it(`is installed from git by ${how}`, { timeout: 600_000 }, async () => {
+      const other = inFolder(`git-${turn}`)
+      await install(other)
+      expect(await run(other, process.execPath, 'program.js')).toBe('hello\n')
+    })
+  }
 })
