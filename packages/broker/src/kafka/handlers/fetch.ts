@@ -35,7 +35,7 @@ export const fetch: HandlerOf<typeof APIS.fetch> = async (call, request) => {
   )
   const bytesMax = Math.min(maxBytes, ANSWER_BYTES_MAX)
   const untilMs = performance.now() + maxWaitMs
-  const isAllowed = await call.access.waitForLimits(LIMITED_WAIT_MS, call.signal)
+  const isAllowed = !call.access.isLimited || (await call.access.waitForLimits(LIMITED_WAIT_MS, call.signal))
   while (isAllowed) {
     let bytes = reads.reduce((sum, read) => sum + read.bytes, 0)
     for (const read of reads) bytes += await read.more(bytesMax - bytes, bytes === 0)
