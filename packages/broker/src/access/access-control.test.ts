@@ -28,6 +28,7 @@ function controlOf(
     isEnabled: true,
     nodeId: 3,
     clusterId: 'orders',
+    heldBytesMax: 2 ** 28,
     identities: {
       create: vi.fn(),
       revoke: vi.fn(),

@@ -10,10 +10,12 @@ import type { Identities, IdentityInfo } from '@millrace/topics'
 import type { Logger } from 'pino'
 import { connectionOf, presentedOn, remoteAddressOf } from '../support/connection.ts'
 import { header, type NodeRequest } from '../support/node-http.ts'
+import type { Allowance } from './allowance.ts'
 import { CallAccess } from './call-access.ts'
 import { type Caller, callerOf } from './caller.ts'
 import type { CatalogueContact } from './catalogue-contact.ts'
-import { FailedLogins } from './failed-logins.ts'
+import { FailedLogins, networkOf } from './failed-logins.ts'
+import { HeldBytes } from './held-bytes.ts'
 import { IdentityUse } from './identity-use.ts'
 import { LastUses, type NoteUses } from './last-uses.ts'
 import { ANY, described, isGranted, NO_TARGET, nameOf, type Target } from './permissions.ts'
@@ -29,6 +31,8 @@ export interface AccessOptions {
   readonly contact: Pick<CatalogueContact, 'isCurrent' | 'established' | 'refresh'>
   /** Keeps in the catalogue when identities were used. */
   readonly noteUses: NoteUses
+  /** `limits.heldBytesMax`, with its default worked out. */
+  readonly heldBytesMax: number
   readonly log: Pick<Logger, 'info' | 'warn'>
 }
 
@@ -44,6 +48,7 @@ export interface Sender {
 }
 
 export class AccessControl {
+  readonly held: HeldBytes
   readonly #options: AccessOptions
   readonly #logins = new FailedLogins(() => performance.now())
   readonly #uses = new Map<number, IdentityUse>()
@@ -51,6 +56,7 @@ export class AccessControl {
 
   constructor(options: AccessOptions) {
     this.#options = options
+    this.held = new HeldBytes(options.heldBytesMax)
     this.#lastUses = new LastUses(options.noteUses)
   }
 
@@ -144,6 +150,14 @@ export class AccessControl {
     const use = new IdentityUse(identity)
     this.#uses.set(identity.id, use)
     return use
+  }
+
+  /** The share of an identity; that of the address where the caller has none. */
+  allowanceOf(caller: Caller, address: string): Allowance {
+    const identity = this.#identityOf(caller)
+    if (identity !== undefined) return this.held.of(`identity ${identity.name}`)
+    const isNode = caller.type === 'node' || (caller.type === 'anyone' && caller.isNode)
+    return isNode ? this.held.of('other nodes', true) : this.held.of(`address ${networkOf(address)}`)
   }
 
   /** For the log. */

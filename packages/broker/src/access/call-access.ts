@@ -8,6 +8,7 @@ import { Permission } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { performance, sleep } from '@millrace/record/real-timers'
 import type { AccessControl } from './access-control.ts'
+import type { Allowance } from './allowance.ts'
 import type { CallRights } from './call-rights.ts'
 import type { Caller } from './caller.ts'
 import type { IdentityUse } from './identity-use.ts'
@@ -26,6 +27,7 @@ export class CallAccess implements CallRights {
   readonly #refused = new Set<string>()
   #need: Permission = Permission.KNOWN
   #target: Target = NO_TARGET
+  #held: Allowance | undefined
   #isCounted = false
   #isAudited = false
 
@@ -69,6 +71,11 @@ export class CallAccess implements CallRights {
 
   get isLimited(): boolean {
     return this.#use !== undefined
+  }
+
+  get held(): Allowance {
+    this.#held ??= this.#control.allowanceOf(this.caller, this.address)
+    return this.#held
   }
 
   may(need: Permission, topic = '', group = ''): boolean {

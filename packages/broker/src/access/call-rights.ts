@@ -1,5 +1,6 @@
 /** What a caller may do and uses, as handlers see it. The published types name it, so it works without those of Node. */
 import type { Permission } from '@millrace/proto'
+import type { Allowance } from './allowance.ts'
 import type { Caller } from './caller.ts'
 
 export interface CallRights {
@@ -11,6 +12,8 @@ export interface CallRights {
   readonly topic: string
   /** Whether the identity has limits, so that its records are counted. */
   readonly isLimited: boolean
+  /** What the caller may make this node hold. */
+  readonly held: Allowance
   /**
    * @param group the consumer group, for calls about one
    * @throws MillraceError UNAUTHENTICATED, PERMISSION_DENIED, THROTTLED; NO_LEADER while this node cannot know

@@ -35,6 +35,6 @@ export class FailedLogins {
 }
 
 /** One machine usually has all addresses of an IPv6 network of 64 bits. */
-function networkOf(address: string): string {
+export function networkOf(address: string): string {
   return isIPv6(address) && !address.startsWith('::ffff:') ? address.split(':').slice(0, 4).join(':') : address
 }

@@ -12,6 +12,8 @@ export interface ClusterNodeConfig {
 }
 
 export interface LimitsConfig {
+  /** 0: by the memory of the process. */
+  readonly heldBytesMax: number
   readonly streamInflightBytesMax: number
   readonly readBufferBytesMax: number
   readonly connectionsMax: number

@@ -208,6 +208,13 @@ export const SETTINGS: readonly Setting[] = [
     16 * MIB,
     'Memory for the last hours of charts; the busiest topics and groups stay. 0: no charts.',
   ),
+  row(
+    'limits.heldBytesMax',
+    'size',
+    size(0),
+    0,
+    'Bytes that calls may make this node hold; one caller gets a quarter. 0: a quarter of the memory that the process may use.',
+  ),
   row('limits.streamInflightBytesMax', 'size', size(2 * MIB), 8 * MIB, 'Unanswered bytes of one append stream.'),
   row('limits.readBufferBytesMax', 'size', size(65_536), MIB, 'Bytes that one read stream holds for its reader.'),
   row(

@@ -23,6 +23,7 @@ import { peerHasRoom } from '../cluster/peer-space.ts'
 import { Readiness } from '../cluster/readiness.ts'
 import { wasRemoved } from '../cluster/removal.ts'
 import { type Address, formatAddress } from '../config/address.ts'
+import { heldBytesMax } from '../config/held-bytes-max.ts'
 import type { ClusterNodeConfig, NodeConfig } from '../config/node-config.ts'
 import { consoleOf } from '../console/console.ts'
 import { askOpenKeys } from '../consumers/open-keys.ts'
@@ -347,7 +348,16 @@ function accessControl({ config, storage, nodes, log }: NodeParts, context: Brok
     identities.assertUsesSupported()
     await context.call(AccessService.method.noteUses, { day, identities: ids.map(BigInt) })
   }
-  return new AccessControl({ isEnabled, ...storage.identity, identities, isMember, contact, noteUses, log })
+  return new AccessControl({
+    isEnabled,
+    ...storage.identity,
+    identities,
+    isMember,
+    contact,
+    noteUses,
+    heldBytesMax: heldBytesMax(config.limits.heldBytesMax),
+    log,
+  })
 }
 
 /** How long open streams may take to receive their last messages when the node stops. */

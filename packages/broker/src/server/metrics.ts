@@ -26,7 +26,7 @@ export interface MetricSources extends Omit<PartitionSources, 'topics' | 'seen'>
   readonly counters: BrokerCounters
   readonly topics: Topics
   readonly node: Pick<RaftNode, 'snapshots' | 'repairs' | 'elections'>
-  readonly access?: Pick<AccessControl, 'refused'> | undefined
+  readonly access?: Pick<AccessControl, 'refused' | 'held'> | undefined
   readonly logStore?: Pick<LogStore, 'stats' | 'acceptsAppends'>
   readonly tls?: Pick<NodeTls, 'files'> | undefined
 }
@@ -106,6 +106,7 @@ const GAUGES: readonly (readonly [string, string, (sources: MetricSources) => nu
     '1 while the clocks of other nodes contradict that of this node.',
     s => Number(s.topics.retention().isClockInDoubt),
   ],
+  ['millrace_held_bytes', 'Bytes that calls make this node hold.', s => s.access?.held.bytes ?? 0],
   ['millrace_read_streams', 'Open reads.', s => s.counters.readStreams],
   ['millrace_append_streams', 'Open append streams.', s => s.counters.appendStreams],
   ['millrace_connections', 'Open connections to the client port.', s => s.counters.connections],
@@ -122,6 +123,11 @@ const NODE_COUNTERS: readonly (readonly [string, string, (sources: MetricSources
     'millrace_forbidden_calls_total',
     'Calls refused because their sender may not make them.',
     s => s.access?.refused.PERMISSION_DENIED ?? 0,
+  ],
+  [
+    'millrace_held_back_calls_total',
+    'Times that a call waited or was refused for `limits.heldBytesMax`.',
+    s => s.access?.held.limited ?? 0,
   ],
   [
     'millrace_elections_started_total',

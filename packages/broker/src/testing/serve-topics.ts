@@ -7,6 +7,7 @@ import type { BrokerContext } from '../cluster/broker-context.ts'
 import { Forwarder } from '../cluster/forwarder.ts'
 import { NodeDirectory } from '../cluster/node-directory.ts'
 import { Readiness } from '../cluster/readiness.ts'
+import { heldBytesMax } from '../config/held-bytes-max.ts'
 import type { ClusterNodeConfig, NodeConfig } from '../config/node-config.ts'
 import { NodeTls } from '../config/node-tls.ts'
 import { clientPortHandler } from '../server/client-port.ts'
@@ -75,6 +76,7 @@ export async function serveTopics(
     clusterId: 'fake',
     identities: topics.identities,
     isMember: () => true,
+    heldBytesMax: heldBytesMax(config.limits.heldBytesMax),
     contact: { isCurrent: true, established: Promise.resolve(), refresh: () => Promise.resolve(true) },
     noteUses: topics.identities.noteUses,
     log,

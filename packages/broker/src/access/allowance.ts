@@ -1,0 +1,29 @@
+/** A caller's share of the node's memory, as handlers see it. All sizes are whole numbers of bytes. */
+
+/** What is held: as it was received, unpacked or decoded, or prepared and not yet sent. A call asks for them in this order. */
+export type Stage = 'request' | 'unpacked' | 'answer'
+
+/** Bytes that count until they are released. Whoever gets one must release it on every path. */
+export interface Hold {
+  /** Sets the size, once it is known. Does not ask for room, and does nothing after `release`. */
+  resize(bytes: number): void
+  /** May be called more than once. */
+  release(): void
+}
+
+export interface Allowance {
+  /** The share of one caller. */
+  readonly bytesMax: number
+  /** Whether `hold` would succeed now. */
+  hasRoom(stage: Stage, bytes: number): boolean
+  /** Counts what is in memory already, or must not be held back. Later calls wait for it. */
+  count(stage: Stage, bytes: number): Hold
+  /** @throws MillraceError THROTTLED */
+  hold(stage: Stage, bytes: number): Hold
+  /**
+   * Waits for room. A call must not wait for a stage of which it holds something, or for an earlier one: it may wait for itself.
+   *
+   * @throws MillraceError THROTTLED after `ms`; CANCELLED when the signal fires
+   */
+  waitToHold(stage: Stage, bytes: number, limits: { readonly ms?: number; readonly signal: AbortSignal }): Promise<Hold>
+}

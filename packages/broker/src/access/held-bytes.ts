@@ -1,0 +1,126 @@
+/**
+ * The budget for what calls make a node hold in memory. The node has `limits.heldBytesMax`, and each caller a quarter of it.
+ *
+ * A call goes through stages, and keeps the bytes of one while it asks for those of the next. So that calls cannot wait for
+ * each other in a circle, a caller that holds nothing of a stage gets one thing of it beyond the budget. This is also why one
+ * batch always passes, even while the caller's readers have used up its share.
+ */
+import { Condition, LIMITS, MillraceError } from '@millrace/record'
+import type { Allowance, Hold, Stage } from './allowance.ts'
+
+const CALLER_SHARE = 1 / 4
+/** A batch in its longest form, which is JSON. */
+const BATCH_BYTES_MAX = 2 * LIMITS.recordSetBytesMax
+
+class Account {
+  bytes = 0
+  readonly byStage: Record<Stage, number> = { request: 0, unpacked: 0, answer: 0 }
+
+  add(stage: Stage, bytes: number): void {
+    this.bytes += bytes
+    this.byStage[stage] += bytes
+  }
+}
+
+const EMPTY = new Account()
+
+export class HeldBytes {
+  readonly bytesMax: number
+  readonly callerBytesMax: number
+  /** Times that a caller had to wait or was refused, since the start. */
+  limited = 0
+  readonly #node = new Account()
+  /** Only callers that hold something. */
+  readonly #callers = new Map<string, Account>()
+  readonly #released = new Condition()
+
+  constructor(bytesMax: number) {
+    this.bytesMax = bytesMax
+    this.callerBytesMax = Math.floor(bytesMax * CALLER_SHARE)
+  }
+
+  get bytes(): number {
+    return this.#node.bytes
+  }
+
+  /**
+   * @param caller names it in errors; calls with the same name have one share
+   * @param isNode another node has accepted what it passes on: that is counted, and always passes
+   */
+  of(caller: string, isNode = false): Allowance {
+    const hasRoom = (stage: Stage, bytes: number): boolean => isNode || this.#hasRoom(caller, stage, bytes)
+    const count = (stage: Stage, bytes: number): Hold => this.#count(caller, stage, bytes)
+    return {
+      bytesMax: this.callerBytesMax,
+      hasRoom,
+      count,
+      hold: (stage, bytes) => {
+        if (hasRoom(stage, bytes)) return count(stage, bytes)
+        this.limited++
+        throw this.#throttled(caller)
+      },
+      waitToHold: async (stage, bytes, { ms = Number.POSITIVE_INFINITY, signal }) => {
+        if (hasRoom(stage, bytes)) return count(stage, bytes)
+        this.limited++
+        const hold = await this.#waitToHold(() => (hasRoom(stage, bytes) ? count(stage, bytes) : undefined), ms, signal)
+        if (hold !== undefined) return hold
+        if (signal.aborted) throw new MillraceError('CANCELLED', 'the call was cancelled', { outcome: 'not_stored' })
+        throw this.#throttled(caller)
+      },
+    }
+  }
+
+  /** Takes the bytes at the moment of the release. Otherwise all that wait would wake up for room that only one can get. */
+  async #waitToHold(tryHold: () => Hold | undefined, ms: number, signal: AbortSignal): Promise<Hold | undefined> {
+    let hold: Hold | undefined
+    const isHeld = (): boolean => {
+      if (!signal.aborted) hold ??= tryHold()
+      return hold !== undefined
+    }
+    await this.#released.until(isHeld, { signal, ...(Number.isFinite(ms) && { ms }) })
+    return hold
+  }
+
+  #hasRoom(caller: string, stage: Stage, bytes: number): boolean {
+    const own = this.#callers.get(caller) ?? EMPTY
+    if (own.bytes + bytes <= this.callerBytesMax && this.#node.bytes + bytes <= this.bytesMax) return true
+    if (own.byStage[stage] > 0) return false
+    return bytes <= BATCH_BYTES_MAX || this.#node.byStage[stage] < this.callerBytesMax
+  }
+
+  #count(caller: string, stage: Stage, first: number): Hold {
+    let held = 0
+    let isReleased = false
+    const resize = (bytes: number): void => {
+      if (isReleased) return
+      const more = bytes - held
+      held = bytes
+      this.#add(caller, stage, more)
+    }
+    resize(first)
+    return {
+      resize,
+      release: () => {
+        resize(0)
+        isReleased = true
+      },
+    }
+  }
+
+  #add(caller: string, stage: Stage, bytes: number): void {
+    if (bytes === 0) return
+    const own = this.#callers.get(caller) ?? new Account()
+    own.add(stage, bytes)
+    this.#node.add(stage, bytes)
+    if (own.bytes === 0) this.#callers.delete(caller)
+    else this.#callers.set(caller, own)
+    if (bytes < 0) this.#released.notify()
+  }
+
+  #throttled(caller: string): MillraceError {
+    const own = this.#callers.get(caller)?.bytes ?? 0
+    const message = `this node holds ${own} bytes for calls of ${caller} and ${this.bytes} for all calls; it allows ${this.callerBytesMax} and ${this.bytesMax} (limits.heldBytesMax): read the answers that wait, or send less at a time`
+    const details = { limit: 'heldBytesMax', value: this.bytesMax }
+    return new MillraceError('THROTTLED', message, { details, outcome: 'not_stored' })
+  }
+}

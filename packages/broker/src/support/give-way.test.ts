@@ -1,0 +1,25 @@
+import { nextTurn, performance } from '@millrace/record/real-timers'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { giveWay } from './give-way.ts'
+
+test('many long calls share the time of each turn, and all of them end', async () => {
+  let nowMs = performance.now()
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs)
+  onTestFinished(() => clock.mockRestore())
+  let steps = 0
+  const work = async () => {
+    for (let i = 0; i < 50; i++) {
+      await giveWay()
+      nowMs++
+      steps++
+    }
+  }
+  const all = Promise.all([work(), work(), work(), work()])
+  let mostInATurn = 0
+  for (let before = 0; before < 200; before = steps) {
+    await nextTurn()
+    mostInATurn = Math.max(mostInATurn, steps - before)
+  }
+  await all
+  expect(mostInATurn).toBeLessThanOrEqual(24)
+})
