@@ -1,7 +1,10 @@
 /** A caller's share of the node's memory, as handlers see it. All sizes are whole numbers of bytes. */
 
-/** What is held: as it was received, unpacked or decoded, or prepared and not yet sent. A call asks for them in this order. */
-export type Stage = 'request' | 'unpacked' | 'answer'
+/**
+ * What is held: as it was received, unpacked or decoded, or prepared and not yet sent. A call asks for them in this order.
+ * What is `kept` outlasts its call, as a member of a Kafka group does. Nobody should wait for room for it.
+ */
+export type Stage = 'request' | 'unpacked' | 'answer' | 'kept'
 
 /** Bytes that count until they are released. Whoever gets one must release it on every path. */
 export interface Hold {

@@ -63,3 +63,13 @@ test('a wait that ends by its time or its signal holds nothing', async () => {
   await expect(wait).rejects.toMatchObject({ code: 'CANCELLED' })
   expect(node.bytes).toBe(0)
 })
+
+test('half of a share and of the node can be kept, whatever calls hold, and a little by everybody', () => {
+  const node = new HeldBytes(64 * MIB)
+  node.of('a').hold('answer', 16 * MIB)
+  expect(node.of('a').hasRoom('kept', 8 * MIB + 1)).toBe(false)
+  for (const name of 'abcd') node.of(name).hold('kept', 8 * MIB)
+  expect(node.of('a').hasRoom('kept', 1)).toBe(false)
+  expect(node.of('a').hasRoom('request', MIB)).toBe(true)
+  expect([MIB, 10_000].map(bytes => node.of('e').hasRoom('kept', bytes))).toEqual([false, true])
+})

@@ -11,10 +11,14 @@ import type { Allowance, Hold, Stage } from './allowance.ts'
 const CALLER_SHARE = 1 / 4
 /** A batch in its longest form, which is JSON. */
 const BATCH_BYTES_MAX = 2 * LIMITS.recordSetBytesMax
+/** Of a caller's share and of the node's budget. The rest is left for calls. */
+const KEPT_SHARE = 1 / 2
+/** What a caller may keep however much the others keep. */
+const KEPT_BYTES_MIN = 262_144
 
 class Account {
   bytes = 0
-  readonly byStage: Record<Stage, number> = { request: 0, unpacked: 0, answer: 0 }
+  readonly byStage: Record<Stage, number> = { request: 0, unpacked: 0, answer: 0, kept: 0 }
 
   add(stage: Stage, bytes: number): void {
     this.bytes += bytes
@@ -83,9 +87,16 @@ export class HeldBytes {
 
   #hasRoom(caller: string, stage: Stage, bytes: number): boolean {
     const own = this.#callers.get(caller) ?? EMPTY
+    if (stage === 'kept') return this.#mayKeep(own.byStage.kept + bytes, this.#node.byStage.kept + bytes)
     if (own.bytes + bytes <= this.callerBytesMax && this.#node.bytes + bytes <= this.bytesMax) return true
     if (own.byStage[stage] > 0) return false
     return bytes <= BATCH_BYTES_MAX || this.#node.byStage[stage] < this.callerBytesMax
+  }
+
+  /** Does not depend on calls in flight, which come and go. */
+  #mayKeep(ofCaller: number, ofNode: number): boolean {
+    if (ofCaller > this.callerBytesMax * KEPT_SHARE) return false
+    return ofNode <= this.bytesMax * KEPT_SHARE || ofCaller <= KEPT_BYTES_MIN
   }
 
   #count(caller: string, stage: Stage, first: number): Hold {
