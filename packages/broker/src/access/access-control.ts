@@ -8,6 +8,7 @@ import { MillraceError } from '@millrace/record'
 import { performance, sleep, wallMs } from '@millrace/record/real-timers'
 import type { Identities, IdentityInfo } from '@millrace/topics'
 import type { Logger } from 'pino'
+import { CallerLog } from '../support/caller-log.ts'
 import { connectionOf, presentedOn, remoteAddressOf } from '../support/connection.ts'
 import { header, type NodeRequest } from '../support/node-http.ts'
 import type { Allowance } from './allowance.ts'
@@ -45,18 +46,29 @@ export interface Sender {
   readonly authorization: string | undefined
   /** Emits `close`. */
   readonly connection: NodeJS.EventEmitter
+  readonly onWrong?: (() => void) | undefined
 }
+
+/** However many wrong tokens come, the leader of the catalogue is asked about them at most this often. */
+const REFRESH_INTERVAL_MS = 50
+/** Calls that wait in the delay for wrong tokens. More are refused at once, since each takes memory. */
+const DELAYED_MAX = 512
 
 export class AccessControl {
   readonly held: HeldBytes
+  readonly log: CallerLog
   readonly #options: AccessOptions
   readonly #logins = new FailedLogins(() => performance.now())
   readonly #uses = new Map<number, IdentityUse>()
   readonly #lastUses: LastUses
+  #delayed = 0
+  #nextRefresh: Promise<unknown> | undefined
+  #refreshedMs = Number.NEGATIVE_INFINITY
 
   constructor(options: AccessOptions) {
     this.#options = options
     this.held = new HeldBytes(options.heldBytesMax)
+    this.log = new CallerLog(options.log)
     this.#lastUses = new LastUses(options.noteUses)
   }
 
@@ -67,10 +79,6 @@ export class AccessControl {
   /** Resolves when tokens can be checked. */
   get established(): Promise<void> {
     return this.isEnabled ? this.#options.contact.established : Promise.resolve()
-  }
-
-  get log(): AccessOptions['log'] {
-    return this.#options.log
   }
 
   /** Must be called when identities have changed. */
@@ -88,9 +96,12 @@ export class AccessControl {
   /**
    * What the sender of a request may do. Takes time only where nobody is known by what it presents. Never throws or rejects:
    * the call fails when it needs something.
+   *
+   * @param onWrong is called when what it presents has turned out to be wrong, before the delay for that
    */
-  of(request: NodeRequest): CallAccess | Promise<CallAccess> {
+  of(request: NodeRequest, onWrong?: () => void): CallAccess | Promise<CallAccess> {
     return this.ofSender({
+      onWrong,
       address: remoteAddressOf(request),
       presented: presentedOn(request),
       authorization: header(request, 'authorization'),
@@ -99,14 +110,14 @@ export class AccessControl {
   }
 
   /** As {@link of}, for requests that are none of HTTP. */
-  ofSender({ address, presented, authorization, connection }: Sender): CallAccess | Promise<CallAccess> {
+  ofSender({ address, presented, authorization, connection, onWrong }: Sender): CallAccess | Promise<CallAccess> {
     if (!this.isEnabled) {
       const isNode = presented.type === 'node' && presented.owner.clusterId === this.#options.clusterId
       return new CallAccess(this, { type: 'anyone', isNode }, address)
     }
     const caller = callerOf(this.#options.clusterId, presented, authorization)
     const access = (): CallAccess => new CallAccess(this, caller, address, connection)
-    return this.#isWrong(caller) ? this.#doubt(caller, address).then(access) : access()
+    return this.#isWrong(caller) ? this.#doubt(caller, address, onWrong).then(access) : access()
   }
 
   #isWrong(caller: Caller): boolean {
@@ -116,10 +127,34 @@ export class AccessControl {
   }
 
   /** An identity may have been created on another node just now. Wrong tokens and certificates are slowed down. */
-  async #doubt(caller: Caller, address: string): Promise<void> {
+  async #doubt(caller: Caller, address: string, onWrong: Sender['onWrong']): Promise<void> {
     const { contact, identities } = this.#options
-    if (caller.type !== 'unknown' && contact.isCurrent) await contact.refresh()
-    if (this.#isWrong(caller) && !identities.isEmpty()) await sleep(this.#logins.note(address))
+    // Always awaited, so that `onWrong` is not called before `of` has returned.
+    await (caller.type !== 'unknown' && contact.isCurrent ? this.#refresh() : undefined)
+    if (!this.#isWrong(caller)) return
+    onWrong?.()
+    if (identities.isEmpty() || this.#delayed >= DELAYED_MAX) return
+    this.#delayed++
+    await sleep(this.#logins.note(address))
+    this.#delayed--
+  }
+
+  #refresh(): Promise<unknown> {
+    const refresh = (): Promise<unknown> => {
+      this.#nextRefresh = undefined
+      this.#refreshedMs = performance.now()
+      return this.#options.contact.refresh()
+    }
+    const waitMs = this.#refreshedMs + REFRESH_INTERVAL_MS - performance.now()
+    if (waitMs > 0) this.#nextRefresh ??= sleep(waitMs).then(refresh)
+    return this.#nextRefresh ?? refresh()
+  }
+
+  /** Whether the caller has a valid token or certificate, as far as this node can tell; or needs none. */
+  isKnown(caller: Caller): boolean {
+    if (caller.type === 'anyone' || caller.type === 'node') return true
+    const identity = this.#identityOf(caller)
+    return identity !== undefined && this.#options.contact.isCurrent && wallMs() < (identity.expireTimeMs ?? Infinity)
   }
 
   /** @throws MillraceError UNAUTHENTICATED, PERMISSION_DENIED; NO_LEADER while this node cannot know */

@@ -1,12 +1,13 @@
 /**
  * What the sender of one request may do, and uses. Every handler gets it, and everything that a request names is checked
- * with it. Refusals are logged once for each thing that was refused.
+ * with it. Refusals are logged once for each thing that was refused, and only the first few of a call.
  */
 
 import { withoutTokens } from '@millrace/credentials'
 import { Permission } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { performance, sleep } from '@millrace/record/real-timers'
+import { shortened } from '../support/shortened.ts'
 import type { AccessControl } from './access-control.ts'
 import type { Allowance } from './allowance.ts'
 import type { CallRights } from './call-rights.ts'
@@ -16,14 +17,17 @@ import { described, NO_TARGET, type Target } from './permissions.ts'
 
 /** A stream does not wait for longer before it looks whether it is still allowed. */
 const PAUSE_MS_MAX = 1_000
+const LOGGED_REFUSALS_MAX = 10
+/** Longer than any name. */
+const NAME_BYTES_MAX = 300
 
 export class CallAccess implements CallRights {
   readonly caller: Caller
   readonly address: string
   readonly #control: AccessControl
   readonly #use: IdentityUse | undefined
-  /** Of the connection, which may be one too many. */
-  readonly #problem: MillraceError | undefined
+  /** Why the call is refused even if its caller has the permission. */
+  #problem: MillraceError | undefined
   readonly #refused = new Set<string>()
   #need: Permission = Permission.KNOWN
   #target: Target = NO_TARGET
@@ -43,6 +47,16 @@ export class CallAccess implements CallRights {
       if (!(error instanceof MillraceError)) throw error
       this.#problem = error
     }
+  }
+
+  /** Whether the caller has a valid token or certificate, or needs none. */
+  get isKnown(): boolean {
+    return this.#control.isKnown(this.caller)
+  }
+
+  /** From now on, `require` throws this error where it would have succeeded. */
+  refuse(error: MillraceError): void {
+    this.#problem ??= error
   }
 
   require(need: Permission, topic = '', group = ''): void {
@@ -170,11 +184,17 @@ export class CallAccess implements CallRights {
     const code = error instanceof MillraceError ? error.code : ''
     if (code !== 'UNAUTHENTICATED' && code !== 'PERMISSION_DENIED') return
     this.#control.refused[code]++
-    const what = withoutTokens(described(need, target))
-    if (this.#refused.has(what)) return
-    this.#refused.add(what)
+    const { log } = this.#control
     const who = this.#control.nameOf(this.caller)
-    this.#control.log.warn({ audit: 'refusal', who, what, from: this.address, code }, 'a caller was refused')
+    const limitedAs = code === 'UNAUTHENTICATED' ? '' : who
+    const what = withoutTokens(shortened(described(need, target), 2 * NAME_BYTES_MAX))
+    if (this.#refused.has(what)) return
+    if (this.#refused.size >= LOGGED_REFUSALS_MAX) {
+      log.leaveOut(limitedAs)
+      return
+    }
+    this.#refused.add(what)
+    log.warn({ audit: 'refusal', who, what, from: this.address, code }, 'a caller was refused', limitedAs)
   }
 }
 

@@ -1,6 +1,6 @@
 /** Errors of the plain routes: `{ "error": { code, message, outcome, retryable, details } }` with the code's status. */
 import { ERRORS, MillraceError } from '@millrace/record'
-import { toMillraceError } from '../support/connect-error.ts'
+import { shownText, toMillraceError } from '../support/connect-error.ts'
 import type { NodeResponse } from '../support/node-http.ts'
 
 /** An error of HTTP itself: an unknown route or a wrong method. */
@@ -19,7 +19,8 @@ export class RouteError extends Error {
 
 /** The JSON body of an error. */
 export function errorBody(error: MillraceError): object {
-  const { code, message, outcome, retryable, details } = error
+  const { code, outcome, retryable } = error
+  const { message, details } = shownText(error)
   return { error: { code, message, outcome, retryable, details } }
 }
 

@@ -2,13 +2,27 @@
 import type { NodeEvent } from '@millrace/raft-node'
 import pino, { type DestinationStream, type Logger } from 'pino'
 import type { LogLevel } from '../config/node-config.ts'
+import { shortened } from '../support/shortened.ts'
+
+/** Of a `reason`, and of the message of an `err`. Errors may repeat what a caller has sent. */
+const REASON_BYTES_MAX = 768
+const STACK_BYTES_MAX = 4_096
 
 /**
  * @param node added to every line
  * @param destination default: stdout
  */
 export function nodeLog(level: LogLevel, node: number, destination?: DestinationStream): Logger {
-  return pino({ level, base: { node }, timestamp: pino.stdTimeFunctions.isoTime }, destination)
+  return pino({ level, base: { node }, timestamp: pino.stdTimeFunctions.isoTime, serializers }, destination)
+}
+
+const serializers = {
+  reason: (reason: unknown): unknown => (typeof reason === 'string' ? shortened(reason, REASON_BYTES_MAX) : reason),
+  err: (error: unknown): unknown => {
+    if (!(error instanceof Error)) return error
+    const { message, stack, ...rest } = pino.stdSerializers.err(error)
+    return { ...rest, message: shortened(message, REASON_BYTES_MAX), stack: shortened(stack, STACK_BYTES_MAX) }
+  },
 }
 
 /**

@@ -4,6 +4,7 @@
  */
 import type { Logger } from 'pino'
 import type { AccessControl } from '../access/access-control.ts'
+import { StrangerConnections } from '../access/strangers.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { type Address, formatAddress, isLoopbackHost, parseAddress } from '../config/address.ts'
 import type { NodeConfig } from '../config/node-config.ts'
@@ -22,7 +23,7 @@ import type { BrokerCounters } from '../support/counters.ts'
 import { StartError } from '../support/start-error.ts'
 
 export interface PortOptions {
-  readonly config: Pick<NodeConfig, 'listen' | 'http' | 'kafka' | 'limits' | 'cluster' | 'node'>
+  readonly config: Pick<NodeConfig, 'auth' | 'listen' | 'http' | 'kafka' | 'limits' | 'cluster' | 'node'>
   /** Closed with the ports, or if they cannot be opened. */
   readonly tls: NodeTls | undefined
   /** Whether to open the admin port. */
@@ -58,6 +59,9 @@ async function open(options: PortOptions): Promise<NodePorts> {
   const { config, counters, log, tls } = options
   await using opened = new AsyncDisposableStack()
   const { listen, limits } = config
+  const [clientStrangers, adminStrangers] = config.auth.enabled
+    ? [new StrangerConnections(), new StrangerConnections()]
+    : []
   const clientHandler = new SwappableHandler()
   const client = await listenHttp({
     name: 'client',
@@ -65,6 +69,7 @@ async function open(options: PortOptions): Promise<NodePorts> {
     tls,
     connectionsMax: connectionsLimit(limits.connectionsMax, log),
     streamsPerConnectionMax: limits.streamsPerConnectionMax,
+    strangers: clientStrangers,
     log,
     handle: clientHandler.handle,
     counters,
@@ -72,7 +77,7 @@ async function open(options: PortOptions): Promise<NodePorts> {
   opened.defer(() => client.close(0))
   const adminHandler = new SwappableHandler()
   const { handle } = adminHandler
-  const adminOptions = { address: addressOf('admin', listen.admin), tls, handle, log }
+  const adminOptions = { address: addressOf('admin', listen.admin), tls, strangers: adminStrangers, handle, log }
   const admin = options.admin ? await listenAdmin(adminOptions) : undefined
   opened.defer(() => admin?.close(0))
   const kafka = await openKafka(options)
@@ -90,9 +95,11 @@ async function open(options: PortOptions): Promise<NodePorts> {
       adminHandler.notReady(reason)
     },
     serve: (context, access, metrics) => {
-      clientHandler.serve(clientPortHandler(context, access, originRules(config, client.address)))
+      clientHandler.serve(clientPortHandler(context, access, originRules(config, client.address), clientStrangers))
       if (admin !== undefined)
-        adminHandler.serve(adminPortHandler(context, access, metrics, originRules(config, admin.address)))
+        adminHandler.serve(
+          adminPortHandler(context, access, metrics, originRules(config, admin.address), adminStrangers),
+        )
       kafka?.serve(kafkaNode(context, config, kafka.address.port), access)
     },
     close: async graceMs => {

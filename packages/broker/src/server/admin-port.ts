@@ -2,6 +2,8 @@
 import { Permission } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import type { AccessControl } from '../access/access-control.ts'
+import type { CallAccess } from '../access/call-access.ts'
+import type { StrangerConnections } from '../access/strangers.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { RouteError, sendError } from '../http/http-error.ts'
 import type { OriginRules } from '../http/origin-guard.ts'
@@ -11,12 +13,15 @@ import type { NodeRequest, NodeResponse } from '../support/node-http.ts'
 import { admit } from './client-port.ts'
 import { type Listener, type ListenerOptions, listenHttp } from './http-listener.ts'
 import type { Metrics } from './metrics.ts'
+import { PortEntrance } from './port-entrance.ts'
 import type { PortHandler } from './port-handler.ts'
 
 const CONNECTIONS_MAX = 64
 
 /** @throws StartError PORT_IN_USE, ADDRESS_UNAVAILABLE */
-export function listenAdmin(options: Pick<ListenerOptions, 'address' | 'tls' | 'handle' | 'log'>): Promise<Listener> {
+export function listenAdmin(
+  options: Pick<ListenerOptions, 'address' | 'tls' | 'strangers' | 'handle' | 'log'>,
+): Promise<Listener> {
   const limits = { connectionsMax: CONNECTIONS_MAX, streamsPerConnectionMax: CONNECTIONS_MAX }
   return listenHttp({ ...options, ...limits, name: 'admin' })
 }
@@ -26,25 +31,33 @@ export function adminPortHandler(
   control: AccessControl,
   metrics: Metrics,
   rules: OriginRules,
+  strangers?: StrangerConnections,
 ): PortHandler {
+  const entrance = new PortEntrance(control, strangers)
   return (request, response) => {
-    if (!admit(context, rules, request, response)) return
-    answer(context, control, metrics, request, response).catch((error: unknown) => {
-      if (!(error instanceof MillraceError)) context.log.error({ err: error }, 'a route of the admin port failed')
-      sendError(response, error)
+    // No route of this port has a body.
+    request.resume()
+    if (!admit(context, control.log, rules, request, response)) {
+      entrance.dismiss(request, response)
+      return
+    }
+    entrance.enter(request, response, access => {
+      answer(context, access, metrics, request, response).catch((error: unknown) => {
+        if (!(error instanceof MillraceError)) context.log.error({ err: error }, 'a route of the admin port failed')
+        sendError(response, error)
+      })
     })
   }
 }
 
 async function answer(
   context: BrokerContext,
-  control: AccessControl,
+  access: CallAccess,
   metrics: Metrics,
   request: NodeRequest,
   response: NodeResponse,
 ): Promise<void> {
   const { path } = splitUrl(request.url ?? '/')
-  const access = await control.of(request)
   switch (path) {
     case '/metrics': {
       access.require(Permission.MONITOR)

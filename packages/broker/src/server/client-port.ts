@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http'
 import { LIMITS, MillraceError } from '@millrace/record'
 import type { AccessControl } from '../access/access-control.ts'
-import type { CallAccess } from '../access/call-access.ts'
+import type { StrangerConnections } from '../access/strangers.ts'
 import { RoundRobin } from '../append/plain-append.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { sendError } from '../http/http-error.ts'
@@ -20,7 +20,9 @@ import { ROUTES } from '../http/routes/route-table.ts'
 import { routeHandler } from '../http/routes/routes.ts'
 import { connectHandler, SERVICE_PREFIX } from '../services/connect-handler.ts'
 import { directStreams } from '../services/direct-streams.ts'
+import type { CallerLog } from '../support/caller-log.ts'
 import { header, hostOf, type NodeRequest, type NodeResponse } from '../support/node-http.ts'
+import { PortEntrance } from './port-entrance.ts'
 import { refuseCall } from './refused-call.ts'
 
 /** What pages may use, for preflights. Services are called with POST. */
@@ -30,30 +32,34 @@ export function clientPortHandler(
   context: BrokerContext,
   control: AccessControl,
   rules: OriginRules,
+  strangers?: StrangerConnections,
 ): (request: NodeRequest, response: NodeResponse) => void {
   const roundRobin = new RoundRobin()
   const direct = directStreams(context)
   const connect = connectHandler(context, roundRobin)
   const routes = routeHandler(context, roundRobin)
+  const entrance = new PortEntrance(control, strangers)
   return (request, response) => {
-    if (!admit(context, rules, request, response)) return
-    if (!expectBody(request, response)) return
+    if (!admit(context, control.log, rules, request, response) || !checkExpected(request, response)) {
+      entrance.dismiss(request, response)
+      return
+    }
     const { path } = splitUrl(request.url ?? '/')
-    const answer = (access: CallAccess): void => {
+    entrance.enter(request, response, (access, isKept) => {
+      if (isKept && expectsContinue(request) && 'writeContinue' in response && isHttp1(request))
+        response.writeContinue()
       const isCall = path.startsWith(SERVICE_PREFIX)
       if (isCall && (direct(request, response, path, access) || connect(request, response, path, access))) return
       // Never rejects.
       void routes(request, response, access)
-    }
-    const access = control.of(request)
-    if (access instanceof Promise) void access.then(answer)
-    else answer(access)
+    })
   }
 }
 
 /** Applies the origin rules. Returns false if the request was refused, or was a preflight, and is answered. */
 export function admit(
-  context: Pick<BrokerContext, 'counters' | 'log'>,
+  context: Pick<BrokerContext, 'counters'>,
+  log: CallerLog,
   rules: OriginRules,
   request: NodeRequest,
   response: NodeResponse,
@@ -70,7 +76,7 @@ export function admit(
   const verdict = judgeOrigin(rules, facts)
   if (verdict.type === 'refused') {
     context.counters.refusedOrigins++
-    context.log.warn(facts, 'a request was refused for its origin')
+    log.warn({ ...facts }, 'a request was refused for its origin')
     const error = new MillraceError('FORBIDDEN_ORIGIN', verdict.message)
     refuseEarly(request, response, error, facts.origin === undefined ? {} : REFUSED_ORIGIN_HEADERS)
     return false
@@ -105,9 +111,13 @@ function refuseEarly(
   else sendError(response, error, headers)
 }
 
-/** Handles `Expect: 100-continue`. Returns false if the body would be too long and the request was refused. */
-function expectBody(request: NodeRequest, response: NodeResponse): boolean {
-  if (header(request, 'expect')?.toLowerCase() !== '100-continue') return true
+function expectsContinue(request: NodeRequest): boolean {
+  return header(request, 'expect')?.toLowerCase() === '100-continue'
+}
+
+/** Returns false if the client asks whether to send a body that would be too long, and the request was refused. */
+function checkExpected(request: NodeRequest, response: NodeResponse): boolean {
+  if (!expectsContinue(request)) return true
   const size = Number(header(request, 'content-length') ?? 0)
   // A record set is longest in Connect's JSON, as base64.
   const max = LIMITS.recordSetBytesMax * 2
@@ -117,7 +127,6 @@ function expectBody(request: NodeRequest, response: NodeResponse): boolean {
     refuseEarly(request, response, new MillraceError('RECORD_TOO_LARGE', message, { details }))
     return false
   }
-  if ('writeContinue' in response && isHttp1(request)) response.writeContinue()
   return true
 }
 

@@ -2,20 +2,23 @@
  * Serves HTTP/1.1 and HTTP/2 on one port, with and without TLS. Owns the sockets: each has an error handler, counts
  * towards `connectionsMax`, and is closed by `close`, which waits for requests in flight first.
  */
-import { createServer as createHttp1Server, type Server as Http1Server } from 'node:http'
+import { createServer as createHttp1Server, type Server as Http1Server, type RequestListener } from 'node:http'
 import { createServer as createHttp2Server, type Http2Server, type ServerHttp2Session } from 'node:http2'
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import { TlsAcceptor, type TlsFiles } from '@millrace/credentials'
 import { clearInterval, clearTimeout, performance, setInterval, setTimeout } from '@millrace/record/real-timers'
 import type { Logger } from 'pino'
+import type { StrangerConnections } from '../access/strangers.ts'
 import { type Address, formatAddress } from '../config/address.ts'
 import type { NodeTls } from '../config/node-tls.ts'
+import { CallerLog } from '../support/caller-log.ts'
 import type { BrokerCounters } from '../support/counters.ts'
 import { http2Options, tuneSession } from '../support/http2-limits.ts'
 import type { NodeRequest, NodeResponse } from '../support/node-http.ts'
 import { StartError } from '../support/start-error.ts'
 import { HandshakeFailures } from './handshake-failures.ts'
+import { watchEnd } from './http1-ends.ts'
 import { refusePlain } from './plain-refusal.ts'
 import { sniffProtocol } from './protocol-sniffer.ts'
 
@@ -27,6 +30,8 @@ export interface ListenerOptions {
   readonly tls: Pick<NodeTls, 'files' | 'mode'> | undefined
   readonly connectionsMax: number
   readonly streamsPerConnectionMax: number
+  /** Undefined without authentication. */
+  readonly strangers?: StrangerConnections | undefined
   readonly log: Logger
   readonly handle: (request: NodeRequest, response: NodeResponse) => void
   readonly counters?: Pick<BrokerCounters, 'connections'>
@@ -72,6 +77,7 @@ export async function listenHttp(options: ListenerOptions): Promise<Listener> {
   const acceptor = tls && tlsAcceptor(tls.files, secured, log)
   const server = createServer({ allowHalfOpen: true, noDelay: true, keepAlive: true }, socket => {
     sockets.add(socket)
+    options.strangers?.add(socket, sockets.size >= connectionsMax)
     count()
     socket.once('close', () => {
       sockets.delete(socket)
@@ -89,8 +95,9 @@ export async function listenHttp(options: ListenerOptions): Promise<Listener> {
     })
   })
   server.maxConnections = connectionsMax
+  const drops = new CallerLog(log)
   server.on('drop', () => {
-    log.warn({ connectionsMax }, `a connection to listen.${options.name} was refused: it has as many as it may have`)
+    drops.warn({ connectionsMax }, `a connection to listen.${options.name} was refused: it has as many as it may have`)
   })
   const address = await bind(server, options.name, options.address, log)
   return {
@@ -109,7 +116,8 @@ function tlsAcceptor(files: TlsFiles, secured: (socket: TLSSocket) => void, log:
 }
 
 function http1Server(options: ListenerOptions, draining: { readonly now: boolean }): Http1Server {
-  const handle: ListenerOptions['handle'] = (request, response) => {
+  const handle: RequestListener = (request, response) => {
+    watchEnd(request, response)
     if (draining.now) response.setHeader('connection', 'close')
     options.handle(request, response)
   }

@@ -31,6 +31,7 @@ const AGAIN_SECONDS = 2
 
 function answerNotReady(reason: string): PortHandler {
   return (request, response) => {
+    request.resume()
     const { path } = splitUrl(request.url ?? '/')
     if (path === '/livez') livezRoute(response)
     else if (path === '/readyz') sendJson(response, 503, { status: 'not ready', reasons: [reason] })

@@ -1,10 +1,11 @@
 /** Checks what calls need: each request, each message of a stream, and each answer of a long one. */
 import { create, type DescMethod, type Message } from '@bufbuild/protobuf'
 import { type ContextKey, createContextKey, type HandlerContext, type Interceptor } from '@connectrpc/connect'
-import { GroupService, LogService } from '@millrace/proto'
+import { GroupService, LogService, Permission } from '@millrace/proto'
 import type { CallAccess } from '../access/call-access.ts'
 import { checkRequest, sizeOf } from '../access/check-request.ts'
 import { CALLS } from '../calls/call-table.ts'
+import { toConnectError } from '../support/connect-error.ts'
 import { within } from '../support/timing.ts'
 
 /** How often a member that is slowed down hears from the node. */
@@ -18,6 +19,15 @@ export function accessOf({ values }: Pick<HandlerContext, 'values'>): CallAccess
   const access = values.get(CALL_ACCESS)
   if (access === undefined) throw new Error('a call came without its access')
   return access
+}
+
+/** For connect-es, before it reads the body. @throws ConnectError, as `CallAccess.require` */
+export function checkCaller(call: HandlerContext): void {
+  try {
+    accessOf(call).require(Permission.KNOWN)
+  } catch (error) {
+    throw toConnectError(error)
+  }
 }
 
 /** For connect-es: streams and appends. All other calls are checked where they are run. */

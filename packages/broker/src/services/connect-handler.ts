@@ -29,7 +29,7 @@ import { readPartitions } from '../read/read-partitions.ts'
 import { handlerError } from '../support/connect-error.ts'
 import { type NodeRequest, type NodeResponse, piecesOf, whenLost } from '../support/node-http.ts'
 import { dropLongLimits } from './call-limit.ts'
-import { accessOf, CALL_ACCESS, checkPermissions } from './call-permissions.ts'
+import { accessOf, CALL_ACCESS, checkCaller, checkPermissions } from './call-permissions.ts'
 import { append, appendStream, isForwarded, read } from './log-service.ts'
 import { withErrorDetail } from './unary-error.ts'
 
@@ -58,6 +58,7 @@ export function connectHandler(context: BrokerContext, roundRobin: RoundRobin): 
     acceptCompression: [IDENTITY],
     compressMinBytes: NEVER_COMPRESS,
     readMaxBytes: MESSAGE_BYTES_MAX,
+    requestGate: checkCaller,
     interceptors: [typedErrors(context), checkPermissions],
     // Offset 0 appears in JSON as 0, not as an absent field.
     jsonOptions: { ignoreUnknownFields: false, alwaysEmitImplicit: true },

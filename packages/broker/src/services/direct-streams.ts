@@ -16,7 +16,7 @@ import {
   MessageReader,
   MessageWriter,
 } from '@millrace/connect-stream'
-import { AppendStreamResponseSchema, GroupService, LogService } from '@millrace/proto'
+import { AppendStreamResponseSchema, GroupService, LogService, Permission } from '@millrace/proto'
 import { consumeResponseParts, type MessageParts } from '@millrace/proto/message-parts'
 import { FRAME_ROOM, MillraceError } from '@millrace/record'
 import type { CallAccess } from '../access/call-access.ts'
@@ -64,7 +64,7 @@ export function directStreams(context: BrokerContext): ConnectHandler {
     response.writeHead(200, { ...RESPONSE_HEADERS })
     const forwarded = header(request, FORWARDED_HEADER) !== undefined
     const { stream } = request as { stream: ServerHttp2Stream }
-    void answer(context, path, stream, call =>
+    void answer(context, path, stream, access, call =>
       whileAllowed(access, method, handle({ ...call, access, forwarded }), lengthOf, []),
     )
     return true
@@ -98,16 +98,18 @@ async function answer(
   context: BrokerContext,
   path: string,
   stream: ServerHttp2Stream,
+  access: CallAccess,
   handle: (call: Omit<DirectCall, 'access' | 'forwarded'>) => AsyncIterable<MessageParts>,
 ): Promise<void> {
   const closed = new AbortController()
   stream.once('close', () => closed.abort())
   const limits = { messageBytesMax: MESSAGE_BYTES_MAX, aheadBytesMax: AHEAD_BYTES_MAX }
-  const requests = new MessageReader(stream, { ...limits, room: FRAME_ROOM })
   const unsentBytesMax = batchBytesMax(context.settings.limits)
   const writer = new MessageWriter(stream, unsentBytesMax, queueOf(stream.session))
   let error: ConnectError | undefined
   try {
+    access.require(Permission.KNOWN)
+    const requests = new MessageReader(stream, { ...limits, room: FRAME_ROOM })
     for await (const parts of handle({ requests, signal: AbortSignal.any([closed.signal, context.stopping]) })) {
       await writer.send(0, parts)
     }

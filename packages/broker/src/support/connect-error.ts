@@ -9,6 +9,10 @@ import { type ErrorDetail, ErrorDetailSchema, NotLeaderSchema, Outcome } from '@
 import { ERRORS, type ErrorCode, isErrorCode, MillraceError } from '@millrace/record'
 import type { Logger } from 'pino'
 import { COMPRESSED_UNDER_IDENTITY, protocolError } from './protocol-error.ts'
+import { shortened, shortenedValues } from './shortened.ts'
+
+/** Of the message of an error, and of its details. Both may repeat what the caller has sent. */
+const ERROR_TEXT_BYTES_MAX = 4_096
 
 /** Connect codes by their names in ERRORS. */
 const CODES: ReadonlyMap<string, Code> = new Map(
@@ -17,15 +21,21 @@ const CODES: ReadonlyMap<string, Code> = new Map(
     .map(([name, code]) => [name.replace(/(?<!^)[A-Z]/g, letter => `_${letter}`).toLowerCase(), code]),
 )
 
+/** The message and the details of an error, as a caller gets them. */
+export function shownText({ message, details }: MillraceError): Pick<MillraceError, 'message' | 'details'> {
+  return { message: shortened(message, ERROR_TEXT_BYTES_MAX), details: shortenedValues(details, ERROR_TEXT_BYTES_MAX) }
+}
+
 /** The detail that travels with an error. */
 export function errorDetail(error: MillraceError): ErrorDetail {
+  const shown = shownText(error)
   const details: Record<string, string> = {}
-  for (const [name, value] of Object.entries(error.details)) details[name] = String(value)
+  for (const [name, value] of Object.entries(shown.details)) details[name] = String(value)
   const detail = create(ErrorDetailSchema, {
     code: error.code,
     outcome: error.outcome === 'not_stored' ? Outcome.NOT_STORED : Outcome.UNSPECIFIED,
     retryable: error.retryable,
-    message: error.message,
+    message: shown.message,
     details,
   })
   if (error.code === 'NOT_LEADER') {
@@ -45,7 +55,7 @@ export function toConnectError(error: unknown): ConnectError {
   const isCompressed = error instanceof ConnectError && error.rawMessage === COMPRESSED_UNDER_IDENTITY
   const code = isCompressed ? error.code : (CODES.get(ERRORS[known.code].connect) ?? Code.Unknown)
   const detail = errorDetail(known)
-  return new ConnectError(known.message, code, undefined, [{ desc: ErrorDetailSchema, value: detail }], error)
+  return new ConnectError(detail.message, code, undefined, [{ desc: ErrorDetailSchema, value: detail }], error)
 }
 
 /**

@@ -37,7 +37,7 @@ export function remoteAddressOf(request: NodeRequest): string {
 }
 
 /** For HTTP/2 this is a proxy, for which `in` does not work. Undefined once the connection is closed. */
-function socketOf(request: NodeRequest): Socket | undefined {
+export function socketOf(request: NodeRequest): Socket | undefined {
   if (!('stream' in request)) return request.socket
   const { session } = request.stream
   return session === undefined || session.destroyed ? undefined : session.socket

@@ -3,7 +3,7 @@ import type { Http2Session, ServerHttp2Session, ServerOptions } from 'node:http2
 import { ConnectionQueue, PIECE_BYTES } from '@millrace/connect-stream'
 
 /** Bytes of one request stream that may be in flight: a few record sets. */
-const STREAM_WINDOW_BYTES = 4 * 1_048_576
+export const STREAM_WINDOW_BYTES: number = 4 * 1_048_576
 /** Bytes in flight of all request streams of a connection together. */
 const SESSION_WINDOW_BYTES = 16 * 1_048_576
 

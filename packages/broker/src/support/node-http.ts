@@ -20,6 +20,20 @@ export function hostOf(request: NodeRequest): string | undefined {
   return header(request, ':authority') ?? header(request, 'host')
 }
 
+/** The length of the body; undefined if only its end will tell. */
+export function announcedBytes(request: NodeRequest): number | undefined {
+  if ('stream' in request && request.stream.endAfterHeaders) return 0
+  const length = request.headers['content-length']
+  if (length !== undefined) return Number(length)
+  return 'stream' in request || request.headers['transfer-encoding'] !== undefined ? undefined : 0
+}
+
+/** Ends a call without an answer, and frees what it has not sent. To the client it is a lost connection. */
+export function breakOff(request: NodeRequest): void {
+  if ('stream' in request) request.stream.destroy(new Error('the node has ended the call'))
+  else request.socket.destroy()
+}
+
 /** Fires when the response is sent completely, or its connection is lost. */
 export function closedSignal(response: NodeResponse): AbortSignal {
   if (isClosed(response)) return AbortSignal.abort()
@@ -37,7 +51,7 @@ export function whenLost(response: NodeResponse, lost: () => void): void {
   else response.once('close', check)
 }
 
-function isClosed(response: NodeResponse): boolean {
+export function isClosed(response: NodeResponse): boolean {
   return 'stream' in response ? response.stream.destroyed : response.destroyed
 }
 

@@ -1,0 +1,42 @@
+/** Corrects two things that Node's HTTP/1.1 server does at the end of a request. */
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
+import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
+
+/** Time for the rest of a body that was refused. */
+const LINGER_MS = 5_000
+
+/** Responses that wait for earlier ones of their connection. */
+const pipelined = new WeakMap<Socket, Set<ServerResponse>>()
+
+export function watchEnd(request: IncomingMessage, response: ServerResponse): void {
+  if (response.socket === null) closeWithSocket(request.socket, response)
+  response.prependListener('finish', () => {
+    if (!request.complete) lingerAtClose(request.socket)
+  })
+}
+
+/** Node emits no `close` for a response that never had its turn, so its handler would keep what it holds. */
+function closeWithSocket(socket: Socket, response: ServerResponse): void {
+  const waiting = pipelined.get(socket) ?? new Set()
+  if (!pipelined.has(socket)) {
+    pipelined.set(socket, waiting)
+    socket.once('close', () => {
+      for (const each of waiting) each.destroy().emit('close')
+    })
+  }
+  waiting.add(response)
+  response.once('socket', () => waiting.delete(response))
+}
+
+/**
+ * Node closes a connection with `destroySoon` after its last response. If the client is still sending, the system then resets
+ * the connection, and the client loses the response.
+ */
+function lingerAtClose(socket: Socket): void {
+  socket.destroySoon = () => {
+    const timer = setTimeout(() => socket.destroy(), LINGER_MS)
+    socket.once('close', () => clearTimeout(timer))
+    socket.end()
+  }
+}
