@@ -42,7 +42,10 @@ interface Question {
   finish(): void
 }
 
-/** @throws MillraceError if nobody had records, and a node that leads partitions could not answer */
+/**
+ * @throws MillraceError if nobody had records, and a node that leads partitions could not answer; as `CallRights.require` if the
+ *   caller has lost its permission meanwhile
+ */
 export function takeAnywhere(
   context: BrokerContext,
   place: GroupInTopic,
@@ -86,8 +89,12 @@ class ClusterTake {
       }
       await this.#wait(AbortSignal.any([isGone, this.#decided.signal]))
       await this.#lastAnswers()
+      this.#call.access?.recheck()
       if (this.#records.length === 0 && !isGone.aborted) this.#throwProblem()
       return this.#records
+    } catch (error) {
+      void returnRecords(this.#context, this.#request, this.#records)
+      throw error
     } finally {
       this.#isAnswered = true
       for (const question of this.#questions.values()) question.finish()
@@ -98,6 +105,7 @@ class ClusterTake {
   async #wait(ended: AbortSignal): Promise<void> {
     const until = Math.min(this.#waitUntil, this.#call.deadline - DEADLINE_MARGIN_MS)
     for (let leftMs = until - performance.now(); leftMs > 0 && !ended.aborted; leftMs = until - performance.now()) {
+      this.#call.access?.recheck()
       for (const node of this.#nodes()) if (!this.#questions.has(node)) void this.#ask(node, leftMs)
       await sleep(Math.min(leftMs, this.#mayFinish ? LOOK_MS : ASK_AGAIN_MS), ended)
     }

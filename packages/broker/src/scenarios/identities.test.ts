@@ -95,6 +95,29 @@ test('a stream of appends goes on when one of its topics is refused', async () =
   expect(results.toSorted()).toEqual(['PERMISSION_DENIED', 'stored', 'stored'])
 })
 
+test('a call that waits for jobs ends with its token, and a job that comes just then is free at once', async () => {
+  await createClient(TopicService, transport(admin)).createTopic({ name: 'jobs', config: { partitions: 1 } })
+  const take = (token: string, waitMs: number) =>
+    http(`/v1/topics/jobs/groups/mail/take?waitMs=${waitMs}&leaseMs=600000`, token, { method: 'POST' })
+  const members = async () => {
+    const { partitions } = await createClient(GroupService, transport(admin)).describeGroup({
+      topic: 'jobs',
+      group: 'mail',
+    })
+    return partitions[0]!.members
+  }
+  await take(admin, 0)
+  for (const name of ['idle', 'overtaken']) {
+    const waiting = take(await identity(name, [[Permission.CONSUME, 'jobs']]), 60_000)
+    await expect.poll(members).toHaveLength(1)
+    await identities().revokeIdentity({ name })
+    if (name === 'overtaken') await http('/v1/topics/jobs/records', admin, { method: 'POST', body: 'salaries' })
+    else await expect.poll(members).toHaveLength(0)
+    expect(await code(waiting)).toBe('UNAUTHENTICATED')
+  }
+  expect(await (await take(admin, 20_000)).json()).toMatchObject({ records: [{ value: 'salaries', attempt: 1 }] })
+})
+
 test('a revocation ends reads that are open, and streams of appends with their next batch', async () => {
   const token = await identity('leaving', [
     [Permission.APPEND, '*'],
