@@ -4,3 +4,22 @@ export function printable(text: string): string {
     return `\\u{${found.codePointAt(0)!.toString(16)}}`
   })
 }
+
+/** What gives orders to a terminal or reverses the text after it. Tabs and line ends are part of a text. */
+const CONTROLS = /(?![\t\n]|\r\n)[\p{Cc}\u2028-\u202e\u2066-\u2069]/gu
+
+/** The styles of `Terminal.paint`. None of them hides text. */
+// biome-ignore lint/suspicious/noControlCharactersInRegex: a style begins with the escape character
+const STYLE = /(\x1b\[(?:[12]|22|3[12369])m)/
+
+/** Whole lines for a terminal. Control characters are written as JSON writes them, so that JSON stays valid. */
+export function withoutControls(text: string): string {
+  return text.replaceAll(CONTROLS, found => `\\u${found.charCodeAt(0).toString(16).padStart(4, '0')}`)
+}
+
+export function withoutControlsButStyles(text: string): string {
+  return text
+    .split(STYLE)
+    .map((part, at) => (at % 2 === 0 ? withoutControls(part) : part))
+    .join('')
+}

@@ -37,6 +37,27 @@ describe('terminal', () => {
     expect(terminal.interactive).toBe(false)
   })
 
+  it('shows control characters as text on a terminal, and leaves them in a pipe', async () => {
+    const record = 'a\x1b[2J\x1b[31m\x07\rb\u009b\u202e\tü👩‍💻\r\n'
+    const [shown, piped] = [streams(true), streams(false)]
+    for (const { stdout, stderr } of [shown, piped]) await streamTerminal(stdout, stderr).write(Buffer.from(record))
+    expect(shown.text()).toBe('a\\u001b[2J\\u001b[31m\\u0007\\u000db\\u009b\\u202e\tü👩‍💻\r\n')
+    expect(piped.text()).toBe(record)
+  })
+
+  it('lets only its own styles through in lines, notes and the live line, and JSON stays valid', () => {
+    const { stdout, text } = streams(true)
+    const terminal = streamTerminal(stdout, stdout)
+    for (const show of [terminal.print, terminal.note, terminal.live]) {
+      show('\x1b[1m\x1b[31mname\x1b[39m\x1b[22m\x1b[8m\x1b]0;title')
+      expect(text()).toContain('\x1b[1m\x1b[31mname\x1b[39m\x1b[22m\\u001b[8m\\u001b]0;title')
+    }
+    terminal.live('')
+    text()
+    terminal.print(JSON.stringify('\u009b2J'))
+    expect(text()).toBe('"\\u009b2J"\n')
+  })
+
   it('waits while the reader has no room', async () => {
     const { stdout, stderr, text } = streams(false)
     const terminal = streamTerminal(stdout, stderr)

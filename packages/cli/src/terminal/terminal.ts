@@ -1,10 +1,12 @@
 /**
  * The only place that writes to the standard streams. Results go to stdout; progress, summaries and errors to stderr.
  * Colours appear only where the stream is a terminal (and NO_COLOR is respected). A reader that closes stdout early,
- * such as `head`, ends the process quietly.
+ * such as `head`, ends the process quietly. A terminal gets no control characters from the text that is written, since records
+ * and names are the text of others; files and pipes get everything as it is.
  */
 import { styleText } from 'node:util'
 import { EXIT } from './exit-code.ts'
+import { withoutControls, withoutControlsButStyles } from './printable.ts'
 
 type Style = 'bold' | 'dim' | 'red' | 'green' | 'yellow' | 'cyan'
 
@@ -17,7 +19,7 @@ export interface Terminal {
   print(line: string): void
   /** One line for people, on stderr. */
   note(line: string): void
-  /** Result bytes as they are; resolves when the reader has room for more. */
+  /** Whole lines of results, without colours; resolves when the reader has room for more. */
   write(chunk: string | Uint8Array): Promise<void>
   /** Text for stdout, coloured where stdout shows colours. */
   paint(style: Style | readonly Style[], text: string): string
@@ -44,6 +46,8 @@ function endOnFailedOutput(error: NodeJS.ErrnoException): void {
 export function streamTerminal(stdout: NodeJS.WriteStream, stderr: NodeJS.WritableStream): Terminal {
   let liveLine = ''
   const erase = (): string => (liveLine === '' ? '' : '\r\x1b[2K')
+  const shownOn = (stream: NodeJS.WritableStream, line: string): string =>
+    'isTTY' in stream && stream.isTTY === true ? withoutControlsButStyles(line) : line
   return {
     interactive: stdout.isTTY === true,
     get columns() {
@@ -51,22 +55,24 @@ export function streamTerminal(stdout: NodeJS.WriteStream, stderr: NodeJS.Writab
       return stdout.columns || 100
     },
     print(line) {
-      stdout.write(`${erase()}${line}\n${liveLine}`)
+      stdout.write(`${erase()}${shownOn(stdout, line)}\n${liveLine}`)
     },
     note(line) {
       if (liveLine !== '') stdout.write(erase())
-      stderr.write(`${line}\n`)
+      stderr.write(`${shownOn(stderr, line)}\n`)
       if (liveLine !== '') stdout.write(liveLine)
     },
     write(chunk) {
-      if (stdout.write(chunk)) return Promise.resolve()
+      if (stdout.write(stdout.isTTY === true ? withoutControls(Buffer.from(chunk).toString()) : chunk))
+        return Promise.resolve()
       return new Promise(resolve => stdout.once('drain', () => resolve()))
     },
     paint: (style, text) => styleText([...(typeof style === 'string' ? [style] : style)], text, { stream: stdout }),
     live(line) {
       if (stdout.isTTY !== true) return
-      stdout.write(`${erase()}${line}`)
-      liveLine = line
+      const shown = shownOn(stdout, line)
+      stdout.write(`${erase()}${shown}`)
+      liveLine = shown
     },
     async flush() {
       await Promise.all([stdout, stderr].map(stream => new Promise<void>(done => stream.write('', () => done()))))
