@@ -118,7 +118,7 @@ const CHOICES: Readonly<Record<string, readonly unknown[]>> = {
 }
 
 function ruleOf(name: string): Rule | undefined {
-  const choices = CHOICES[name]
+  const choices = Object.hasOwn(CHOICES, name) ? CHOICES[name] : undefined
   if (choices !== undefined) return { text: `one of ${choices.join(', ')}`, holds: value => choices.includes(value) }
   if (!Object.hasOwn(CLIENT_DEFAULTS, name)) return undefined
   const number = name as NumberName

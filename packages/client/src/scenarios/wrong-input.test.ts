@@ -38,6 +38,7 @@ async function message(run: () => unknown): Promise<string> {
 }
 
 test.each([
+  [{ constructor: 5 }, 'option constructor does not exist; there are routing, appendTimeoutMs'],
   [{ appendTimeout: 5 }, 'option appendTimeout does not exist; there are routing, appendTimeoutMs'],
   [{ appendTimeoutMs: '5s' }, 'option appendTimeoutMs: "5s" is not a number above 0'],
   [{ attemptTimeoutMs: Number.NaN }, 'option attemptTimeoutMs: NaN is not a number above 0'],

@@ -69,7 +69,7 @@ function limitOf(name: string, value: string): bigint {
 
 /** @param value null: the default. @throws KafkaRefusal INVALID_CONFIG */
 export function changeOf(topic: string, name: string, value: string | null): RetentionSettings {
-  const known = SETTINGS[name]
+  const known = Object.hasOwn(SETTINGS, name) ? SETTINGS[name] : undefined
   if (known === undefined) {
     const message = `topic ${topic}: ${name} is not known; known are ${Object.keys(SETTINGS).join(', ')}`
     throw new KafkaRefusal(KafkaError.INVALID_CONFIG, message)
