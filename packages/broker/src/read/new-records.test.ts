@@ -11,7 +11,8 @@ let partitions: readonly Partition[]
 /** Waits at a partition that nobody has cancelled. */
 let open: number
 const over = new AbortController()
-const LIMITS = { ms: 60_000, signal: over.signal }
+/** Longer than a test may take. */
+const LIMITS = { ms: 3_600_000, signal: over.signal }
 
 beforeEach(async () => {
   node = (await startMemoryNodes(1))[0]!
