@@ -10,8 +10,9 @@
 import { spawn } from 'node:child_process'
 import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { constants, setPriority, tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { outOfTurn } from './long-tests.ts'
 import type { Outcome, Suite } from './suite.ts'
 import { SUITES } from './suites.ts'
 
@@ -67,8 +68,9 @@ function chosenSuites(): readonly Suite[] {
   const unknown = positionals.filter(name => !SUITES.some(suite => suite.name === name))
   if (unknown.length > 0)
     throw new TypeError(`no suite ${unknown.join(', ')}; there are: ${SUITES.map(suite => suite.name).join(', ')}`)
-  if (positionals.length > 0) return SUITES.filter(({ name }) => positionals.includes(name))
   const { all = false, slow = false, night = false } = values
+  if (all || positionals.length > 0) process.env.LONG_TESTS = 'all'
+  if (positionals.length > 0) return SUITES.filter(({ name }) => positionals.includes(name))
   // The suite `end-to-end-secure` is the other mode.
   if (all) process.env.SECURE ??= '0'
   const runs: readonly Suite['run'][] = all ? ['quick', 'slow', 'all'] : slow ? ['slow'] : night ? [] : ['quick']
@@ -97,6 +99,12 @@ async function main(): Promise<void> {
     for (const failure of run.failures ?? []) print(`  failed: ${failure}`)
     for (const name of run.notRun) print(`  not run: ${name}`)
   }
+  if (others.some(({ run }) => run === 'slow') && outOfTurn().length > 0)
+    print(
+      `not run today, but by --all: ${outOfTurn()
+        .map(file => basename(file, '.test.ts'))
+        .join(', ')}`,
+    )
   const sum = (count: (run: Run) => number): number => runs.reduce((total, run) => total + count(run), 0)
   const [passed, failed] = [sum(run => run.passed), sum(run => run.failed)]
   print(`${passed} passed, ${failed} failed`)

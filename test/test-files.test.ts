@@ -1,5 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest'
-import { secureFiles } from './test-files.ts'
+import { TURNS } from './long-tests.ts'
+import { secureFiles, selected } from './test-files.ts'
 
 afterEach(() => vi.unstubAllEnvs())
 
@@ -19,4 +20,17 @@ test('end-to-end tests with two modes have one of them today, and the other one 
     expect(all).not.toContain('test/end-to-end/readme.test.ts')
   }
   expect(secureFiles('secure')).toContain('test/end-to-end/crash.test.ts')
+})
+
+test('each long file runs on one day of three, and all other slow files every day', () => {
+  vi.stubEnv('LONG_TESTS', undefined)
+  const days = ['2026-12-29', '2026-12-30', '2026-12-31'].map(day => {
+    vi.stubEnv('TEST_DAY', day)
+    return selected('slow')
+  })
+  vi.stubEnv('LONG_TESTS', 'all')
+  const all = selected('slow')
+  expect(all).toEqual(expect.arrayContaining(TURNS.flat()))
+  for (const file of all)
+    expect(days.filter(files => files.includes(file)).length, file).toBe(TURNS.flat().includes(file) ? 1 : 3)
 })

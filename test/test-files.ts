@@ -5,6 +5,7 @@
  */
 import { spawnSync } from 'node:child_process'
 import { testDay } from '../packages/log-store/src/testing/daily-share.ts'
+import { outOfTurn } from './long-tests.ts'
 
 /** Those with the tag `slow`, those without it, or those that can run with `SECURE=1`. */
 export type Tests = 'quick' | 'slow' | 'secure'
@@ -19,9 +20,12 @@ function filesWith(text: string, path: string = '*.test.ts'): readonly string[] 
 export function selected(tests: Tests): readonly string[] {
   if (tests === 'secure') return secureFiles(tests)
   const whole = filesWith('@module-tag slow')
-  return tests === 'slow'
-    ? [...whole, ...filesWith("tags: ['slow']"), '--tags-filter', 'slow']
-    : [...whole.flatMap(file => ['--exclude', file]), '--tags-filter', '!slow']
+  if (tests === 'quick') return [...whole.flatMap(file => ['--exclude', file]), '--tags-filter', '!slow']
+  return [...[...whole, ...filesWith("tags: ['slow']")].filter(hasItsTurn), '--tags-filter', 'slow']
+}
+
+export function hasItsTurn(file: string): boolean {
+  return !outOfTurn().includes(file)
 }
 
 /** The files of end-to-end tests that run with `SECURE=1`. The variable itself, 0 or 1, chooses one mode for all. */

@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { basename, relative } from 'node:path'
 import { testDate } from '../packages/log-store/src/testing/daily-share.ts'
 import { firstLine, type Suite } from './suite.ts'
-import { secureFiles, selected, type Tests } from './test-files.ts'
+import { hasItsTurn, secureFiles, selected, type Tests } from './test-files.ts'
 
 interface VitestReport {
   readonly numPassedTests: number
@@ -64,7 +64,9 @@ export function endToEnd(name: string, tests: Tests): Suite {
     room: 'gives',
     env: () => ({ SECURE_FILES: secureFiles(tests).join() }),
     about() {
-      const names = secureFiles(tests).map(file => basename(file, '.test.ts'))
+      const names = secureFiles(tests)
+        .filter(file => tests !== 'slow' || hasItsTurn(file))
+        .map(file => basename(file, '.test.ts'))
       const isByDay = tests !== 'secure' && process.env.SECURE === undefined
       const again = isByDay ? `; TEST_DAY=${testDate()} chooses the same again` : ''
       return `with SECURE=1: ${names.join(', ') || 'none'}${again}`
