@@ -64,7 +64,8 @@ export async function catchUp({ topics, stopping, nodeId }: LookupContext): Prom
   }
 }
 
-function knownTopic(topics: Topics, name: string): TopicInfo | undefined {
+/** The topic as this node's replica of the catalogue has it. */
+export function knownTopic(topics: Topics, name: string): TopicInfo | undefined {
   try {
     return topics.describe(name)
   } catch (error) {

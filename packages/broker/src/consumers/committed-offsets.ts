@@ -15,6 +15,7 @@ import { performance, sleep } from '@millrace/record/real-timers'
 import type { Partition } from '@millrace/topics'
 import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
 import { ledPartition } from '../catalogue/led-partition.ts'
+import { knownTopic } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { Handler } from '../cluster/node-call.ts'
 import { errorDetail, toMillraceError } from '../support/connect-error.ts'
@@ -143,7 +144,7 @@ async function askLeaders(
 
 /** Without a replica here nobody is known to lead: the others name the leader. */
 function likelyLeader({ topics, nodeId }: BrokerContext, { topic, partition }: GroupPosition, attempt: number): number {
-  const info = topics.list().find(({ name }) => name === topic)?.partitions[partition]
+  const info = knownTopic(topics, topic)?.partitions[partition]
   if (info === undefined) return nodeId
   const leader = topics.leaderOf(topic, partition)
   return leader > 0 ? leader : (info.replicas[attempt % info.replicas.length]?.node ?? nodeId)

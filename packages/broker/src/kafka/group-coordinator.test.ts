@@ -23,7 +23,7 @@ function coordinatorAt(term: number) {
   const begin = () => {
     let generation = Number.NaN
     expect(coordinator.term).toBe(catalogue.term)
-    coordinator.open(`group ${++groups}`).join(MEMBER, 0, answer => {
+    coordinator.open(`group ${++groups}`).classic.join(MEMBER, 0, answer => {
       generation = answer.generation
     })
     return generation
@@ -57,13 +57,13 @@ test('generations stay positive numbers of 32 bits in any term', () => {
 test('a group is not listed any more when its last member has left, nor does that one come back', () => {
   const { coordinator } = coordinatorAt(3)
   expect(coordinator.term).toBe(3)
-  const group = coordinator.open('a')
+  const group = coordinator.open('a').classic
   const ids: string[] = []
   group.join(MEMBER, 0, ({ memberId }) => ids.push(memberId))
-  expect(coordinator.list().map(([name]) => name)).toEqual(['a'])
+  expect(coordinator.list().map(({ name }) => name)).toEqual(['a'])
   group.leave(ids[0]!, null, 0)
   expect(coordinator.list()).toEqual([])
-  coordinator.find('a').join({ ...MEMBER, memberId: ids[0]! }, 0, ({ error }) => ids.push(`${error}`))
+  coordinator.find('a').classic.join({ ...MEMBER, memberId: ids[0]! }, 0, ({ error }) => ids.push(`${error}`))
   expect(ids[1]).toBe(`${KafkaError.UNKNOWN_MEMBER_ID}`)
 })
 

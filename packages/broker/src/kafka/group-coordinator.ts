@@ -3,13 +3,16 @@
  * generations are kept in memory. After a change of leaders, members join the new one with the ids that they have.
  */
 import { randomUUID } from 'node:crypto'
-import { ClassicGroup, KafkaError } from '@millrace/kafka'
+import { KafkaError } from '@millrace/kafka'
 import { clearInterval, performance, setInterval } from '@millrace/record/real-timers'
 import type { Topics } from '@millrace/topics'
+import { CoordinatedGroup } from './groups/coordinated-group.ts'
 import { Turns } from './turns.ts'
 
 /** Sessions end with this precision. */
 const TICK_MS = 100
+/** How often members are looked for whose identities were revoked. */
+const REVOKED_CHECK_MS = 500
 /** Generations are positive numbers of 32 bits. Each term begins with higher ones than the last, until they begin again. */
 const GENERATIONS_OF_TERM = 2 ** 17
 const TERMS = 2 ** 14
@@ -19,7 +22,7 @@ export class GroupCoordinator {
   readonly commits: Turns = new Turns()
   readonly #topics: Pick<Topics, 'catalogue'>
   readonly #gatherMs: number
-  readonly #groups = new Map<string, ClassicGroup>()
+  readonly #groups = new Map<string, CoordinatedGroup>()
   readonly #timer: NodeJS.Timeout
   /** In which this node leads; 0: it does not. */
   #term = 0
@@ -27,6 +30,7 @@ export class GroupCoordinator {
   #firstGeneration = 0
   /** Rises with each generation of any group, so that one which was forgotten does not begin with old numbers. */
   #generation = 0
+  #revokedCheckMs = 0
 
   /** @param gatherMs how long a new group waits for further members after the first one */
   constructor(topics: Pick<Topics, 'catalogue'>, gatherMs: number) {
@@ -44,27 +48,26 @@ export class GroupCoordinator {
       this.#term = now
       this.#firstGeneration = (now % TERMS) * GENERATIONS_OF_TERM
       this.#generation = this.#firstGeneration
-      for (const group of this.#groups.values()) group.close(KafkaError.NOT_COORDINATOR)
-      this.#groups.clear()
+      this.#closeGroups()
     }
     return now
   }
 
   /** This node must coordinate. Groups without members are all the same, and not kept. */
-  find(name: string): ClassicGroup {
-    return this.#groups.get(name) ?? this.#create()
+  find(name: string): CoordinatedGroup {
+    return this.#groups.get(name) ?? this.empty(name)
   }
 
   /** For a member that joins it. This node must coordinate. */
-  open(name: string): ClassicGroup {
+  open(name: string): CoordinatedGroup {
     const group = this.find(name)
     this.#groups.set(name, group)
     return group
   }
 
   /** Those that have members. */
-  list(): readonly (readonly [name: string, group: ClassicGroup])[] {
-    return this.term === 0 ? [] : [...this.#groups].filter(([, group]) => !group.isEmpty)
+  list(): readonly CoordinatedGroup[] {
+    return this.term === 0 ? [] : [...this.#groups.values()].filter(({ classic }) => !classic.isEmpty)
   }
 
   /** Whose commits come after whose. @param generation below 0: a tool's, which belongs to the last one */
@@ -76,7 +79,11 @@ export class GroupCoordinator {
 
   close(): void {
     clearInterval(this.#timer)
-    for (const group of this.#groups.values()) group.close(KafkaError.NOT_COORDINATOR)
+    this.#closeGroups()
+  }
+
+  #closeGroups(): void {
+    for (const { classic } of this.#groups.values()) classic.close(KafkaError.NOT_COORDINATOR)
     this.#groups.clear()
   }
 
@@ -85,8 +92,9 @@ export class GroupCoordinator {
     return `-${this.#term}`
   }
 
-  #create(): ClassicGroup {
-    return new ClassicGroup({
+  /** A group without members, which is not kept. */
+  empty(name: string): CoordinatedGroup {
+    return new CoordinatedGroup(name, {
       gatherMs: this.#gatherMs,
       newMemberId: clientId => `${clientId}-${randomUUID()}${this.#idEnd}`,
       isOwnId: memberId => memberId.endsWith(this.#idEnd),
@@ -98,9 +106,13 @@ export class GroupCoordinator {
   #tick(): void {
     if (this.term === 0) return
     const nowMs = performance.now()
+    const checksRevoked = this.#revokedCheckMs <= nowMs
+    if (checksRevoked) this.#revokedCheckMs = nowMs + REVOKED_CHECK_MS
     for (const [name, group] of this.#groups) {
-      if (group.nextMs <= nowMs) group.tick(nowMs)
-      if (group.isEmpty) this.#groups.delete(name)
+      const { classic } = group
+      if (checksRevoked) group.expelRevoked(nowMs)
+      if (classic.nextMs <= nowMs) classic.tick(nowMs)
+      if (classic.isEmpty) this.#groups.delete(name)
     }
   }
 }

@@ -81,7 +81,27 @@ export interface ErrorAnswer {
   readonly errorMessage: string
 }
 
+/** Messages repeat what a request has named, which may be longer than a text of the protocol can be. */
+const MESSAGE_CHARACTERS_MAX = 1_000
+
 export function errorAnswer(error: unknown, subject: Subject = 'topic'): ErrorAnswer {
+  const { errorCode, errorMessage } = wholeAnswer(error, subject)
+  return { errorCode, errorMessage: errorMessage.slice(0, MESSAGE_CHARACTERS_MAX) }
+}
+
+const PASSING: ReadonlySet<KafkaError> = new Set([
+  KafkaError.LEADER_NOT_AVAILABLE,
+  KafkaError.NOT_LEADER_OR_FOLLOWER,
+  KafkaError.REQUEST_TIMED_OUT,
+])
+
+/** For requests about groups. Members try again for a coordinator that is not available, and give up for a partition without a leader. */
+export function coordinatorError(error: unknown, subject: Subject): KafkaError {
+  const { errorCode } = wholeAnswer(error, subject)
+  return PASSING.has(errorCode) ? KafkaError.COORDINATOR_NOT_AVAILABLE : errorCode
+}
+
+function wholeAnswer(error: unknown, subject: Subject): ErrorAnswer {
   if (error instanceof KafkaRefusal) return { errorCode: error.code, errorMessage: error.message }
   if (error instanceof BatchError) return { errorCode: BATCH_FAULTS[error.fault], errorMessage: error.message }
   const known = toMillraceError(error)

@@ -15,6 +15,7 @@ class World {
   #ids = 0
   #generation = FIRST_GENERATION
   readonly group: ClassicGroup
+  readonly gone: string[] = []
 
   constructor(gatherMs = 0) {
     this.group = new ClassicGroup({
@@ -23,6 +24,7 @@ class World {
       isOwnId: id => !id.startsWith('old'),
       nextGeneration: () => ++this.#generation,
       firstGeneration: FIRST_GENERATION,
+      onGone: id => this.gone.push(id),
     })
   }
 
@@ -249,4 +251,33 @@ test('everybody who waits is told when another node coordinates the group', () =
   world.group.close(KafkaError.NOT_COORDINATOR)
   expect(waiting).toMatchObject([{ error: KafkaError.NOT_COORDINATOR }])
   expect(world.group.isEmpty).toBe(true)
+})
+
+test('every id is reported once when it goes, in whatever way', () => {
+  const world = new World()
+  world.join('replaced', { instanceId: 'one' })
+  world.join('silent', { instanceId: 'one' })
+  world.join('unused', { needsId: true, sessionTimeoutMs: 1_800_000 })
+  world.pass(REBALANCE_MS + SESSION_MS)
+  for (const client of ['left', 'expelled', 'closed']) world.join(client, { needsId: client !== 'expelled' })
+  world.group.leave('left-4', null, world.nowMs)
+  world.group.expel(['expelled-5'], world.nowMs)
+  world.group.close(KafkaError.NOT_COORDINATOR)
+  expect(world.gone.toSorted()).toEqual(['closed-6', 'expelled-5', 'left-4', 'replaced-1', 'silent-2', 'unused-3'])
+})
+
+test('a member to which the leader gives nothing does not keep what it had', () => {
+  const world = new World()
+  const [a, b] = world.stable('a', 'b')
+  const leading = world.join('a', { memberId: a!.memberId })
+  const [following] = world.join('b', { memberId: b!.memberId })
+  world.sync(leading[0]!, { [a!.memberId]: 'all' })
+  expect(world.sync(following!).map(({ assignment }) => text(assignment))).toEqual([''])
+})
+
+test('only the newest joins of a member wait', () => {
+  const world = new World()
+  const [a] = world.stable('a', 'b')
+  const attempts = Array.from({ length: 10 }, () => world.join('a', { memberId: a!.memberId }))
+  expect(attempts.flat().map(({ error }) => error)).toEqual(Array(6).fill(KafkaError.REBALANCE_IN_PROGRESS))
 })

@@ -11,6 +11,7 @@ import {
   type JoinAnswer,
   type JoinRequest,
   type MemberPosition,
+  NOTHING,
   refusedJoin,
   refusedSync,
   type SyncAnswer,
@@ -29,9 +30,13 @@ export interface ClassicGroupOptions {
   readonly nextGeneration: () => number
   /** Generations below it were those of another coordinator. */
   readonly firstGeneration: number
+  /** Called when an id that `join` has returned is neither that of a member nor promised any more. */
+  readonly onGone: (memberId: string) => void
 }
 
 const NEVER = Number.POSITIVE_INFINITY
+/** A client joins with its new id at once. Until then it holds up the next generation. */
+const PROMISE_MS_MAX = 30_000
 
 export class ClassicGroup {
   readonly #options: ClassicGroupOptions
@@ -86,30 +91,36 @@ export class ClassicGroup {
     return Math.min(this.#joinByMs, this.#syncByMs, gather, ...this.#promised.values(), ...lost)
   }
 
-  join(request: JoinRequest, nowMs: number, answer: (answer: JoinAnswer) => void): void {
+  /** @returns the id of the member that the request has made or changed, or that was promised to it */
+  join(request: JoinRequest, nowMs: number, answer: (answer: JoinAnswer) => void): string | undefined {
     const { memberId, instanceId } = request
     if (!this.#hasCommonProtocol(request)) answer(refusedJoin(KafkaError.INCONSISTENT_GROUP_PROTOCOL, memberId))
-    else if (memberId === '') this.#joinNew(request, nowMs, answer)
+    else if (memberId === '') return this.#joinNew(request, nowMs, answer)
     else if (this.#isFenced(memberId, instanceId)) answer(refusedJoin(KafkaError.FENCED_INSTANCE_ID, memberId))
     else {
       // Members of another coordinator keep their ids. With new ones, a client that asks twice at once would be two members.
       // One that has left does not come back with a late request.
       const member = this.#members.get(memberId)
       const isPromised = this.#promised.delete(memberId)
-      if (member !== undefined) this.#joinAgain(member, request, nowMs, answer)
-      else if (isPromised || !this.#options.isOwnId(memberId)) this.#add(memberId, request, nowMs, answer)
-      else answer(refusedJoin(KafkaError.UNKNOWN_MEMBER_ID, memberId))
+      if (member !== undefined) return this.#joinAgain(member, request, nowMs, answer) ? memberId : undefined
+      if (isPromised || !this.#options.isOwnId(memberId)) {
+        this.#add(memberId, request, nowMs, answer)
+        return memberId
+      }
+      answer(refusedJoin(KafkaError.UNKNOWN_MEMBER_ID, memberId))
     }
+    return undefined
+  }
+
+  /** Whether `sync` would keep the assignments of this request, in place of all earlier ones. */
+  takesAssignments(request: SyncRequest): boolean {
+    const isAwaited = this.#state === 'CompletingRebalance' && request.memberId === this.#leader
+    return isAwaited && this.#syncRefusal(request) === undefined
   }
 
   sync(request: SyncRequest, nowMs: number, answer: (answer: SyncAnswer) => void): void {
-    const { memberId, protocolType, protocol, assignments } = request
-    const refusal =
-      this.#refusal(request) ??
-      (isOther(protocolType, this.#protocolType) || isOther(protocol, this.#protocol)
-        ? KafkaError.INCONSISTENT_GROUP_PROTOCOL
-        : undefined) ??
-      (this.#state === 'PreparingRebalance' ? KafkaError.REBALANCE_IN_PROGRESS : undefined)
+    const { memberId, assignments } = request
+    const refusal = this.#syncRefusal(request)
     if (refusal !== undefined) {
       answer(refusedSync(refusal))
       return
@@ -118,11 +129,9 @@ export class ClassicGroup {
     member.waitForAssignment(answer)
     if (this.#state === 'CompletingRebalance') {
       if (memberId !== this.#leader) return
-      for (const { memberId: id, assignment } of assignments) {
-        const assigned = this.#members.get(id)
-        // A copy: it would keep the memory of the whole request.
-        if (assigned !== undefined) assigned.assignment = new Uint8Array(assignment)
-      }
+      const byMember = new Map(assignments.map(({ memberId: id, assignment }) => [id, assignment]))
+      // Copies: a view would keep the memory of the whole request.
+      for (const each of this.members) each.assignment = new Uint8Array(byMember.get(each.id) ?? NOTHING)
       this.#state = 'Stable'
       this.#syncByMs = NEVER
     }
@@ -151,8 +160,8 @@ export class ClassicGroup {
 
   /** @param memberId '' where only the name of the instance is known */
   leave(memberId: string, instanceId: string | null, nowMs: number): KafkaError {
-    if (this.#promised.delete(memberId)) {
-      this.#beginIfReady(nowMs)
+    if (this.#promised.has(memberId)) {
+      this.expel([memberId], nowMs)
       return KafkaError.NONE
     }
     const member = memberId === '' && instanceId !== null ? this.#instance(instanceId) : this.#members.get(memberId)
@@ -162,8 +171,18 @@ export class ClassicGroup {
     return KafkaError.NONE
   }
 
+  /** Removes members and promised ids. */
+  expel(ids: readonly string[], nowMs: number): void {
+    for (const id of ids) if (this.#promised.has(id)) this.#forget(id)
+    this.#remove(
+      ids.flatMap(id => this.#members.get(id) ?? []),
+      nowMs,
+    )
+    this.#beginIfReady(nowMs)
+  }
+
   tick(nowMs: number): void {
-    for (const [id, untilMs] of this.#promised) if (untilMs <= nowMs) this.#promised.delete(id)
+    for (const [id, untilMs] of this.#promised) if (untilMs <= nowMs) this.#forget(id)
     const isLate = ({ isSyncing }: GroupMember): boolean => this.#syncByMs <= nowMs && !isSyncing
     this.#remove(
       this.members.filter(member => member.lostMs <= nowMs || isLate(member)),
@@ -175,7 +194,7 @@ export class ClassicGroup {
         this.members.filter(({ isJoining, request }) => !isJoining && request.instanceId === null),
         nowMs,
       )
-      this.#promised.clear()
+      for (const id of this.#promised.keys()) this.#forget(id)
       this.#begin(nowMs)
     } else this.#beginIfReady(nowMs)
   }
@@ -183,20 +202,26 @@ export class ClassicGroup {
   /** Ends the group on this coordinator: everybody who waits gets this answer. */
   close(error: KafkaError): void {
     for (const member of this.members) member.refuse(error)
-    this.#members.clear()
-    this.#promised.clear()
+    for (const id of [...this.#members.keys(), ...this.#promised.keys()]) this.#forget(id)
   }
 
-  #joinNew(request: JoinRequest, nowMs: number, answer: (answer: JoinAnswer) => void): void {
+  #forget(id: string): void {
+    this.#members.delete(id)
+    this.#promised.delete(id)
+    this.#options.onGone(id)
+  }
+
+  #joinNew(request: JoinRequest, nowMs: number, answer: (answer: JoinAnswer) => void): string {
     const { clientId, instanceId, needsId, sessionTimeoutMs } = request
     const known = instanceId === null ? undefined : this.#instance(instanceId)
     const id = this.#options.newMemberId(clientId)
     if (known !== undefined) this.#replace(known, id, request, nowMs, answer)
     else if (instanceId !== null || !needsId) this.#add(id, request, nowMs, answer)
     else {
-      this.#promised.set(id, nowMs + sessionTimeoutMs)
+      this.#promised.set(id, nowMs + Math.min(sessionTimeoutMs, PROMISE_MS_MAX))
       answer(refusedJoin(KafkaError.MEMBER_ID_REQUIRED, id))
     }
+    return id
   }
 
   #add(id: string, request: JoinRequest, nowMs: number, answer: (answer: JoinAnswer) => void): void {
@@ -216,38 +241,41 @@ export class ClassicGroup {
   ): void {
     const isUnchanged = this.#state === 'Stable' && old.saysTheSame(request)
     old.refuse(KafkaError.FENCED_INSTANCE_ID)
-    this.#members.delete(old.id)
     if (!isUnchanged) {
+      this.#forget(old.id)
       this.#add(id, request, nowMs, answer)
       return
     }
     const member = new GroupMember(id, request, nowMs)
     member.assignment = old.assignment
     this.#members.set(id, member)
+    this.#forget(old.id)
     // It is told of another leader, or it would divide the partitions again.
     const answered = { ...this.#generationFor(member), leader: old.id, members: [] }
     if (this.#leader === old.id) this.#leader = id
     answer(answered)
   }
 
-  #joinAgain(member: GroupMember, request: JoinRequest, nowMs: number, answer: (answer: JoinAnswer) => void): void {
+  /** @returns whether the request replaces the one before */
+  #joinAgain(member: GroupMember, request: JoinRequest, nowMs: number, answer: (answer: JoinAnswer) => void): boolean {
     const isSame = member.saysTheSame(request)
     // The answer before this one did not arrive. A leader that asks again wants to divide the partitions again.
     const knowsGeneration = this.#state === 'Stable' && member.id !== this.#leader
     if (isSame && (this.#state === 'CompletingRebalance' || knowsGeneration)) {
       member.noteActivity(nowMs)
       answer(this.#generationFor(member))
-      return
+      return false
     }
     member.request = request
     member.waitForGeneration(answer)
     this.#prepare(nowMs)
+    return true
   }
 
   #remove(lost: readonly GroupMember[], nowMs: number): void {
     if (lost.length === 0) return
     for (const member of lost) {
-      this.#members.delete(member.id)
+      this.#forget(member.id)
       member.refuse(KafkaError.UNKNOWN_MEMBER_ID)
     }
     this.#prepare(nowMs)
@@ -317,7 +345,7 @@ export class ClassicGroup {
 
   #generationFor({ id }: GroupMember): JoinAnswer {
     const protocol = this.#protocol
-    const members = this.members.map(member => {
+    const members = (id === this.#leader ? this.members : []).map(member => {
       return { memberId: member.id, instanceId: member.request.instanceId, metadata: member.metadataFor(protocol) }
     })
     return {
@@ -327,7 +355,7 @@ export class ClassicGroup {
       protocolType: this.#protocolType,
       protocol,
       leader: this.#leader,
-      members: id === this.#leader ? members : [],
+      members,
     }
   }
 
@@ -363,6 +391,14 @@ export class ClassicGroup {
     if (this.#isFenced(memberId, instanceId)) return KafkaError.FENCED_INSTANCE_ID
     if (this.#members.has(memberId)) return generation === this.#generation ? undefined : KafkaError.ILLEGAL_GENERATION
     return this.#wasElsewhere({ generation }) ? KafkaError.REBALANCE_IN_PROGRESS : KafkaError.UNKNOWN_MEMBER_ID
+  }
+
+  #syncRefusal(request: SyncRequest): KafkaError | undefined {
+    const refusal = this.#refusal(request)
+    if (refusal !== undefined) return refusal
+    if (isOther(request.protocolType, this.#protocolType) || isOther(request.protocol, this.#protocol))
+      return KafkaError.INCONSISTENT_GROUP_PROTOCOL
+    return this.#state === 'PreparingRebalance' ? KafkaError.REBALANCE_IN_PROGRESS : undefined
   }
 
   #wasElsewhere({ generation }: Pick<MemberPosition, 'generation'>): boolean {

@@ -1,5 +1,5 @@
 /** A member of a classic group, and what it is told. */
-import type { KafkaError } from '../messages/error-codes.ts'
+import { KafkaError } from '../messages/error-codes.ts'
 
 /** A way to divide partitions that the member knows, with what the member says for it. */
 export interface GroupProtocol {
@@ -60,7 +60,9 @@ export interface SyncAnswer {
   readonly assignment: Uint8Array
 }
 
-const NOTHING = new Uint8Array(0)
+export const NOTHING: Uint8Array = new Uint8Array(0)
+/** Joins, and syncs, of one member that wait. The oldest of more is told to ask again. */
+const WAITING_MAX = 4
 
 export class GroupMember {
   readonly id: string
@@ -109,10 +111,12 @@ export class GroupMember {
 
   waitForGeneration(answer: (answer: JoinAnswer) => void): void {
     this.#joined.push(answer)
+    if (this.#joined.length > WAITING_MAX) this.#joined.shift()!(refusedJoin(KafkaError.REBALANCE_IN_PROGRESS, this.id))
   }
 
   waitForAssignment(answer: (answer: SyncAnswer) => void): void {
     this.#synced.push(answer)
+    if (this.#synced.length > WAITING_MAX) this.#synced.shift()!(refusedSync(KafkaError.REBALANCE_IN_PROGRESS))
   }
 
   answerJoin(answer: JoinAnswer, nowMs: number): void {

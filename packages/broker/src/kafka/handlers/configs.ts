@@ -4,28 +4,33 @@ import { Permission, TopicService } from '@millrace/proto'
 import { topicSettings } from '@millrace/record'
 import type { HandlerOf } from '../kafka-call.ts'
 import { errorAnswer, KafkaRefusal } from '../kafka-error.ts'
-import { changeOf, describedSettings } from './topic-settings.ts'
+import { inPieces, onceForEach } from './in-pieces.ts'
+import { changesOf, describedSettings } from './topic-settings.ts'
 
 const TOPIC = 2
 const NODE = 4
 const OPERATION = { set: 0, remove: 1 } as const
+/** Topics of one request that are worked on at a time. */
+const AT_A_TIME = 16
 
 export const describeConfigs: HandlerOf<typeof APIS.describeConfigs> = async (call, { resources }) => {
+  const { access, node } = call
+  const settingsOf = onceForEach(async name => {
+    const { topic } = await node.context.call(TopicService.method.describeTopic, { name, mayLag: true }, { access })
+    return topicSettings(topic!.config!)
+  })
   const describe = async ({ resourceType, resourceName, configurationKeys }: (typeof resources)[number]) => {
     const subject = { resourceType, resourceName }
     try {
       if (resourceType === NODE) return { ...subject, errorCode: KafkaError.NONE, configs: [] }
       checkTopic(resourceType)
-      const request = { name: resourceName, mayLag: true }
-      const { access, node } = call
-      const { topic } = await node.context.call(TopicService.method.describeTopic, request, { access })
-      const configs = describedSettings(topicSettings(topic!.config!), configurationKeys)
+      const configs = describedSettings(await settingsOf(resourceName), configurationKeys)
       return { ...subject, errorCode: KafkaError.NONE, configs }
     } catch (error) {
       return { ...subject, ...errorAnswer(error) }
     }
   }
-  return { results: await Promise.all(resources.map(describe)) }
+  return { results: await inPieces(call, resources, AT_A_TIME, describe) }
 }
 
 export const incrementalAlterConfigs: HandlerOf<typeof APIS.incrementalAlterConfigs> = async (
@@ -41,9 +46,9 @@ export const incrementalAlterConfigs: HandlerOf<typeof APIS.incrementalAlterConf
         const { set, remove } = OPERATION
         if (config.configOperation !== set && config.configOperation !== remove)
           throw new KafkaRefusal(KafkaError.INVALID_CONFIG, `topic ${name}: ${config.name} is no list`)
-        return changeOf(name, config.name, config.configOperation === remove ? null : config.value)
+        return { name: config.name, value: config.configOperation === remove ? null : config.value }
       })
-      const config = Object.assign({}, ...changes) as ReturnType<typeof changeOf>
+      const config = changesOf(name, changes)
       const { access, node } = call
       if (!validateOnly && Object.keys(config).length > 0)
         await node.context.call(TopicService.method.alterTopic, { name, config }, { access })
@@ -52,7 +57,7 @@ export const incrementalAlterConfigs: HandlerOf<typeof APIS.incrementalAlterConf
       return { ...subject, ...errorAnswer(error) }
     }
   }
-  return { responses: await Promise.all(resources.map(alter)) }
+  return { responses: await inPieces(call, resources, AT_A_TIME, alter) }
 }
 
 /** @throws KafkaRefusal INVALID_REQUEST */

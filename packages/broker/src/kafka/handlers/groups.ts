@@ -1,43 +1,43 @@
 /** Groups as tools see them. The node that coordinates them answers; the others know none. */
-import { type APIS, type ClassicGroup, KafkaError } from '@millrace/kafka'
+import { type APIS, type ClassicGroup, CONSUMER_PROTOCOL, KafkaError } from '@millrace/kafka'
 import { GroupService, Permission } from '@millrace/proto'
-import type { TopicInfo } from '@millrace/topics'
 import { ANY } from '../../access/permissions.ts'
-import type { BrokerContext } from '../../cluster/broker-context.ts'
+import { closedTopic, requireGroup, storedTopics, visibleGroup } from '../groups/group-rights.ts'
+import { GrowingAnswer } from '../groups/growing-answer.ts'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
-import { errorAnswer } from '../kafka-error.ts'
+import { coordinatorError, errorAnswer } from '../kafka-error.ts'
+import { inPieces } from './in-pieces.ts'
 
-/** What members of Kafka's consumers say; groups without members are of no other kind here. */
-const CONSUMER = 'consumer'
+const { KNOW_TOPIC, MANAGE } = Permission
+/** Groups without members are of no other kind here. */
+const STORED = { groupState: 'Empty', protocolType: CONSUMER_PROTOCOL } as const
 
-/** Names of the groups that have a position in some topic. */
-function storedGroups({ node: { context } }: KafkaCall): ReadonlySet<string> {
-  return new Set(context.topics.consumers.list().map(({ name }) => name))
+/** Whether the group has positions in a topic for which the caller may know it. */
+function isStored(call: KafkaCall, group: string): boolean {
+  return storedTopics(call, group).some(({ name }) => call.access.may(KNOW_TOPIC, name, group))
 }
 
-/** Those in which the group has a position. */
-export function topicsOfGroup({ topics }: BrokerContext, group: string): readonly TopicInfo[] {
-  const ids = new Set(topics.consumers.list().flatMap(({ name, topicId }) => (name === group ? [topicId] : [])))
-  return topics.list().filter(({ id }) => ids.has(id))
-}
-
-export const describeGroups: HandlerOf<typeof APIS.describeGroups> = (call, { groups }) => {
-  const { coordinator } = call.node
-  const stored = storedGroups(call)
+export const describeGroups: HandlerOf<typeof APIS.describeGroups> = async (call, { groups }) => {
+  const size = new GrowingAnswer(call.access.held)
   const describe = (groupId: string) => {
     try {
-      call.access.require(Permission.KNOW_TOPIC, ANY, groupId)
+      call.access.require(KNOW_TOPIC, ANY, groupId)
     } catch (error) {
-      return { groupId, errorCode: errorAnswer(error, 'group').errorCode }
+      return { groupId, errorCode: coordinatorError(error, 'group') }
     }
-    if (coordinator.term === 0) return { groupId, errorCode: KafkaError.NOT_COORDINATOR }
-    const group = coordinator.find(groupId)
-    if (!group.isEmpty) return { groupId, ...described(group) }
-    return stored.has(groupId)
-      ? { errorCode: KafkaError.NONE, groupId, groupState: 'Empty', protocolType: CONSUMER }
-      : { errorCode: KafkaError.NONE, groupId, groupState: 'Dead' }
+    if (call.node.coordinator.term === 0) return { groupId, errorCode: KafkaError.NOT_COORDINATOR }
+    const { classic } = visibleGroup(call, KNOW_TOPIC, groupId)
+    if (classic.isEmpty)
+      return { groupId, errorCode: KafkaError.NONE, ...(isStored(call, groupId) ? STORED : { groupState: 'Dead' }) }
+    const group = described(classic)
+    const fits = size.add(group.members.reduce((sum, member) => sum + sizeOf(member), 0))
+    return { groupId, ...(fits ? group : { errorCode: KafkaError.COORDINATOR_LOAD_IN_PROGRESS }) }
   }
-  return { groups: groups.map(describe) }
+  try {
+    return { groups: await inPieces(call, [...new Set(groups)], 1, describe) }
+  } finally {
+    size.end()
+  }
 }
 
 function described({ state, protocolType, protocol, members }: ClassicGroup) {
@@ -57,42 +57,64 @@ function described({ state, protocolType, protocol, members }: ClassicGroup) {
   }
 }
 
-export const listGroups: HandlerOf<typeof APIS.listGroups> = (call, { statesFilter, typesFilter }) => {
-  const { coordinator } = call.node
-  if (coordinator.term === 0) return { errorCode: KafkaError.NONE, groups: [] }
-  const found = new Map(
-    [...storedGroups(call)].map(groupId => [groupId, { groupId, protocolType: CONSUMER, groupState: 'Empty' }]),
-  )
-  for (const [groupId, { protocolType, state }] of coordinator.list())
-    found.set(groupId, { groupId, protocolType, groupState: state })
-  const isAsked = ({ groupId, groupState }: { groupId: string; groupState: string }): boolean => {
-    const isState = statesFilter.length === 0 || statesFilter.includes(groupState)
-    const isType = typesFilter.length === 0 || typesFilter.includes(CLASSIC)
-    return isState && isType && call.access.may(Permission.KNOW_TOPIC, ANY, groupId)
-  }
-  const groups = [...found.values()].filter(isAsked).map(group => ({ ...group, groupType: CLASSIC }))
-  return { errorCode: KafkaError.NONE, groups }
+function sizeOf(member: Readonly<Record<string, string | Uint8Array | null>>): number {
+  return Object.values(member).reduce((sum, field) => sum + (field?.length ?? 0), 0)
 }
 
 const CLASSIC = 'classic'
 
+export const listGroups: HandlerOf<typeof APIS.listGroups> = async (call, { statesFilter, typesFilter }) => {
+  const { access, node } = call
+  const { coordinator, context } = node
+  const [states, types] = [filterOf(statesFilter), filterOf(typesFilter)]
+  if (coordinator.term === 0 || !types(CLASSIC)) return { errorCode: KafkaError.NONE, groups: [] }
+  const found = new Map<string, { readonly groupState: string; readonly protocolType: string }>()
+  const topics = new Map(context.topics.list().map(({ id, name }) => [id, name]))
+  await inPieces(call, context.topics.consumers.list(), 1, ({ topicId, name }) => {
+    if (!found.has(name) && access.may(KNOW_TOPIC, topics.get(topicId), name)) found.set(name, STORED)
+  })
+  await inPieces(call, coordinator.list(), 1, group => {
+    const { isEmpty, state: groupState, protocolType } = group.classic
+    if (!isEmpty && closedTopic(call, KNOW_TOPIC, group) === undefined)
+      found.set(group.name, { groupState, protocolType })
+  })
+  const groups = [...found].flatMap(([groupId, group]) =>
+    states(group.groupState) ? [{ groupId, ...group, groupType: CLASSIC }] : [],
+  )
+  return { errorCode: KafkaError.NONE, groups }
+}
+
+/** As in Kafka, capitals do not count, and an empty filter lets everything pass. */
+function filterOf(words: readonly string[]): (word: string) => boolean {
+  const wanted = new Set(words.map(word => word.toLowerCase()))
+  return word => wanted.size === 0 || wanted.has(word.toLowerCase())
+}
+
+const DELETIONS_AT_A_TIME = 16
+
 /** Deletes the positions of a group in all topics. */
 export const deleteGroups: HandlerOf<typeof APIS.deleteGroups> = async (call, { groupsNames }) => ({
-  results: await Promise.all(
-    groupsNames.map(async groupId => ({ groupId, errorCode: await deleteGroup(call, groupId) })),
-  ),
+  results: await inPieces(call, [...new Set(groupsNames)], DELETIONS_AT_A_TIME, async groupId => {
+    return { groupId, errorCode: await deleteGroup(call, groupId) }
+  }),
 })
 
 async function deleteGroup(call: KafkaCall, group: string): Promise<KafkaError> {
-  const { context, coordinator } = call.node
+  const { access, node } = call
+  const { context, coordinator } = node
   if (coordinator.term === 0) return KafkaError.NOT_COORDINATOR
   try {
-    call.access.require(Permission.MANAGE, ANY, group)
-    if (!coordinator.find(group).isEmpty) return KafkaError.NON_EMPTY_GROUP
-    const topics = topicsOfGroup(context, group)
-    if (topics.length === 0) return KafkaError.GROUP_ID_NOT_FOUND
+    access.require(MANAGE, ANY, group)
+    if (visibleGroup(call, KNOW_TOPIC, group).classic.isEmpty && !isStored(call, group))
+      return KafkaError.GROUP_ID_NOT_FOUND
+    const coordinated = coordinator.find(group)
+    requireGroup(call, MANAGE, coordinated)
+    if (!coordinated.classic.isEmpty) return KafkaError.NON_EMPTY_GROUP
+    const topics = storedTopics(call, group)
+    // All or none.
+    for (const { name } of topics) access.require(MANAGE, name, group)
     for (const { name: topic } of topics)
-      await context.call(GroupService.method.deleteGroup, { topic, group }, { access: call.access })
+      await context.call(GroupService.method.deleteGroup, { topic, group }, { access })
     return KafkaError.NONE
   } catch (error) {
     return errorAnswer(error, 'group').errorCode

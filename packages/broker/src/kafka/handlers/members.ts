@@ -1,11 +1,15 @@
 /** Members of groups: they join, agree on what each of them reads, and say that they are alive. */
-import { type APIS, type JoinAnswer, KafkaError, type SyncAnswer } from '@millrace/kafka'
+import { type APIS, type JoinAnswer, type JoinRequest, KafkaError, type SyncAnswer } from '@millrace/kafka'
 import { Permission } from '@millrace/proto'
-import { validateGroupName } from '@millrace/record'
+import { MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
-import { ANY } from '../../access/permissions.ts'
+import { claimOfJoin, claimOfSync } from '../groups/claims.ts'
+import { GROUP_LIMITS } from '../groups/group-limits.ts'
+import { refusalOf, requireGroup, visibleGroup } from '../groups/group-rights.ts'
+import { GrowingAnswer } from '../groups/growing-answer.ts'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
-import { errorAnswer } from '../kafka-error.ts'
+import { coordinatorError, KafkaRefusal } from '../kafka-error.ts'
+import { inPieces } from './in-pieces.ts'
 
 /** Since when a new member is told its id before it joins. */
 const ID_VERSION = 4
@@ -13,43 +17,27 @@ const ID_VERSION = 4
 const TYPE_VERSION = 7
 const SESSION_MS = { min: 100, max: 1_800_000 } as const
 
-/** Why a request about a group is refused before the group is asked. */
-export function refusalOf({ access, node }: KafkaCall, group: string): KafkaError | undefined {
-  try {
-    validateGroupName(group)
-  } catch {
-    return KafkaError.INVALID_GROUP_ID
-  }
-  try {
-    access.require(Permission.CONSUME, ANY, group)
-  } catch (error) {
-    return errorAnswer(error, 'group').errorCode
-  }
-  return node.coordinator.term === 0 ? KafkaError.NOT_COORDINATOR : undefined
-}
-
 export const joinGroup: HandlerOf<typeof APIS.joinGroup> = async (call, request) => {
   const { groupId, memberId, sessionTimeoutMs, rebalanceTimeoutMs } = request
+  const refused = (errorCode: KafkaError) => {
+    return { errorCode, memberId, protocolName: call.version < TYPE_VERSION ? '' : null }
+  }
   const isSession = sessionTimeoutMs >= SESSION_MS.min && sessionTimeoutMs <= SESSION_MS.max
   const refusal = refusalOf(call, groupId) ?? (isSession ? undefined : KafkaError.INVALID_SESSION_TIMEOUT)
-  if (refusal !== undefined)
-    return { errorCode: refusal, memberId, protocolName: call.version < TYPE_VERSION ? '' : null }
-  const { coordinator } = call.node
-  const joining = {
+  if (refusal !== undefined) return refused(refusal)
+  const answer = await join(call, groupId, {
     memberId,
     instanceId: request.groupInstanceId,
-    clientId: call.clientId,
+    // A copy: a slice would keep the whole text.
+    clientId: Buffer.from(call.clientId.slice(0, GROUP_LIMITS.clientIdCharactersMax)).toString(),
     address: call.access.address,
     sessionTimeoutMs,
     rebalanceTimeoutMs: rebalanceTimeoutMs < 0 ? sessionTimeoutMs : rebalanceTimeoutMs,
     protocolType: request.protocolType,
-    // Copies: the group keeps them for longer than the request.
-    protocols: request.protocols.map(({ name, metadata }) => ({ name, metadata: new Uint8Array(metadata) })),
+    protocols: request.protocols,
     needsId: call.version >= ID_VERSION,
-  }
-  const answer = await new Promise<JoinAnswer>(resolve =>
-    coordinator.open(groupId).join(joining, performance.now(), resolve),
-  )
+  }).catch((error: unknown) => codeOf(call, groupId, error))
+  if (typeof answer === 'number') return refused(answer)
   const { error, generation, protocolType, protocol, leader, members } = answer
   return {
     errorCode: error,
@@ -62,19 +50,71 @@ export const joinGroup: HandlerOf<typeof APIS.joinGroup> = async (call, request)
   }
 }
 
+async function join(call: KafkaCall, name: string, request: JoinRequest): Promise<JoinAnswer | KafkaError> {
+  const { access, node } = call
+  const claim = await claimOfJoin(access, request)
+  const answer = await askGroup<JoinAnswer>(call, name, tell => {
+    const group = node.coordinator.open(name)
+    requireGroup(call, Permission.CONSUME, group)
+    group.join(request, claim, performance.now(), tell)
+  })
+  if (typeof answer === 'number') return answer
+  const size = new GrowingAnswer(access.held)
+  const fits = size.add(
+    answer.members.reduce((sum, member) => sum + member.memberId.length + member.metadata.length, 0),
+  )
+  size.end()
+  return fits ? answer : KafkaError.COORDINATOR_NOT_AVAILABLE
+}
+
 export const syncGroup: HandlerOf<typeof APIS.syncGroup> = async (call, request) => {
   const { groupId, memberId, generationId: generation, groupInstanceId: instanceId, assignments } = request
   const refusal = refusalOf(call, groupId)
   if (refusal !== undefined) return { errorCode: refusal }
   const { protocolType, protocolName: protocol } = request
-  const position = { memberId, instanceId, generation }
-  const answer = await new Promise<SyncAnswer>(resolve =>
-    call.node.coordinator
-      .find(groupId)
-      .sync({ ...position, protocolType, protocol, assignments }, performance.now(), resolve),
-  )
-  const { error, assignment } = answer
-  return { errorCode: error, protocolType: answer.protocolType, protocolName: answer.protocol, assignment }
+  const syncing = { memberId, instanceId, generation, protocolType, protocol, assignments }
+  try {
+    // A generation has one type, and the request counts only for its own generation.
+    const { classic } = visibleGroup(call, Permission.CONSUME, groupId)
+    const claim = await claimOfSync(call.access, classic.protocolType, syncing)
+    const answer = await askGroup<SyncAnswer>(call, groupId, tell =>
+      visibleGroup(call, Permission.CONSUME, groupId).sync(syncing, claim, performance.now(), tell),
+    )
+    if (typeof answer === 'number') return { errorCode: answer }
+    const { error, assignment } = answer
+    return { errorCode: error, protocolType: answer.protocolType, protocolName: answer.protocol, assignment }
+  } catch (error) {
+    return { errorCode: codeOf(call, groupId, error) }
+  }
+}
+
+/** Waits for an answer of the group. The identity may be revoked meanwhile, or another node may coordinate. */
+async function askGroup<A>(
+  call: KafkaCall,
+  group: string,
+  ask: (tell: (answer: A) => void) => void,
+): Promise<A | KafkaError> {
+  const { signal } = call
+  const refusal = refusalOf(call, group) ?? (signal.aborted ? KafkaError.NOT_COORDINATOR : undefined)
+  if (refusal !== undefined) return refusal
+  const { promise, resolve } = Promise.withResolvers<A | KafkaError>()
+  // The group may wait for days, and the request must not stay in memory for so long after its client has gone.
+  const giveUp = (): void => resolve(KafkaError.NOT_COORDINATOR)
+  signal.addEventListener('abort', giveUp)
+  try {
+    ask(resolve)
+    const answer = await promise
+    return refusalOf(call, group) ?? answer
+  } finally {
+    signal.removeEventListener('abort', giveUp)
+  }
+}
+
+/** These answers have no room for a message, so the log says which limit was reached. */
+function codeOf({ node }: KafkaCall, group: string, error: unknown): KafkaError {
+  if (!(error instanceof KafkaRefusal || error instanceof MillraceError)) throw error
+  if (error instanceof KafkaRefusal || error.code === 'THROTTLED') node.logWaiting(`group ${group}: ${error.message}`)
+  return coordinatorError(error, 'group')
 }
 
 export const heartbeat: HandlerOf<typeof APIS.heartbeat> = (
@@ -83,24 +123,23 @@ export const heartbeat: HandlerOf<typeof APIS.heartbeat> = (
 ) => {
   const refusal = refusalOf(call, groupId)
   if (refusal !== undefined) return { errorCode: refusal }
-  const group = call.node.coordinator.find(groupId)
-  const position = { memberId, instanceId, generation }
-  return { errorCode: group.heartbeat(position, performance.now()) }
+  const { classic } = visibleGroup(call, Permission.CONSUME, groupId)
+  return { errorCode: classic.heartbeat({ memberId, instanceId, generation }, performance.now()) }
 }
 
 /** Since when several members leave with one request. */
 const SEVERAL_VERSION = 3
 
-export const leaveGroup: HandlerOf<typeof APIS.leaveGroup> = (call, { groupId, memberId, members }) => {
+export const leaveGroup: HandlerOf<typeof APIS.leaveGroup> = async (call, { groupId, memberId, members }) => {
   const refusal = refusalOf(call, groupId)
   if (refusal !== undefined) return { errorCode: refusal }
-  const group = call.node.coordinator.find(groupId)
-  const leave = (id: string, instanceId: string | null): KafkaError => group.leave(id, instanceId, performance.now())
+  const leave = (id: string, instanceId: string | null): KafkaError =>
+    visibleGroup(call, Permission.CONSUME, groupId).classic.leave(id, instanceId, performance.now())
   if (call.version < SEVERAL_VERSION) return { errorCode: leave(memberId, null) }
   return {
     errorCode: KafkaError.NONE,
-    members: members.map(({ memberId: id, groupInstanceId }) => {
-      return { memberId: id, groupInstanceId, errorCode: leave(id, groupInstanceId) }
+    members: await inPieces(call, members, 1, ({ memberId: id, groupInstanceId }) => {
+      return { memberId: id, groupInstanceId, errorCode: refusalOf(call, groupId) ?? leave(id, groupInstanceId) }
     }),
   }
 }

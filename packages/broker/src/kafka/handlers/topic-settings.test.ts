@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { changeOf } from './topic-settings.ts'
+import { changesOf } from './topic-settings.ts'
 
 test.each(['retention', 'constructor', '__proto__', 'toString'])('a setting named %s is not known', name => {
-  expect(() => changeOf('orders', name, '1')).toThrow(`topic orders: ${name} is not known`)
+  expect(() => changesOf('orders', [{ name, value: '1' }])).toThrow(`topic orders: ${name} is not known`)
 })

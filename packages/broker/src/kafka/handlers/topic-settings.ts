@@ -67,8 +67,18 @@ function limitOf(name: string, value: string): bigint {
   return limit < 0n ? 0n : limit
 }
 
+/** Of a setting that is named twice, the last value counts. @throws KafkaRefusal INVALID_CONFIG */
+export function changesOf(
+  topic: string,
+  settings: readonly { readonly name: string; readonly value: string | null }[],
+): RetentionSettings {
+  const changes: RetentionSettings = {}
+  for (const { name, value } of settings) Object.assign(changes, changeOf(topic, name, value))
+  return changes
+}
+
 /** @param value null: the default. @throws KafkaRefusal INVALID_CONFIG */
-export function changeOf(topic: string, name: string, value: string | null): RetentionSettings {
+function changeOf(topic: string, name: string, value: string | null): RetentionSettings {
   const known = Object.hasOwn(SETTINGS, name) ? SETTINGS[name] : undefined
   if (known === undefined) {
     const message = `topic ${topic}: ${name} is not known; known are ${Object.keys(SETTINGS).join(', ')}`

@@ -4,33 +4,39 @@ import { Permission, TopicService } from '@millrace/proto'
 import { MillraceError, topicSettings } from '@millrace/record'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { type ErrorAnswer, errorAnswer, KafkaRefusal } from '../kafka-error.ts'
+import { inPieces, onceForEach } from './in-pieces.ts'
 import { topicUuid, topicWithUuid } from './topic-ids.ts'
-import { changeOf, describedSettings, type RetentionSettings } from './topic-settings.ts'
+import { changesOf, describedSettings, type RetentionSettings } from './topic-settings.ts'
 
 const calls = TopicService.method
 const DONE = { errorCode: KafkaError.NONE, errorMessage: null } as const
 /** Of numbers that a client leaves to the cluster. */
 const DEFAULT = -1
+/** Topics or partitions of one request that are changed at a time. */
+const AT_A_TIME = 32
 
 export const createTopics: HandlerOf<typeof APIS.createTopics> = async (call, { topics, validateOnly }) => ({
-  topics: await Promise.all(
-    topics.map(async ({ name, numPartitions, replicationFactor, assignments, configs }) => {
+  topics: await inPieces(
+    call,
+    topics,
+    AT_A_TIME,
+    async ({ name, numPartitions, replicationFactor, assignments, configs }) => {
       try {
         call.access.require(Permission.MANAGE, name)
         if (assignments.length > 0)
           throw new KafkaRefusal(KafkaError.INVALID_REPLICA_ASSIGNMENT, 'Millrace places replicas itself')
-        const settings = configs.map(config => changeOf(name, config.name, config.value))
+        const settings = changesOf(name, configs)
         const config = {
           partitions: countOf(numPartitions, KafkaError.INVALID_PARTITIONS, 'partitions'),
           replication: countOf(replicationFactor, KafkaError.INVALID_REPLICATION_FACTOR, 'replicas'),
-          ...merged(settings),
+          ...settings,
         }
         if (validateOnly) return { name, ...DONE }
         return { name, ...DONE, ...(await created(call, name, config)) }
       } catch (error) {
         return { name, ...createError(error) }
       }
-    }),
+    },
   ),
 })
 
@@ -55,10 +61,6 @@ function countOf(count: number, code: KafkaError, what: string): number {
   throw new KafkaRefusal(code, `${count} ${what}: there has to be one at least, or -1 for the default`)
 }
 
-function merged(settings: readonly RetentionSettings[]): RetentionSettings {
-  return Object.assign({}, ...settings) as RetentionSettings
-}
-
 const SETTING_ERRORS: Readonly<Record<string, KafkaError>> = {
   partitions: KafkaError.INVALID_PARTITIONS,
   replication: KafkaError.INVALID_REPLICATION_FACTOR,
@@ -75,15 +77,17 @@ export const deleteTopics: HandlerOf<typeof APIS.deleteTopics> = async (call, { 
   const wanted = [...topics, ...topicNames.map(name => ({ name, topicId: '' }))]
   const remove = async ({ name: given, topicId }: (typeof wanted)[number]) => {
     const name = given ?? topicWithUuid(context, topicId)?.name
-    if (name === undefined) return { name: null, topicId, errorCode: KafkaError.UNKNOWN_TOPIC_ID }
+    if (name === undefined || (given === null && !call.access.may(Permission.KNOW_TOPIC, name)))
+      return { name: null, topicId, errorCode: KafkaError.UNKNOWN_TOPIC_ID }
+    const subject = given === null ? { name, topicId } : { name }
     try {
       await context.call(calls.deleteTopic, { name }, { access: call.access })
-      return { name, ...DONE }
+      return { ...subject, ...DONE }
     } catch (error) {
-      return { name, ...errorAnswer(error) }
+      return { ...subject, ...errorAnswer(error) }
     }
   }
-  return { responses: await Promise.all(wanted.map(remove)) }
+  return { responses: await inPieces(call, wanted, AT_A_TIME, remove) }
 }
 
 export const createPartitions: HandlerOf<typeof APIS.createPartitions> = async (call, { topics, validateOnly }) => {
@@ -102,17 +106,21 @@ export const createPartitions: HandlerOf<typeof APIS.createPartitions> = async (
       return { name, errorCode: isCount ? KafkaError.INVALID_PARTITIONS : errorCode, errorMessage }
     }
   }
-  return { results: await Promise.all(topics.map(add)) }
+  return { results: await inPieces(call, topics, AT_A_TIME, add) }
 }
 
 export const deleteRecords: HandlerOf<typeof APIS.deleteRecords> = async (call, { topics }) => {
   const { context } = call.node
+  const describe = onceForEach(name => context.call(calls.describeTopic, { name }, { access: call.access }))
+  const endOf = async (name: string, partition: number): Promise<bigint> =>
+    (await describe(name)).topic!.partitions[partition]?.highWatermark ?? 0n
   const trim = async (
     topic: string,
     { partitionIndex: partition, offset }: { partitionIndex: number; offset: number },
   ) => {
     try {
-      const before = offset < 0 ? await endOf(call, topic, partition) : BigInt(offset)
+      call.access.require(Permission.MANAGE, topic)
+      const before = offset < 0 ? await endOf(topic, partition) : BigInt(offset)
       const request = { topic, partition, beforeOffset: before, force: true }
       const { logStartOffset } = await context.call(calls.trimPartition, request, { access: call.access })
       return { partitionIndex: partition, errorCode: KafkaError.NONE, lowWatermark: Number(logStartOffset) }
@@ -120,17 +128,9 @@ export const deleteRecords: HandlerOf<typeof APIS.deleteRecords> = async (call, 
       return { partitionIndex: partition, lowWatermark: -1, errorCode: errorAnswer(error).errorCode }
     }
   }
+  const places = topics.flatMap(({ name, partitions }) => partitions.map(partition => ({ name, partition })))
+  const trimmed = (await inPieces(call, places, AT_A_TIME, ({ name, partition }) => trim(name, partition))).values()
   return {
-    topics: await Promise.all(
-      topics.map(async ({ name, partitions }) => ({
-        name,
-        partitions: await Promise.all(partitions.map(partition => trim(name, partition))),
-      })),
-    ),
+    topics: topics.map(({ name, partitions }) => ({ name, partitions: partitions.map(() => trimmed.next().value!) })),
   }
-}
-
-async function endOf({ node: { context }, access }: KafkaCall, name: string, partition: number): Promise<bigint> {
-  const { topic } = await context.call(calls.describeTopic, { name }, { access })
-  return topic!.partitions[partition]?.highWatermark ?? 0n
 }

@@ -1,0 +1,167 @@
+/**
+ * A group on its coordinator, with the callers behind its members: which topics they have named, and what that costs them.
+ *
+ * Invariant: every caller with a member may consume all topics that the members have named. The leader sees all of them.
+ */
+import {
+  ClassicGroup,
+  type ClassicGroupOptions,
+  type JoinAnswer,
+  type JoinRequest,
+  KafkaError,
+  type SyncAnswer,
+  type SyncRequest,
+} from '@millrace/kafka'
+import { Permission } from '@millrace/proto'
+import type { Hold } from '../../access/allowance.ts'
+import type { CallRights } from '../../access/call-rights.ts'
+import { ANY } from '../../access/permissions.ts'
+import { KafkaRefusal } from '../kafka-error.ts'
+import { type Claim, checkLimit } from './claims.ts'
+import { GROUP_LIMITS } from './group-limits.ts'
+
+interface KeptClaim extends Claim {
+  readonly hold: Hold
+}
+
+/** A caller that has members. */
+interface Owner {
+  readonly access: CallRights
+  readonly ids: Set<string>
+}
+
+export class CoordinatedGroup {
+  readonly name: string
+  /** Joins and syncs must go through the methods of this class. */
+  readonly classic: ClassicGroup
+  /** By the id of a member, or one that is promised. */
+  readonly #joins = new Map<string, KeptClaim>()
+  #assignments: KeptClaim | undefined
+  /** How many claims name each topic. */
+  readonly #topics = new Map<string, number>()
+  readonly #owners = new Map<string, Owner>()
+
+  constructor(name: string, options: Omit<ClassicGroupOptions, 'onGone'>) {
+    this.name = name
+    this.classic = new ClassicGroup({ ...options, onGone: id => this.#dropMember(id) })
+  }
+
+  /** Those that members subscribe to or were assigned. */
+  get topics(): readonly string[] {
+    return [...this.#topics.keys()]
+  }
+
+  hasMemberOf(access: CallRights): boolean {
+    return this.#owners.has(keyOf(access))
+  }
+
+  /** Whether any of the members may consume this topic. */
+  mayConsume(topic: string): boolean {
+    return [...this.#owners.values()].some(({ access }) => access.may(Permission.CONSUME, topic, this.name))
+  }
+
+  /**
+   * The caller must be allowed to use the group.
+   *
+   * @throws MillraceError PERMISSION_DENIED, THROTTLED; KafkaRefusal above the limits
+   */
+  join(request: JoinRequest, claim: Claim, nowMs: number, answer: (answer: JoinAnswer) => void): void {
+    const before = this.#joins.get(request.memberId) ?? this.#ofInstance(request.instanceId)
+    if (before === undefined && this.#joins.size >= GROUP_LIMITS.membersMax)
+      throw new KafkaRefusal(KafkaError.GROUP_MAX_SIZE_REACHED, `a group has ${GROUP_LIMITS.membersMax} members`)
+    const kept = this.#keep(claim, before, nowMs)
+    // Copies: a view would keep the memory of the whole request.
+    const protocols = request.protocols.map(({ name, metadata }) => ({ name, metadata: new Uint8Array(metadata) }))
+    const id = this.classic.join({ ...request, protocols }, nowMs, answer)
+    if (id === undefined) this.#release(kept)
+    else this.#addMember(id, kept)
+  }
+
+  /** As {@link join}. */
+  sync(request: SyncRequest, claim: Claim, nowMs: number, answer: (answer: SyncAnswer) => void): void {
+    if (this.classic.takesAssignments(request)) {
+      const kept = this.#keep(claim, this.#assignments, nowMs)
+      // Where members had to go, the others join again first.
+      if (this.classic.takesAssignments(request)) this.#setAssignments(kept)
+      else this.#release(kept)
+    }
+    this.classic.sync(request, nowMs, answer)
+  }
+
+  /** Removes the members of identities that were revoked or have ended. */
+  expelRevoked(nowMs: number): void {
+    const [topic = ANY] = this.#topics.keys()
+    this.#expelWithout([topic], nowMs)
+  }
+
+  #ofInstance(instanceId: string | null): KeptClaim | undefined {
+    if (instanceId === null) return undefined
+    const member = this.classic.members.find(({ request }) => request.instanceId === instanceId)
+    return member && this.#joins.get(member.id)
+  }
+
+  /** @param before what the claim is going to replace: a caller at its limit can still say the same again */
+  #keep(claim: Claim, before: KeptClaim | undefined, nowMs: number): KeptClaim {
+    const { access, topics, bytes } = claim
+    for (const topic of topics) access.require(Permission.CONSUME, topic, this.name)
+    const added = [...topics].filter(topic => !this.#topics.has(topic))
+    checkLimit(this.#topics.size + added.length <= GROUP_LIMITS.topicsMax, 'topicsMax')
+    const more = bytes - (before !== undefined && keyOf(before.access) === keyOf(access) ? before.bytes : 0)
+    const hold = more > 0 ? access.held.hold('kept', more) : access.held.count('kept', 0)
+    hold.resize(bytes)
+    for (const topic of topics) this.#topics.set(topic, (this.#topics.get(topic) ?? 0) + 1)
+    this.#expelWithout(added, nowMs)
+    return { ...claim, hold }
+  }
+
+  #release({ topics, hold }: KeptClaim): void {
+    hold.release()
+    for (const topic of topics) {
+      const left = this.#topics.get(topic)! - 1
+      if (left === 0) this.#topics.delete(topic)
+      else this.#topics.set(topic, left)
+    }
+  }
+
+  #expelWithout(topics: readonly string[], nowMs: number): void {
+    const isAllowed = ({ access }: Owner): boolean =>
+      topics.every(topic => access.may(Permission.CONSUME, topic, this.name))
+    const ids = [...this.#owners.values()].flatMap(owner => (isAllowed(owner) ? [] : [...owner.ids]))
+    if (ids.length > 0) this.classic.expel(ids, nowMs)
+  }
+
+  #addMember(id: string, kept: KeptClaim): void {
+    this.#dropJoin(id)
+    this.#joins.set(id, kept)
+    const key = keyOf(kept.access)
+    const ids = this.#owners.get(key)?.ids ?? new Set<string>()
+    this.#owners.set(key, { access: kept.access, ids: ids.add(id) })
+  }
+
+  #dropMember(id: string): void {
+    this.#dropJoin(id)
+    if (this.classic.isEmpty) this.#setAssignments(undefined)
+  }
+
+  #dropJoin(id: string): void {
+    const kept = this.#joins.get(id)
+    if (kept === undefined) return
+    this.#joins.delete(id)
+    this.#release(kept)
+    const key = keyOf(kept.access)
+    const { ids } = this.#owners.get(key)!
+    ids.delete(id)
+    if (ids.size === 0) this.#owners.delete(key)
+  }
+
+  #setAssignments(kept: KeptClaim | undefined): void {
+    if (this.#assignments !== undefined) this.#release(this.#assignments)
+    this.#assignments = kept
+  }
+}
+
+/** Not the name: another identity may get that of one that was revoked. */
+function keyOf({ caller }: CallRights): string {
+  if (caller.type === 'token') return `token ${caller.hash}`
+  return caller.type === 'certificate' ? `certificate ${caller.name}` : caller.type
+}

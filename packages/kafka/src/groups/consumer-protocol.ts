@@ -1,0 +1,70 @@
+/**
+ * The topics in what consumers tell each other through their group: Kafka's ConsumerProtocolSubscription and
+ * ConsumerProtocolAssignment. Programs may send other bytes, so a list that cannot be read names no topic.
+ */
+import { ProtocolError } from '../codec/protocol-error.ts'
+import { Reader } from '../codec/reader.ts'
+
+/** The protocol type of groups whose members use these forms. */
+export const CONSUMER_PROTOCOL = 'consumer'
+
+/** Since when a subscription has the partitions that its member still reads. */
+const OWNED_VERSION = 1
+const PARTITION_BYTES = 4
+
+/**
+ * Adds the topics that a member subscribes to or still reads.
+ *
+ * @returns false if a list is longer than `max`
+ */
+export function addSubscribedTopics(topics: Set<string>, metadata: Uint8Array, max: number): boolean {
+  return whileReadable(metadata, reader => {
+    const version = reader.int16()
+    if (!addList(topics, reader, max, readName)) return false
+    if (version < OWNED_VERSION || reader.left === 0) return true
+    const userDataBytes = reader.int32()
+    reader.bytes(Math.max(0, userDataBytes))
+    return reader.left === 0 || addList(topics, reader, max, readNameOfPartitions)
+  })
+}
+
+/**
+ * Adds the topics of which a member gets partitions.
+ *
+ * @returns false if the list is longer than `max`
+ */
+export function addAssignedTopics(topics: Set<string>, assignment: Uint8Array, max: number): boolean {
+  return whileReadable(assignment, reader => {
+    reader.int16()
+    return addList(topics, reader, max, readNameOfPartitions)
+  })
+}
+
+function whileReadable(bytes: Uint8Array, read: (reader: Reader) => boolean): boolean {
+  if (bytes.length === 0) return true
+  try {
+    return read(new Reader(bytes))
+  } catch (error) {
+    if (error instanceof ProtocolError) return true
+    throw error
+  }
+}
+
+function addList(topics: Set<string>, reader: Reader, max: number, readItem: (reader: Reader) => string): boolean {
+  const count = reader.int32()
+  if (count > reader.left) throw new ProtocolError('a list is longer than its message')
+  if (count > max) return false
+  const names = Array.from({ length: Math.max(0, count) }, () => readItem(reader))
+  for (const name of names) topics.add(name)
+  return true
+}
+
+function readName(reader: Reader): string {
+  return reader.text(reader.int16())
+}
+
+function readNameOfPartitions(reader: Reader): string {
+  const name = readName(reader)
+  reader.bytes(Math.max(0, reader.int32()) * PARTITION_BYTES)
+  return name
+}
