@@ -1,4 +1,8 @@
 /** A caller's share of the node's memory, as handlers see it. All sizes are whole numbers of bytes. */
+import type { MillraceError } from '@millrace/record'
+
+/** Requests and answers up to this size get room for longest. */
+export const SMALL_BYTES_MAX = 16_384
 
 /**
  * What is held: as it was received, unpacked or decoded, or prepared and not yet sent. A call asks for them in this order.
@@ -19,6 +23,15 @@ export interface Allowance {
   readonly bytesMax: number
   /** Whether `hold` would succeed now. */
   hasRoom(stage: Stage, bytes: number): boolean
+  /**
+   * For what cannot wait, such as a body that is arriving. It may go somewhat beyond the share, and small things further, so
+   * that a caller whose readers have stalled can still append and settle.
+   *
+   * @param counted the part of `bytes` that is held already
+   */
+  hasSpareRoom(stage: Stage, bytes: number, counted?: number): boolean
+  /** The error for a call that gets no room. */
+  refusal(): MillraceError
   /** Counts what is in memory already, or must not be held back. Later calls wait for it. */
   count(stage: Stage, bytes: number): Hold
   /** @throws MillraceError THROTTLED */

@@ -73,3 +73,27 @@ test('half of a share and of the node can be kept, whatever calls hold, and a li
   expect(node.of('a').hasRoom('request', MIB)).toBe(true)
   expect([MIB, 10_000].map(bytes => node.of('e').hasRoom('kept', bytes))).toEqual([false, true])
 })
+
+test('a call that waits for room on a full node gets it when another caller releases', async () => {
+  const node = new HeldBytes(64 * MIB)
+  const holds = [...'abcd'].map(name => node.of(name).hold('answer', 16 * MIB))
+  node.of('e').hold('answer', MIB)
+  const wait = node.of('e').waitToHold('answer', 2 * MIB, { signal })
+  holds[0]!.resize(15 * MIB)
+  holds[1]!.release()
+  await wait
+  expect(node.bytes).toBe(50 * MIB)
+})
+
+test('what cannot wait goes a quarter beyond the share, and small things half', () => {
+  const shop = new HeldBytes(64 * MIB).of('shop')
+  shop.hold('answer', 16 * MIB)
+  const body = shop.count('request', MIB)
+  expect([3 * MIB, 3 * MIB + 1].map(bytes => shop.hasSpareRoom('request', bytes))).toEqual([true, false])
+  // The only request passes, whatever its size.
+  expect(shop.hasSpareRoom('request', 9 * MIB, MIB)).toBe(true)
+  body.resize(7 * MIB)
+  expect(shop.hasSpareRoom('request', 1_000)).toBe(true)
+  body.resize(8 * MIB)
+  expect(shop.hasSpareRoom('request', 1_000)).toBe(false)
+})

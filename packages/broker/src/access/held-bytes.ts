@@ -6,7 +6,7 @@
  * batch always passes, even while the caller's readers have used up its share.
  */
 import { Condition, LIMITS, MillraceError } from '@millrace/record'
-import type { Allowance, Hold, Stage } from './allowance.ts'
+import { type Allowance, type Hold, SMALL_BYTES_MAX, type Stage } from './allowance.ts'
 
 const CALLER_SHARE = 1 / 4
 /** A batch in its longest form, which is JSON. */
@@ -15,6 +15,20 @@ const BATCH_BYTES_MAX = 2 * LIMITS.recordSetBytesMax
 const KEPT_SHARE = 1 / 2
 /** What a caller may keep however much the others keep. */
 const KEPT_BYTES_MIN = 262_144
+/** Of a caller's share and of the node's budget, what cannot wait may use so much, */
+const SPARE_FACTOR = 1.25
+/** and so much if it is small. */
+const SMALL_SPARE_FACTOR = 1.5
+/** What a caller's small calls may hold however much the others hold. */
+const SPARE_BYTES_MIN = 262_144
+
+/** The calls of one caller that wait for room. */
+class Waiting {
+  readonly released = new Condition()
+  calls = 0
+  /** Whether a release by another caller may give one of them room. */
+  dependsOnOthers = false
+}
 
 class Account {
   bytes = 0
@@ -36,7 +50,8 @@ export class HeldBytes {
   readonly #node = new Account()
   /** Only callers that hold something. */
   readonly #callers = new Map<string, Account>()
-  readonly #released = new Condition()
+  /** By caller, so that thousands of waiting calls do not slow down the releases of others. */
+  readonly #waiting = new Map<string, Waiting>()
 
   constructor(bytesMax: number) {
     this.bytesMax = bytesMax
@@ -54,19 +69,24 @@ export class HeldBytes {
   of(caller: string, isNode = false): Allowance {
     const hasRoom = (stage: Stage, bytes: number): boolean => isNode || this.#hasRoom(caller, stage, bytes)
     const count = (stage: Stage, bytes: number): Hold => this.#count(caller, stage, bytes)
+    const refusal = (): MillraceError => {
+      this.limited++
+      return this.#throttled(caller)
+    }
     return {
       bytesMax: this.callerBytesMax,
       hasRoom,
+      hasSpareRoom: (stage, bytes, counted = 0) => isNode || this.#hasSpareRoom(caller, stage, bytes, counted),
+      refusal,
       count,
       hold: (stage, bytes) => {
         if (hasRoom(stage, bytes)) return count(stage, bytes)
-        this.limited++
-        throw this.#throttled(caller)
+        throw refusal()
       },
       waitToHold: async (stage, bytes, { ms = Number.POSITIVE_INFINITY, signal }) => {
         if (hasRoom(stage, bytes)) return count(stage, bytes)
         this.limited++
-        const hold = await this.#waitToHold(() => (hasRoom(stage, bytes) ? count(stage, bytes) : undefined), ms, signal)
+        const hold = await this.#waitToHold(caller, stage, bytes, ms, signal)
         if (hold !== undefined) return hold
         if (signal.aborted) throw new MillraceError('CANCELLED', 'the call was cancelled', { outcome: 'not_stored' })
         throw this.#throttled(caller)
@@ -75,14 +95,42 @@ export class HeldBytes {
   }
 
   /** Takes the bytes at the moment of the release. Otherwise all that wait would wake up for room that only one can get. */
-  async #waitToHold(tryHold: () => Hold | undefined, ms: number, signal: AbortSignal): Promise<Hold | undefined> {
+  async #waitToHold(
+    caller: string,
+    stage: Stage,
+    bytes: number,
+    ms: number,
+    signal: AbortSignal,
+  ): Promise<Hold | undefined> {
+    const waiting = this.#waiting.get(caller) ?? new Waiting()
+    this.#waiting.set(caller, waiting)
     let hold: Hold | undefined
     const isHeld = (): boolean => {
-      if (!signal.aborted) hold ??= tryHold()
+      if (hold !== undefined || signal.aborted) return hold !== undefined
+      if (this.#hasRoom(caller, stage, bytes)) hold = this.#count(caller, stage, bytes)
+      else waiting.dependsOnOthers ||= !this.#exceedsShare(caller, stage, bytes)
       return hold !== undefined
     }
-    await this.#released.until(isHeld, { signal, ...(Number.isFinite(ms) && { ms }) })
+    waiting.calls++
+    await waiting.released.until(isHeld, { signal, ...(Number.isFinite(ms) && { ms }) })
+    if (--waiting.calls === 0) this.#waiting.delete(caller)
     return hold
+  }
+
+  #exceedsShare(caller: string, stage: Stage, bytes: number): boolean {
+    const own = this.#callers.get(caller) ?? EMPTY
+    return own.byStage[stage] > 0 && own.bytes + bytes > this.callerBytesMax
+  }
+
+  #hasSpareRoom(caller: string, stage: Stage, bytes: number, counted: number): boolean {
+    const own = this.#callers.get(caller) ?? EMPTY
+    const isSmall = bytes <= SMALL_BYTES_MAX
+    const more = bytes - counted
+    if (own.bytes + more <= SPARE_BYTES_MIN) return true
+    const factor = isSmall ? SMALL_SPARE_FACTOR : SPARE_FACTOR
+    if (own.bytes + more <= factor * this.callerBytesMax && this.#node.bytes + more <= factor * this.bytesMax)
+      return true
+    return own.byStage[stage] <= counted
   }
 
   #hasRoom(caller: string, stage: Stage, bytes: number): boolean {
@@ -125,7 +173,15 @@ export class HeldBytes {
     this.#node.add(stage, bytes)
     if (own.bytes === 0) this.#callers.delete(caller)
     else this.#callers.set(caller, own)
-    if (bytes < 0) this.#released.notify()
+    if (bytes < 0) this.#wake(caller)
+  }
+
+  #wake(releaser: string): void {
+    for (const [caller, waiting] of this.#waiting) {
+      if (caller !== releaser && !waiting.dependsOnOthers) continue
+      waiting.dependsOnOthers = false
+      waiting.released.notify()
+    }
   }
 
   #throttled(caller: string): MillraceError {
