@@ -13,6 +13,7 @@ import {
   type SyncRequest,
 } from '@millrace/kafka'
 import { Permission } from '@millrace/proto'
+import { MillraceError } from '@millrace/record'
 import type { Hold } from '../../access/allowance.ts'
 import type { CallRights } from '../../access/call-rights.ts'
 import { ANY } from '../../access/permissions.ts'
@@ -91,7 +92,7 @@ export class CoordinatedGroup {
   /** Removes the members of identities that were revoked or have ended. */
   expelRevoked(nowMs: number): void {
     const [topic = ANY] = this.#topics.keys()
-    this.#expelWithout([topic], nowMs)
+    this.#expel(access => isRefused(access, topic, this.name), nowMs)
   }
 
   #ofInstance(instanceId: string | null): KeptClaim | undefined {
@@ -110,7 +111,7 @@ export class CoordinatedGroup {
     const hold = more > 0 ? access.held.hold('kept', more) : access.held.count('kept', 0)
     hold.resize(bytes)
     for (const topic of topics) this.#topics.set(topic, (this.#topics.get(topic) ?? 0) + 1)
-    this.#expelWithout(added, nowMs)
+    this.#expel(other => added.some(topic => !other.may(Permission.CONSUME, topic, this.name)), nowMs)
     return { ...claim, hold }
   }
 
@@ -123,10 +124,8 @@ export class CoordinatedGroup {
     }
   }
 
-  #expelWithout(topics: readonly string[], nowMs: number): void {
-    const isAllowed = ({ access }: Owner): boolean =>
-      topics.every(topic => access.may(Permission.CONSUME, topic, this.name))
-    const ids = [...this.#owners.values()].flatMap(owner => (isAllowed(owner) ? [] : [...owner.ids]))
+  #expel(hasToGo: (access: CallRights) => boolean, nowMs: number): void {
+    const ids = [...this.#owners.values()].flatMap(owner => (hasToGo(owner.access) ? [...owner.ids] : []))
     if (ids.length > 0) this.classic.expel(ids, nowMs)
   }
 
@@ -157,6 +156,17 @@ export class CoordinatedGroup {
   #setAssignments(kept: KeptClaim | undefined): void {
     if (this.#assignments !== undefined) this.#release(this.#assignments)
     this.#assignments = kept
+  }
+}
+
+/** False while this node cannot tell, as after it has stood still. */
+function isRefused(access: CallRights, topic: string, group: string): boolean {
+  try {
+    access.require(Permission.CONSUME, topic, group)
+    return false
+  } catch (error) {
+    if (!(error instanceof MillraceError)) throw error
+    return error.code === 'UNAUTHENTICATED' || error.code === 'PERMISSION_DENIED'
   }
 }
 
