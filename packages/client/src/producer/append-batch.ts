@@ -52,6 +52,8 @@ export class BatchBuilder {
   #scheduled: RecordSetBuilder | undefined
   #builder: RecordSetBuilder
   #scheduleBytes = 0
+  /** The different cron expressions of the batch, with their time zones. */
+  readonly #crons = new Set<string>()
   #waiters: AppendWaiter[] = []
   #indexes: number[] = []
   #routes: Route[] = []
@@ -109,6 +111,8 @@ export class BatchBuilder {
       this.#builder = schedule === undefined ? this.#records : this.#scheduled!
     } else if ((schedule === undefined) !== (this.#builder === this.#records)) return -1
     if (schedule === undefined) return 0
+    if (this.count === 0) this.#crons.clear()
+    if (schedule.cron && this.#crons.add(`${schedule.timeZone} ${schedule.cron}`).size > CRONS_MAX) return -1
     const bytes = SCHEDULE_BYTES + (schedule.id.length + (schedule.cron?.length ?? 0)) * 3
     return this.count > 0 && this.byteLength + bytes > this.#batchBytesMax ? -1 : bytes
   }
@@ -176,6 +180,8 @@ const TIME_STEP_MS_MAX = 0x7fff_ffff
 
 /** Of a schedule without its texts. */
 const SCHEDULE_BYTES = 80
+/** A leader works out the next times of all different expressions of a batch in one turn. */
+const CRONS_MAX = 64
 
 /** Whether the records of a batch are to come later. */
 export function isScheduled({ routes }: AppendBatch): boolean {

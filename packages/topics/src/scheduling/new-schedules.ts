@@ -11,6 +11,11 @@ export interface NewSchedules {
   readonly hashes: readonly Uint8Array[]
 }
 
+/** Of an expression and its time zone together. One that lists every second, minute, hour and day has half as many. */
+const CRON_CHARACTERS_MAX = 1_024
+/** Different expressions in one batch. Each takes up to 0.4 ms, and a batch is checked in one turn. */
+const CRONS_MAX = 1_000
+
 const utf8 = new TextEncoder()
 
 /** Whether what a client wants to append is a command that schedules records. A record set begins with another field. */
@@ -29,7 +34,25 @@ export function newSchedules(payload: Uint8Array): NewSchedules {
     throw new MillraceError('CORRUPT_BATCH', `${set.count} records with ${schedules.length} times`)
   if (set.codec !== FrameCodec.none) throw new MillraceError('CORRUPT_BATCH', 'scheduled records cannot be compressed')
   for (const { id } of schedules) checkRecordId(id)
+  checkExpressions(schedules)
   return { schedules, hashes: schedules.map(({ id }, i) => recordHash(utf8.encode(id), set.key(i))) }
+}
+
+/** @throws MillraceError INVALID_ARGUMENT */
+export function checkCronLength({ cron, timeZone }: Pick<Schedule, 'cron' | 'timeZone'>): void {
+  const length = cron.length + timeZone.length
+  if (length > CRON_CHARACTERS_MAX)
+    throw invalid(`cron and timeZone: ${length} is above the limit of ${CRON_CHARACTERS_MAX} characters`)
+}
+
+function checkExpressions(schedules: readonly Schedule[]): void {
+  const different = new Set<string>()
+  for (const schedule of schedules) {
+    checkCronLength(schedule)
+    if (schedule.cron !== '') different.add(`${schedule.timeZone} ${schedule.cron}`)
+  }
+  if (different.size > CRONS_MAX)
+    throw invalid(`cron: ${different.size} is above the limit of ${CRONS_MAX} different expressions in one batch`)
 }
 
 function readCommand(payload: Uint8Array): PartitionCommand {

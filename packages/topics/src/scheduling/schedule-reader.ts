@@ -24,11 +24,16 @@ export interface ReadContents {
   readonly unreadable: readonly { readonly number: number; readonly error: unknown }[]
 }
 
-/** Leaves out those that are gone. Between two reads the process can do other things: many records take a while. */
+/**
+ * Leaves out those that are gone. Between two reads the process can do other things: many records take a while.
+ *
+ * @param keyBytesMax for a list: keeps only the keys of the records, and stops when they have so many bytes
+ */
 export async function readContents(
   { handle: { log }, machine }: Pick<PartitionReplica, 'handle' | 'machine'>,
   numbers: readonly number[],
   clock: Pick<Clock, 'setTimer'>,
+  keyBytesMax: number = Number.POSITIVE_INFINITY,
 ): Promise<ReadContents> {
   const { waiting } = machine.schedules
   const wanted = numbers.flatMap(number =>
@@ -40,7 +45,9 @@ export async function readContents(
   const indexes = [...byIndex.keys()].sort((a, b) => a - b)
   const contents = new Map<number, WaitingContent>()
   const unreadable: { readonly number: number; readonly error: unknown }[] = []
-  for (let at = 0; at < indexes.length; ) {
+  const dataOf = Number.isFinite(keyBytesMax) ? keyOnly : (set: RecordSetReader, i: number) => set.record(i)
+  let keyBytes = 0
+  for (let at = 0; at < indexes.length && keyBytes <= keyBytesMax; ) {
     const index = indexes[at]!
     try {
       const end = indexes.at(-1)! + 1
@@ -52,7 +59,9 @@ export async function readContents(
         const set = new RecordSetReader(recordSet)
         for (const record of byIndex.get(indexes[at]!)!) {
           const { number, position } = record
-          contents.set(number, { ...record, data: set.record(position), schedule: schedules[position]! })
+          const data = dataOf(set, position)
+          keyBytes += data.key?.length ?? 0
+          contents.set(number, { ...record, data, schedule: schedules[position]! })
         }
       }
     } catch (error) {
@@ -62,6 +71,12 @@ export async function readContents(
     if (at < indexes.length) await new Promise<void>(resolve => void clock.setTimer(0, resolve))
   }
   return { contents: numbers.flatMap(number => contents.get(number) ?? []), unreadable }
+}
+
+/** A copy, since a view would keep its whole entry. */
+function keyOnly(set: RecordSetReader, position: number): RecordData {
+  const key = set.key(position)
+  return { key: key && new Uint8Array(key), value: null, headers: [], contentType: '', createTime: 0 }
 }
 
 function scheduledIn(frame: Frame): ScheduledRecords {
