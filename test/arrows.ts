@@ -82,6 +82,7 @@ const FOLDERS: Readonly<Record<string, readonly string[]>> = {
   broker: [
     'text',
     'support',
+    'pieces',
     'config',
     'access',
     'cluster',

@@ -1,13 +1,13 @@
-/** Checks a request of a service: its numbers, and what its caller needs. */
+/** Checks a request of a service: its lists, texts and numbers, and what its caller needs. */
 import { type DescMethod, type Message, toBinary } from '@bufbuild/protobuf'
 import { LogService, Permission } from '@millrace/proto'
 import type { CallRights } from './call-rights.ts'
-import { checkExactNumbers } from './exact-numbers.ts'
+import { checkFields } from './check-fields.ts'
 import { groupIn, needOf, topicIn } from './needs.ts'
 
-/** @throws MillraceError, as `CallRights.require` and {@link checkExactNumbers} */
+/** @throws MillraceError, as `CallRights.require` and {@link checkFields} */
 export function checkRequest(access: CallRights, method: DescMethod, message: Message): void {
-  checkExactNumbers(method.input, message)
+  checkFields(method.input, message)
   // An AppendStream checks each batch, and answers it: one topic that is refused does not end the stream.
   const topic = method === LogService.method.appendStream ? undefined : topicIn(method, message)
   // Later messages of a stream leave the topic out.

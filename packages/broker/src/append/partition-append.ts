@@ -1,5 +1,9 @@
 /** Checks a record set, and appends it to a partition of this node. */
-import type { Expectation as WireExpectation, ProducerPosition as WireProducer } from '@millrace/proto'
+import {
+  PartitionCommandSchema,
+  type Expectation as WireExpectation,
+  type ProducerPosition as WireProducer,
+} from '@millrace/proto'
 import {
   checkNumber,
   crc32,
@@ -25,6 +29,7 @@ import {
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { NodeDirectory } from '../cluster/node-directory.ts'
 import { notLeader } from '../cluster/not-leader.ts'
+import { ValueCounter } from '../pieces/value-counter.ts'
 
 export interface BatchParts {
   readonly payload: Uint8Array
@@ -63,14 +68,30 @@ export function checkBatch(parts: BatchParts): AppendBatch {
       `record set of ${payload.length} bytes: its checksum is ${payloadCrc}, the request says ${parts.payloadCrc}`,
     )
   }
-  const batch = { payload, payloadCrc, ...(isSchedule(payload) ? COMMAND : recordSetParts(parts)) }
+  const batch = { payload, payloadCrc, ...(isSchedule(payload) ? commandParts(payload) : recordSetParts(parts)) }
   const producer = producerPosition(parts.producer)
   const expect = expectation(parts.expect)
   const owned = parts.payloadOwned === true && { payloadOwned: true }
   return { ...batch, ...owned, ...(producer && { producer }), ...(expect && { expect }) }
 }
 
-const COMMAND = { isCommand: true, codec: FrameCodec.none, count: 0 }
+/** Fields of a command, which is decoded in one turn. A full batch of the SDK has fewer. */
+const COMMAND_VALUES_MAX = 131_072
+
+function commandParts(payload: Uint8Array): Pick<AppendBatch, 'isCommand' | 'codec' | 'count'> {
+  if (hasFewValues(payload)) return { isCommand: true, codec: FrameCodec.none, count: 0 }
+  const message = `schedules: they have more than ${COMMAND_VALUES_MAX} fields; schedule fewer records in one call`
+  throw new MillraceError('INVALID_ARGUMENT', message)
+}
+
+function hasFewValues(command: Uint8Array): boolean {
+  try {
+    const counter = new ValueCounter(PartitionCommandSchema, command)
+    return counter.count(COMMAND_VALUES_MAX) && counter.values <= COMMAND_VALUES_MAX
+  } catch (cause) {
+    throw new MillraceError('CORRUPT_BATCH', `no command: ${String(cause)}`, { cause })
+  }
+}
 
 function recordSetParts(parts: BatchParts): Pick<AppendBatch, 'codec' | 'count' | 'notes'> {
   const { payload, forwarded } = parts

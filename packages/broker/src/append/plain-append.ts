@@ -3,10 +3,12 @@
  * partition and appends each on its leader. Records without a key stay together and in order.
  */
 import type { Expectation as WireExpectation, ProducerPosition as WireProducer } from '@millrace/proto'
-import { encodeRecordSet, keyHash, MillraceError, partitionOf, type RecordInput, routingBytes } from '@millrace/record'
+import { keyHash, MillraceError, partitionOf, type RecordInput, RecordSetBuilder, routingBytes } from '@millrace/record'
 import type { AppendBatch, Appended, TopicInfo } from '@millrace/topics'
 import type { BrokerContext } from '../cluster/broker-context.ts'
+import { inPieces, isStepEnd, type Steps } from '../pieces/in-pieces.ts'
 import { toMillraceError } from '../support/connect-error.ts'
+import { giveWay } from '../support/give-way.ts'
 import { type AppendCall, appendToLeader } from './append-router.ts'
 import { checkBatch } from './partition-append.ts'
 
@@ -47,7 +49,7 @@ export async function appendPlain(
   request: PlainAppend,
   call: AppendCall,
 ): Promise<readonly PartitionAppended[]> {
-  const byPartition = distribute(roundRobin, topic, request)
+  const byPartition = await inPieces(distribute(roundRobin, topic, request))
   if (byPartition.size > 1 && (request.producer !== undefined || request.expect !== undefined)) {
     throw new MillraceError(
       'INVALID_ARGUMENT',
@@ -55,12 +57,22 @@ export async function appendPlain(
     )
   }
   const { producer, expect } = request
-  const batches = new Map(
-    Array.from(byPartition, ([partition, records]) => {
-      return [partition, checkBatch({ payload: encodeRecordSet(records).bytes, producer, expect })]
-    }),
-  )
+  const batches = new Map<number, AppendBatch>()
+  for (const [partition, records] of byPartition) {
+    if (batches.size > 0) await giveWay()
+    batches.set(partition, checkBatch({ payload: await inPieces(encodeRecords(records)), producer, expect }))
+  }
   return appendBatches(context, topic, batches, call)
+}
+
+/** As `encodeRecordSet`, in steps. @throws MillraceError RECORD_TOO_LARGE */
+export function* encodeRecords(records: readonly RecordInput[]): Steps<Uint8Array> {
+  const builder = new RecordSetBuilder()
+  for (const [at, record] of records.entries()) {
+    if (isStepEnd(at)) yield
+    if (!builder.add(record)) throw builder.fullError()
+  }
+  return builder.build().bytes
 }
 
 /** Appends a batch to each partition. Returns and throws as {@link appendPlain}. */
@@ -83,11 +95,16 @@ export async function appendBatches(
   throw stored.length === 0 && results.length === 1 ? failed.reason : partlyStored(failed.reason, stored, results)
 }
 
-function distribute(roundRobin: RoundRobin, topic: TopicInfo, request: PlainAppend): Map<number, RecordInput[]> {
+function* distribute(
+  roundRobin: RoundRobin,
+  topic: TopicInfo,
+  request: PlainAppend,
+): Steps<Map<number, RecordInput[]>> {
   const partitions = topic.partitions.length
   const byPartition = new Map<number, RecordInput[]>()
   let keyless: number | undefined
-  for (const record of request.records) {
+  for (const [at, record] of request.records.entries()) {
+    if (isStepEnd(at)) yield
     let partition = request.partition
     const chosenBy = routingBytes(record)
     if (partition === undefined && chosenBy !== undefined) partition = partitionOf(keyHash(chosenBy), partitions)

@@ -8,6 +8,7 @@ import { callLeader } from '../cluster/leader-call.ts'
 import type { HandledCall, Handler, PartitionMethod, RequestOf, SharedMethod } from '../cluster/node-call.ts'
 import { isLeaderMoved, notLeader } from '../cluster/not-leader.ts'
 import { servesReads } from '../cluster/serves-reads.ts'
+import { giveWay } from '../support/give-way.ts'
 import { retry } from '../support/retry.ts'
 import { within } from '../support/timing.ts'
 import { onThisNode, type Row } from './row.ts'
@@ -61,7 +62,8 @@ export function onPartitionLeaders<M extends DescMethodUnary>(
     const answers: MessageInitShape<M['output']>[] = []
     const waiting = [...requests].entries()
     const work = async (): Promise<void> => {
-      for (const [at, [partition, own]] of waiting)
+      for (const [at, [partition, own]] of waiting) {
+        if (at >= PARTITIONS_AT_ONCE) await giveWay()
         answers[at] = await whileLeaderMoves(context, call, async () => {
           const local = await localPartition(context, topic, partition)
           if (local !== undefined && (isRead ? servesReads(local) : local.leading))
@@ -69,6 +71,7 @@ export function onPartitionLeaders<M extends DescMethodUnary>(
           const remote = { topic, partition, local, forwarded: call.forwarded }
           return callLeader(context, remote, leader => call.pass(leader, own))
         })
+      }
     }
     await Promise.all(Array.from({ length: Math.min(PARTITIONS_AT_ONCE, requests.size) }, work))
     return join(answers)

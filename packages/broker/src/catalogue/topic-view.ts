@@ -13,8 +13,9 @@ import {
 } from '@millrace/proto'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { SharedMethod } from '../cluster/node-call.ts'
+import { giveWay } from '../support/give-way.ts'
 import { within } from '../support/timing.ts'
-import { catchUp, findTopic } from './topic-lookup.ts'
+import { catchUp, findTopic, knownTopic } from './topic-lookup.ts'
 import { topicMessage } from './topic-message.ts'
 
 type Calls = typeof TopicService.method
@@ -45,7 +46,14 @@ export const listTopics: SharedMethod<Calls['listTopics']> = {
     await catchUp(context)
     const infos = context.topics.list().filter(({ name }) => access?.may(Permission.KNOW_TOPIC, name) ?? true)
     const sorted = infos.toSorted((a, b) => (a.name < b.name ? -1 : 1))
-    return create(ListTopicsResponseSchema, { topics: sorted.map(info => topicMessage(context.topics, info)) })
+    const answer = create(ListTopicsResponseSchema)
+    for (const { id, name } of sorted) {
+      await giveWay()
+      // It may have been deleted meanwhile.
+      const info = knownTopic(context.topics, name)
+      if (info?.id === id) answer.topics.push(topicMessage(context.topics, info))
+    }
+    return answer
   },
   others: (context, { topics }) => holdersOfOthers(context, topics),
   join: (context, _, [own, ...others]) => {

@@ -6,6 +6,8 @@ export function nearestName(name: string, candidates: readonly string[]): string
   let best: string | undefined
   let bestEdits = Number.POSITIVE_INFINITY
   for (const candidate of candidates) {
+    // Such a name is too far away, and comparing it would take long.
+    if (name.length > 2 * candidate.length + 2) continue
     const edits = editDistance(name.toLowerCase(), candidate.toLowerCase())
     if (edits < bestEdits) {
       best = candidate

@@ -1,4 +1,4 @@
-/** Records as the console gets them: long values are cut. */
+/** Records as the console gets them: long values are cut. They are copies, since a view would keep its whole batch. */
 import { create } from '@bufbuild/protobuf'
 import { type FoundRecord, FoundRecordSchema } from '@millrace/proto'
 import type { RecordData } from '@millrace/record'
@@ -23,14 +23,20 @@ export function foundRecord(
   bytesMax: number,
   matchAt: number = 0,
 ): FoundRecord {
-  const { value } = data
+  const { key, value, headers } = data
   const length = value?.length ?? 0
   const isLong = length > bytesMax
   const from = isLong ? characterStart(value!, Math.max(0, Math.min(matchAt - BEFORE_MATCH, length - bytesMax))) : 0
   const shown = isLong ? value!.subarray(from, characterStart(value!, from + bytesMax)) : value
+  const copy = {
+    ...data,
+    key: key && new Uint8Array(key),
+    value: shown && new Uint8Array(shown),
+    headers: headers.map(header => ({ ...header, value: new Uint8Array(header.value) })),
+  }
   return create(FoundRecordSchema, {
     partition,
-    record: recordMessage({ ...data, value: shown }, offset, timestamp),
+    record: recordMessage(copy, offset, timestamp),
     valueBytes: length,
     valueFrom: from,
   })

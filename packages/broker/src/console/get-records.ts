@@ -1,21 +1,17 @@
-/** Single records of a topic, from the leaders of their partitions. */
+/** Single records of a topic, from the leaders of their partitions. The client port asks for one at a time. */
 import type { ConsoleService } from '@millrace/proto'
-import { framePayload, MillraceError, RecordSetReader } from '@millrace/record'
+import { framePayload, RecordSetReader } from '@millrace/record'
 import type { Partition } from '@millrace/topics'
 import { checkPartition, findTopic } from '../catalogue/topic-lookup.ts'
 import type { PartitionMethod } from '../cluster/node-call.ts'
 import { renderRecord } from '../text/record-line.ts'
 import { foundRecord, type PlacedData } from './found-record.ts'
 
-const RECORDS_MAX = 100
-
 /** @throws MillraceError UNKNOWN_TOPIC, TOPIC_REPLACED, UNKNOWN_PARTITION, INVALID_ARGUMENT */
 export const getRecords: PartitionMethod<typeof ConsoleService.method.getRecords> = {
   split: async (context, request) => {
     const highest = Math.max(0, ...request.records.map(({ partition }) => partition))
     const topic = await findTopic(context, request.topic, request.topicId, highest)
-    if (request.records.length > RECORDS_MAX)
-      throw new MillraceError('INVALID_ARGUMENT', `records: at most ${RECORDS_MAX} in one call`)
     for (const { partition } of request.records) checkPartition(topic, partition)
     const byPartition = Map.groupBy(request.records, ({ partition }) => partition)
     return {

@@ -9,8 +9,11 @@ import {
   SearchRecordsResponseSchema,
 } from '@millrace/proto'
 import { type Frame, framePayload, keyHash, nextOffsetAfter, RecordSetReader } from '@millrace/record'
+import { performance } from '@millrace/record/real-timers'
 import type { Partition } from '@millrace/topics'
-import { foundRecord } from './found-record.ts'
+import type { Steps } from '../pieces/in-pieces.ts'
+import { giveWay } from '../support/give-way.ts'
+import { foundRecord, type PlacedData } from './found-record.ts'
 import { matchAll, parseTerms } from './record-match.ts'
 import { SearchPace } from './search-pace.ts'
 
@@ -22,6 +25,13 @@ const READ_BYTES = 1_048_576
 /** Backwards, records are read in pieces of about this size. */
 const PIECE_BYTES = 2 * READ_BYTES
 const PIECE_RECORDS_MAX = 65_536
+/** A search that has found so many bytes is full, however few records they are. */
+export const FOUND_BYTES_MAX = 2_097_152
+/** What a found record and each of its headers take beside their bytes. */
+const OVERHEAD_BYTES = 256
+/** Ranges whose times are read at the same time, and for how long at most. The others count as not begun. */
+const RANGES_AT_ONCE = 8
+const RANGES_MS = 1_500
 
 interface Piece {
   readonly partition: Partition
@@ -37,13 +47,15 @@ export class PartitionSearch {
   readonly #valueBytesMax: number
   readonly #terms: ReturnType<typeof parseTerms>
   readonly #keyHash: number | undefined
-  readonly #pace = new SearchPace(SEARCH_MS)
+  readonly #pace: SearchPace
   readonly #found: FoundRecord[] = []
+  #foundBytes = 0
   #lookedAt = 0
   #leftOut = 0
   #removed = 0
 
-  constructor(request: SearchRecordsRequest) {
+  constructor(request: SearchRecordsRequest, signal: AbortSignal) {
+    this.#pace = new SearchPace(SEARCH_MS, signal)
     this.#request = request
     this.#recordsMax = request.recordsMax || RECORDS_DEFAULT
     this.#valueBytesMax = request.valueBytesMax || VALUE_BYTES_DEFAULT
@@ -69,8 +81,8 @@ export class PartitionSearch {
         if (isCounted) {
           this.#lookedAt += Math.min(nextOffset, end) - offset
           this.#leftOut += Math.min(nextOffset, end) - offset
-        } else for (const frame of frames) await this.#look(partition, frame, offset, end)
-        offset = Math.min(nextOffset, end)
+          offset = Math.min(nextOffset, end)
+        } else offset = await this.#pace.run(this.#look(partition, frames, offset, Math.min(nextOffset, end)))
       }
       left.push(create(OffsetRangeSchema, { partition: partition.partition, first: BigInt(offset) }))
     }
@@ -79,9 +91,16 @@ export class PartitionSearch {
 
   /** From the newest record on, in all partitions alike: the one goes on that has reached the latest time. */
   async #backwards(ranges: readonly (readonly [Partition, OffsetRange])[]): Promise<SearchRecordsResponse> {
-    const left = await Promise.all(ranges.map(([partition, range]) => this.#piece(partition, range)))
+    const left: Piece[] = []
+    const timesUntilMs = performance.now() + RANGES_MS
+    for (let at = 0; at < ranges.length; at += RANGES_AT_ONCE) {
+      await giveWay()
+      const withTime = performance.now() < timesUntilMs
+      const some = ranges.slice(at, at + RANGES_AT_ONCE)
+      left.push(...(await Promise.all(some.map(([partition, range]) => this.#piece(partition, range, withTime)))))
+    }
     const open = (): Piece[] => left.filter(({ first, end }) => first < end)
-    while (!this.#isFull && !this.#pace.isOver) {
+    for (let isFirst = true; isFirst || (!this.#isFull && !this.#pace.isOver); isFirst = false) {
       const [next] = open().sort((a, b) => b.reachedMs - a.reachedMs)
       if (next === undefined) break
       left.splice(left.indexOf(next), 1, ...(await this.#lookBack(next, left.length)))
@@ -96,10 +115,15 @@ export class PartitionSearch {
   }
 
   get #isFull(): boolean {
-    return this.#found.length >= this.#recordsMax
+    return this.#found.length >= this.#recordsMax || this.#foundBytes >= FOUND_BYTES_MAX
   }
 
-  async #piece(partition: Partition, { first, end }: OffsetRange): Promise<Piece> {
+  /** Whether to stop in the middle of a piece. A live search that is full still counts what it leaves out. */
+  get #mustStop(): boolean {
+    return this.#pace.isOver || (!this.#request.live && this.#foundBytes >= FOUND_BYTES_MAX)
+  }
+
+  async #piece(partition: Partition, { first, end }: OffsetRange, withTime: boolean): Promise<Piece> {
     const { since } = this.#request
     const { highWatermark, logStartOffset } = partition
     const begin = first ?? (since === undefined ? 0 : await partition.offsetAtTime(Number(since)))
@@ -109,11 +133,11 @@ export class PartitionSearch {
       partition,
       first: Math.max(Number(begin), logStartOffset),
       end: limit,
-      reachedMs: end === undefined ? Number.POSITIVE_INFINITY : await timeAt(partition, limit),
+      reachedMs: end === undefined || !withTime ? Number.POSITIVE_INFINITY : await timeAt(partition, limit),
     }
   }
 
-  /** Looks at the end of a range. @returns what is left of it: two pieces where time was up */
+  /** Looks at the end of a range. @returns what is left of it: two pieces where it had to stop */
   async #lookBack(range: Piece, ranges: number): Promise<Piece[]> {
     const { partition, first, end } = range
     const bytesPerRecord = partition.logBytes / Math.max(1, partition.highWatermark - partition.logStartOffset)
@@ -126,36 +150,42 @@ export class PartitionSearch {
     const start = Math.max(first, end - records)
     let offset = start
     let reachedMs: number | undefined
-    while (offset < end && (offset === start || !this.#pace.isOver)) {
+    while (offset < end && (offset === start || !this.#mustStop)) {
       const { frames, nextOffset } = await partition.read(offset, READ_BYTES)
       reachedMs ??= frames[0]?.header.timestamp
-      for (const frame of frames) await this.#look(partition, frame, offset, end)
-      offset = nextOffset
+      offset = await this.#pace.run(this.#look(partition, frames, offset, Math.min(nextOffset, end)))
     }
     const rest = { ...range, end: start, reachedMs: reachedMs ?? range.reachedMs }
     return offset < end ? [{ ...range, first: offset }, rest] : [rest]
   }
 
-  /** @param from the first offset that counts */
-  async #look(partition: Partition, frame: Frame, from: number, end: number): Promise<void> {
-    const { baseOffset, timestamp } = frame.header
-    const set = new RecordSetReader(framePayload(frame))
-    const last = Math.min(nextOffsetAfter(frame.header), end)
-    for (let offset = Math.max(baseOffset, from); offset < last; offset++) {
-      const i = offset - baseOffset
-      this.#lookedAt++
-      if (this.#keyHash !== undefined && !this.#hasKey(set, i)) continue
-      const parts = { key: () => set.key(i), value: () => set.value(i), headers: () => set.headers(i) }
-      const matchAt = matchAll(this.#terms, parts)
-      if (matchAt === undefined) continue
-      if (this.#request.live && this.#isFull) this.#leftOut++
-      else {
-        const placed = { partition: partition.partition, offset, timestamp, data: set.record(i) }
-        this.#found.push(foundRecord(placed, this.#valueBytesMax, matchAt))
+  /** Looks at one record at least. @returns the offset at which it has stopped */
+  *#look(partition: Partition, frames: readonly Frame[], from: number, end: number): Steps<number> {
+    for (const frame of frames) {
+      const { baseOffset, timestamp } = frame.header
+      const set = new RecordSetReader(framePayload(frame))
+      const last = Math.min(nextOffsetAfter(frame.header), end)
+      for (let offset = Math.max(baseOffset, from); offset < last; offset++) {
+        if (offset > from && this.#mustStop) return offset
+        const i = offset - baseOffset
+        this.#lookedAt++
+        yield
+        if (this.#keyHash !== undefined && !this.#hasKey(set, i)) continue
+        const parts = { key: () => set.key(i), value: () => set.value(i), headers: () => set.headers(i) }
+        const matchAt = yield* matchAll(this.#terms, parts)
+        if (matchAt === undefined) continue
+        if (this.#request.live && this.#isFull) this.#leftOut++
+        else this.#keep({ partition: partition.partition, offset, timestamp, data: set.record(i) }, matchAt)
       }
-      if (this.#terms.length > 0) await this.#pace.keep()
     }
-    await this.#pace.keep()
+    return end
+  }
+
+  #keep(placed: PlacedData, matchAt: number): void {
+    this.#found.push(foundRecord(placed, this.#valueBytesMax, matchAt))
+    const { key, value, headers } = placed.data
+    this.#foundBytes += OVERHEAD_BYTES + (key?.length ?? 0) + Math.min(value?.length ?? 0, this.#valueBytesMax)
+    for (const header of headers) this.#foundBytes += OVERHEAD_BYTES + header.name.length + header.value.length
   }
 
   #hasKey(set: RecordSetReader, i: number): boolean {
@@ -179,7 +209,8 @@ export class PartitionSearch {
 
 /** When the record was appended from which on everything was looked at. */
 async function timeAt(partition: Partition, offset: number): Promise<number> {
-  if (offset >= partition.highWatermark || offset < partition.logStartOffset) return 0
+  if (offset >= partition.highWatermark) return Number.POSITIVE_INFINITY
+  if (offset < partition.logStartOffset) return 0
   const { frames } = await partition.read(offset, 1)
   return frames[0]?.header.timestamp ?? 0
 }

@@ -10,12 +10,9 @@ import { consoleOf } from './console.ts'
 import { isMaximum } from './history.ts'
 import { LONG, SHORT } from './series.ts'
 
-const SERIES_MAX = 200
-
 /** @throws MillraceError INVALID_ARGUMENT, PERMISSION_DENIED */
 export const readHistory: SharedMethod<typeof ConsoleService.method.readHistory> = {
   handle: async (context, { series, from }, { access }) => {
-    if (series.length > SERIES_MAX) throw new MillraceError('INVALID_ARGUMENT', `series: at most ${SERIES_MAX}`)
     for (const name of series) checkSeries(name, access)
     const { history } = consoleOf(context)
     const nowMs = wallMs()

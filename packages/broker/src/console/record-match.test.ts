@@ -1,4 +1,5 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
+import { atOnce } from '../testing/at-once.ts'
 import { type MatchedRecord, matchAll, parseTerms } from './record-match.ts'
 
 const bytes = (text: string) => new TextEncoder().encode(text)
@@ -7,7 +8,7 @@ const record = (value: string | null, key = 'c-42', header = 'shop-web'): Matche
   value: () => (value === null ? null : bytes(value)),
   headers: () => [{ name: 'source', value: bytes(header) }],
 })
-const find = (value: string | null, ...terms: string[]) => matchAll(parseTerms(terms), record(value))
+const find = (value: string | null, ...terms: string[]) => atOnce(matchAll(parseTerms(terms), record(value)))
 
 test('text is found in any case, and the place is that of the bytes', () => {
   expect(find('ship it EXPRESS', 'express')).toBe(8)
@@ -55,4 +56,23 @@ test('a value that is no JSON has no fields, and all terms have to match', () =>
   expect(find(ORDER, 'ulm', 'total > 100')).toBe(ORDER.indexOf('Ulm'))
   expect(find(ORDER, 'ulm', 'total > 200')).toBeUndefined()
   expect(find('anything')).toBe(0)
+})
+
+test('a value is parsed once for all terms, and a long list is looked through in steps', () => {
+  using parse = vi.spyOn(JSON, 'parse')
+  expect(find(ORDER, 'total > 100', 'paid = true', 'tags = red')).toBe(0)
+  expect(parse).toHaveBeenCalledTimes(1)
+  const long = record(JSON.stringify({ n: Array.from({ length: 10_000 }, (_, i) => i) }))
+  expect([...matchAll(parseTerms(['n = -1']), long)].length).toBeGreaterThan(10)
+})
+
+test('a field is found in lists that are nested deeper than the stack', () => {
+  expect(find(`{"n":${'['.repeat(50_000)}7${']'.repeat(50_000)}}`, 'n = 7')).toBe(0)
+})
+
+test('a word is found behind beginnings of itself, and letters with odd lower cases keep their places', () => {
+  expect(find('abababcab', 'ababcab')).toBe(2)
+  expect(find(`${'a'.repeat(5_000)}b`, `${'a'.repeat(4_000)}b`)).toBe(1_000)
+  expect(find('a'.repeat(5_000), `${'a'.repeat(4_000)}b`)).toBeUndefined()
+  expect(find('İİ ΟΔΟΣ', 'οδοσ')).toBe(5)
 })

@@ -2,8 +2,9 @@
  * Lets a search use the time that a node does not need: it works for some milliseconds, and then rests the longer the busier
  * the node is.
  */
-import { Semaphore } from '@millrace/record'
+import { MillraceError, Semaphore } from '@millrace/record'
 import { nextTurn, performance, sleep } from '@millrace/record/real-timers'
+import type { Steps } from '../pieces/in-pieces.ts'
 
 /** How long other work of the node may have to wait. */
 const WORK_MS = 4
@@ -15,10 +16,15 @@ const SEARCHES_MAX = 2
 
 export class SearchPace {
   readonly #endMs: number
+  readonly #signal: AbortSignal
   #workSinceMs: number
 
-  /** @param forMs time until {@link isOver} */
-  constructor(forMs: number) {
+  /**
+   * @param forMs time until {@link isOver}
+   * @param signal fires when nobody waits for the answer any more
+   */
+  constructor(forMs: number, signal: AbortSignal) {
+    this.#signal = signal
     this.#workSinceMs = performance.now()
     this.#endMs = this.#workSinceMs + forMs
   }
@@ -27,10 +33,18 @@ export class SearchPace {
     return performance.now() >= this.#endMs
   }
 
-  /** To be called often. */
-  async keep(): Promise<void> {
+  /** Rests between the steps when it is time. @throws MillraceError CANCELLED */
+  async run<T>(steps: Steps<T>): Promise<T> {
+    for (;;) {
+      if (performance.now() - this.#workSinceMs >= WORK_MS) await this.#rest()
+      const step = steps.next()
+      if (step.done) return step.value
+    }
+  }
+
+  async #rest(): Promise<void> {
+    if (this.#signal.aborted) throw new MillraceError('CANCELLED', 'the search was cancelled')
     const nowMs = performance.now()
-    if (nowMs - this.#workSinceMs < WORK_MS) return
     await nextTurn()
     const othersMs = performance.now() - nowMs
     if (othersMs > 0.5) await sleep(Math.min(REST_MS_MAX, othersMs * REST_FACTOR))

@@ -11,14 +11,15 @@ import { checkNumber, MillraceError } from '@millrace/record'
 import type { TopicInfo } from '@millrace/topics'
 import { checkPartition, findTopic, isPlacedHere } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
-import type { RequestOf, Run } from '../cluster/node-call.ts'
-import { PartitionSearch } from './partition-search.ts'
+import type { PlacedCall, RequestOf, Run } from '../cluster/node-call.ts'
+import { FOUND_BYTES_MAX, PartitionSearch } from './partition-search.ts'
 import { searches } from './search-pace.ts'
 
 type Search = typeof ConsoleService.method.searchRecords
 
 /** How long another node may take. */
 const OTHERS_MS = 3_000
+const ROOM_MS = 10_000
 
 /** @throws MillraceError UNKNOWN_TOPIC, TOPIC_REPLACED, UNKNOWN_PARTITION, INVALID_ARGUMENT */
 export const searchRecords: Run<Search> = async (context, request, call) => {
@@ -26,12 +27,28 @@ export const searchRecords: Run<Search> = async (context, request, call) => {
   checkNumber('pageMax', request.recordsMax, 'recordsMax')
   const ranges = request.ranges.length > 0 ? request.ranges : wholeTopic(topic, request)
   for (const { partition } of ranges) checkPartition(topic, partition)
-  if (call.forwarded) return searches.run(() => searchHere(context, topic, request, ranges))
+  const hold = await call.access?.held.waitToHold('answer', FOUND_BYTES_MAX, { ms: ROOM_MS, signal: call.signal })
+  try {
+    if (call.forwarded) return await searches.run(() => searchHere(context, topic, request, ranges, call.signal))
+    return await searchAnywhere(context, topic, request, ranges, call)
+  } finally {
+    hold?.release()
+  }
+}
+
+async function searchAnywhere(
+  context: BrokerContext,
+  topic: TopicInfo,
+  request: RequestOf<Search>,
+  ranges: readonly OffsetRange[],
+  call: PlacedCall<Search>,
+): Promise<SearchRecordsResponse> {
   const byNode = Map.groupBy(ranges, ({ partition }) => nodeFor(context, topic, partition))
   const answers = await Promise.all(
     [...byNode].map(async ([node, some]) => {
       try {
-        if (node === context.nodeId) return await searches.run(() => searchHere(context, topic, request, some))
+        if (node === context.nodeId)
+          return await searches.run(() => searchHere(context, topic, request, some, call.signal))
         if (node === 0) return unanswered(some, 0)
         const own = { ...request, topicId: BigInt(topic.id), ranges: some }
         return await call.pass(node, own, { signal: call.signal, timeoutMs: OTHERS_MS })
@@ -64,13 +81,14 @@ async function searchHere(
   topic: TopicInfo,
   request: RequestOf<Search>,
   ranges: readonly OffsetRange[],
+  signal: AbortSignal,
 ): Promise<SearchRecordsResponse> {
   const here = ranges.map(range => {
     const partition = topics.partition(topic.name, range.partition)
     if (partition !== undefined) return [partition, range] as const
     throw new MillraceError('NOT_LEADER', `node ${nodeId} has no replica of ${topic.name}/${range.partition}`)
   })
-  return new PartitionSearch(request).run(here)
+  return new PartitionSearch(request, signal).run(here)
 }
 
 /** The ranges are still to be looked at. */

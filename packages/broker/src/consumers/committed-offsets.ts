@@ -19,6 +19,7 @@ import { knownTopic } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { Handler } from '../cluster/node-call.ts'
 import { errorDetail, toMillraceError } from '../support/connect-error.ts'
+import { giveWay } from '../support/give-way.ts'
 import { findGroup } from './group-admin.ts'
 
 type Calls = typeof GroupService.method
@@ -33,7 +34,7 @@ export const commitOffsets: Handler<Calls['commitOffsets']> = async (
     const position = { offset: Number(offset), metadata, ...fence }
     return { isOld: !(await context.topics.consumers.host(local).commit(info, position)) }
   }
-  return { positions: await Promise.all(positions.map(position => inPartition(context, group, position, commit))) }
+  return { positions: await inPartitions(context, group, positions, commit) }
 }
 
 export const committedOffsets: Handler<Calls['committedOffsets']> = async (context, { group, positions }) => {
@@ -43,7 +44,27 @@ export const committedOffsets: Handler<Calls['committedOffsets']> = async (conte
     const { offset, metadata } = state.committed
     return { offset: BigInt(offset), metadata }
   }
-  return { positions: await Promise.all(positions.map(position => inPartition(context, group, position, find))) }
+  return { positions: await inPartitions(context, group, positions, find) }
+}
+
+type Act = (local: Partition, info: ConsumerGroupInfo, position: GroupPosition) => Promise<Position>
+
+const POSITIONS_AT_ONCE = 256
+
+async function inPartitions(
+  context: BrokerContext,
+  group: string,
+  positions: readonly GroupPosition[],
+  act: Act,
+): Promise<Position[]> {
+  const answers: Position[] = []
+  for (let at = 0; at < positions.length; at += POSITIONS_AT_ONCE) {
+    if (at > 0) await giveWay()
+    const some = positions.slice(at, at + POSITIONS_AT_ONCE)
+    const found = await Promise.all(some.map(position => inPartition(context, group, position, act)))
+    answers.push(...found.map(position => create(GroupPositionSchema, position)))
+  }
+  return answers
 }
 
 /** What happens in one partition does not keep the others from an answer. */
@@ -51,7 +72,7 @@ async function inPartition(
   context: BrokerContext,
   group: string,
   position: GroupPosition,
-  act: (local: Partition, info: ConsumerGroupInfo, position: GroupPosition) => Promise<Position>,
+  act: Act,
 ): Promise<Position> {
   const { topic: name, partition } = position
   try {

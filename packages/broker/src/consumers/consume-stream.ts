@@ -36,8 +36,10 @@ import { catchUp, checkPartition, findTopic, localPartition } from '../catalogue
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { checkHello, serverHello } from '../cluster/hello.ts'
 import { notLeader } from '../cluster/not-leader.ts'
+import { isStepEnd } from '../pieces/in-pieces.ts'
 import { countReads } from '../read/open-reads.ts'
 import { errorDetail, toMillraceError } from '../support/connect-error.ts'
+import { giveWay } from '../support/give-way.ts'
 import { ensureGroup } from './group-admin.ts'
 import { handedOutParts } from './handed-out.ts'
 import { joinedMember, type MemberCall, memberInfo } from './member-info.ts'
@@ -102,6 +104,15 @@ async function* passOn(
   }
 }
 
+/** Work is counted in offsets. An item of a list, or a message for the member, counts for so many. */
+const MESSAGE_WORK = 32
+/** A request up to this size is taken in one turn, and so becomes one entry. */
+const WORK_AT_ONCE = 65_536
+/** What may wait for the member before its next request has to. A few bytes of a request name thousands of offsets. */
+const UNSENT_MAX = 131_072
+/** Of one response, which is encoded in one turn. */
+const EVENTS_MAX = 4_096
+
 type Message = MemberMessage | { readonly type: 'left'; readonly error: MillraceError }
 
 /** The member's way to one partition. */
@@ -144,6 +155,8 @@ class MemberStream {
   readonly #withdrawn: number[] = []
   /** Records that the member still expects. More than its credit while hand-outs are on their way. */
   #expected = 0
+  /** Of the messages in the queue, as in {@link UNSENT_MAX}. */
+  #unsent = 0
   #pong = 0n
   #hasLeft = false
   #isOver = false
@@ -196,6 +209,7 @@ class MemberStream {
 
   send(partition: Partition, message: Message): void {
     this.#queue.push({ partition: partition.partition, term: partition.term, message })
+    this.#unsent += MESSAGE_WORK + ('offsets' in message ? message.offsets.length : 0)
     this.#changed.notify()
   }
 
@@ -206,6 +220,7 @@ class MemberStream {
     // What was planned there never comes, and the member would keep its room for it. It gives back what is too much.
     if (link !== undefined) this.credit.left = Math.max(this.credit.left, this.#expected)
     this.#queue.push({ partition, term: link?.partition.term ?? 0, message: { type: 'left', error } })
+    this.#unsent += MESSAGE_WORK
     this.#changed.notify()
   }
 
@@ -226,12 +241,21 @@ class MemberStream {
     const group = this.#group.id
     this.credit.isStopping ||= request.stopping
     this.credit.overdueHandlers = request.overdueHandlers ?? this.credit.overdueHandlers ?? 0
-    for (const { partition, fences } of request.joins) await this.#join(partition, fences.map(Number))
+    for (const { partition, fences } of request.joins) {
+      await this.#pause()
+      await this.#join(partition, [...new Set(fences.map(Number))])
+    }
     for (const link of this.#links.values()) link.host.noteActivity(group, this.member)
-    for (const { partition, fence, offsets } of request.begun)
+    const isLarge = workOf(request.begun) + workOf(request.settlements) > WORK_AT_ONCE
+    for (const { partition, fence, offsets } of request.begun) {
+      if (isLarge) await this.#pause()
       this.#links.get(partition)?.host.begun(group, this.member, Number(fence), offsetsOf(offsets))
-    for (const settled of request.settlements)
+    }
+    for (const settled of isLarge ? inSafeOrder(request.settlements) : request.settlements) {
+      if (isLarge) await this.#pause()
       this.#links.get(settled.partition)?.host.settle(group, this.member, [settlementOf(settled)])
+    }
+    if (this.#unsent > UNSENT_MAX) await this.#pause()
     if (request.urgent) for (const link of this.#links.values()) link.host.commitNow(group)
     this.credit.left += request.grant
     this.#expected += request.grant
@@ -248,6 +272,13 @@ class MemberStream {
       this.#isOver = true
     }
     this.#changed.notify()
+  }
+
+  /** Lets other calls have their turn, and waits while the member does not read the answers to what it has said. */
+  async #pause(): Promise<void> {
+    const hasRoom = (): boolean => this.#unsent <= UNSENT_MAX || this.#signal.aborted
+    if (!hasRoom()) await this.#changed.until(hasRoom)
+    await giveWay()
   }
 
   async #join(number: number, fences: readonly number[]): Promise<void> {
@@ -279,8 +310,13 @@ class MemberStream {
     let events: ConsumeEvent[] = []
     let waiting = false
     const queue = this.#queue
+    const wasFull = this.#unsent > UNSENT_MAX
     this.#queue = []
-    for (const { partition, term, message } of queue) {
+    this.#unsent = 0
+    if (wasFull) this.#changed.notify()
+    for (const [at, { partition, term, message }] of queue.entries()) {
+      if (isStepEnd(at)) await giveWay()
+      if (events.length >= EVENTS_MAX) yield create(ConsumeResponseSchema, { events: events.splice(0) })
       if (message.type === 'waiting') {
         waiting = true
         continue
@@ -349,6 +385,16 @@ export function outcomeOf(outcome: SettledAs): Settlement['outcome'] {
   const known = OUTCOMES[outcome]
   if (known === undefined) throw new MillraceError('INVALID_ARGUMENT', `outcome: ${outcome} is not known`)
   return known
+}
+
+function workOf(items: readonly { readonly offsets?: OffsetRuns | undefined }[]): number {
+  return items.reduce((sum, { offsets }) => sum + MESSAGE_WORK + countOffsets(offsets), 0)
+}
+
+/** For settlements that go into several entries: a failure takes back later records of its key that are not settled yet. */
+function inSafeOrder(settlements: readonly SettledRecords[]): readonly SettledRecords[] {
+  const isDone = ({ outcome }: SettledRecords): boolean => outcome === SettledAs.DONE
+  return [...settlements.filter(isDone), ...settlements.filter(settled => !isDone(settled)).reverse()]
 }
 
 /** Of one hand-out. A few bytes can name billions. @throws MillraceError INVALID_ARGUMENT */

@@ -11,11 +11,12 @@ import {
   type OpenRecord as OpenRecordMessage,
   OpenRecordState,
 } from '@millrace/proto'
-import type { ConsumerHost, Partition } from '@millrace/topics'
+import type { ConsumerHost, Partition, PartitionInfo } from '@millrace/topics'
 import { type ConsumerGroupInfo, fenceTimeMs } from '@millrace/topics/consumers'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { SharedMethod } from '../cluster/node-call.ts'
 import { otherNodes } from '../cluster/other-nodes.ts'
+import { giveWay } from '../support/give-way.ts'
 import { findGroup } from './group-admin.ts'
 import { groupMessage } from './group-message.ts'
 import { startOf } from './group-moves.ts'
@@ -25,17 +26,22 @@ const { HANDED_OUT, WAITING, PARKED } = OpenRecordState
 
 /** Records of each kind that are shown for each partition. */
 const SHOWN_MAX = 20
+/** Each may have thousands of open records, and reads two batches for their times. */
+const PARTITIONS_AT_ONCE = 8
 
 export const describeGroup: SharedMethod<typeof GroupService.method.describeGroup> = {
   handle: async (context, request) => {
     const { topic, group } = await findGroup(context, request)
-    const partitions = await Promise.all(
-      topic.partitions.flatMap<GroupPartition | Promise<GroupPartition>>(({ partition }) => {
-        const local = context.topics.partition(topic.name, partition)
-        if (local?.halt) return [create(GroupPartitionSchema, { partition, haltReason: local.halt.error.message })]
-        return local?.leading ? [partitionView(context, group, local, !request.withoutRecords)] : []
-      }),
-    )
+    const viewsOf = ({ partition }: PartitionInfo): (GroupPartition | Promise<GroupPartition>)[] => {
+      const local = context.topics.partition(topic.name, partition)
+      if (local?.halt) return [create(GroupPartitionSchema, { partition, haltReason: local.halt.error.message })]
+      return local?.leading ? [partitionView(context, group, local, !request.withoutRecords)] : []
+    }
+    const partitions: GroupPartition[] = []
+    for (let at = 0; at < topic.partitions.length; at += PARTITIONS_AT_ONCE) {
+      if (at > 0) await giveWay()
+      partitions.push(...(await Promise.all(topic.partitions.slice(at, at + PARTITIONS_AT_ONCE).flatMap(viewsOf))))
+    }
     return create(DescribeGroupResponseSchema, { group: groupMessage(topic, group), partitions })
   },
   others: (context, { partitions }, { topic }) => othersUnlessWhole(context, topic, partitions),

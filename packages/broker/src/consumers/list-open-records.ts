@@ -12,6 +12,7 @@ import { checkNumber } from '@millrace/record'
 import type { PartitionInfo, TopicInfo } from '@millrace/topics'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { SharedMethod } from '../cluster/node-call.ts'
+import { giveWay } from '../support/give-way.ts'
 import { findGroup, type GroupInTopic } from './group-admin.ts'
 import { membersOf, othersUnlessWhole } from './group-view.ts'
 import { FailureReasons, openRecordMessage, openRecords, reasonOf } from './open-records.ts'
@@ -61,18 +62,19 @@ function missingFor(
   return replicas.map(({ node }) => node).filter(node => node !== nodeId && !isConnected(node))
 }
 
-function listHere(
+async function listHere(
   context: BrokerContext,
   { topic, group }: GroupInTopic,
   { state: wanted, error, member, afterPartition, afterOffset }: ListOpenRecordsRequest,
   size: number,
-): ListOpenRecordsResponse {
+): Promise<ListOpenRecordsResponse> {
   const isFirstPage = afterPartition === undefined
   const reason = reasonOf(error)
   const reasons = new FailureReasons()
   const records: OpenRecordMessage[] = []
   const partitions: number[] = []
   for (const { partition: number } of topic.partitions) {
+    await giveWay()
     const partition = context.topics.partition(topic.name, number)
     if (!partition?.leading) continue
     partitions.push(number)

@@ -5,6 +5,8 @@ import type { ConsumerHost } from '@millrace/topics'
 import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
 import { checkPartition } from '../catalogue/topic-lookup.ts'
 import type { PartitionMethod } from '../cluster/node-call.ts'
+import { inPieces, isStepEnd, mapped } from '../pieces/in-pieces.ts'
+import { giveWay } from '../support/give-way.ts'
 import { outcomeOf } from './consume-stream.ts'
 import { findGroup } from './group-admin.ts'
 import { parseReceipt } from './receipts.ts'
@@ -15,7 +17,8 @@ export const settleRecords: PartitionMethod<typeof GroupService.method.settleRec
   split: async (context, request) => {
     const { topic } = await findGroup(context, request)
     const requests = new Map<number, SettleRecordsRequest>()
-    for (const settlement of request.settlements) {
+    for (const [at, settlement] of request.settlements.entries()) {
+      if (isStepEnd(at)) await giveWay()
       const { outcome, delayMs, receipt } = settlement
       if (outcome !== SettledAs.UNSPECIFIED) outcomeOf(outcome)
       if (delayMs !== undefined) checkNumber('delayMs', delayMs)
@@ -39,12 +42,13 @@ async function settleHere(
   group: ConsumerGroupInfo,
   settlements: readonly ReceiptSettlement[],
 ): Promise<readonly string[]> {
-  const results = settlements.map(({ receipt, outcome, delayMs, error }) => ({
+  const resultOf = ({ receipt, outcome, delayMs, error }: ReceiptSettlement) => ({
     receipt,
     ...parseReceipt(receipt),
     ...(outcome !== SettledAs.UNSPECIFIED && { outcome: outcomeOf(outcome) }),
     ...(delayMs !== undefined && { delayMs }),
     ...(error !== '' && { error }),
-  }))
+  })
+  const results = await inPieces(mapped(settlements, resultOf))
   return (await host.settleTaken(group, results)).map(({ receipt }) => receipt)
 }

@@ -1,4 +1,6 @@
 /** Bodies that are one JSON object with known members. */
+
+import type { DescField } from '@bufbuild/protobuf'
 import {
   type Field,
   type Fields,
@@ -11,9 +13,15 @@ import {
   type ValueOf,
 } from '@millrace/record'
 import * as v from 'valibot'
+import { itemsMaxOf, tooManyItems } from '../access/request-limits.ts'
 import { nearestName } from '../config/nearest-name.ts'
+import { inPieces } from '../pieces/in-pieces.ts'
+import { countJsonValues, parseJsonInPieces } from '../pieces/json-pieces.ts'
 import type { NodeRequest } from '../support/node-http.ts'
 import { readBody } from './request-body.ts'
+
+/** More than any body with its lists at their limits has. */
+const BODY_VALUES_MAX = 70_000
 
 /** A number in the range of this name. */
 export function numberOf(name: NumberName): v.GenericSchema<number> {
@@ -42,14 +50,16 @@ function memberOf(name: string, field: Field): v.GenericSchema<unknown> {
 
 /**
  * @param example for messages, as somebody would send it
+ * @param list of the method that is called: the arrays of the body together have its limit
  * @throws MillraceError INVALID_ARGUMENT naming the member and the rule
  */
 export async function readObject<const Entries extends v.ObjectEntries>(
   request: NodeRequest,
   schema: v.ObjectSchema<Entries, undefined>,
   example: string,
+  list?: DescField,
 ): Promise<v.InferOutput<typeof schema>> {
-  const tree = parseObject(await readBody(request, LIMITS.recordSetBytesMax, 'recordSetBytesMax'), example)
+  const tree = await parseObject(await readBody(request, LIMITS.recordSetBytesMax, 'recordSetBytesMax'), example, list)
   const names = Object.keys(schema.entries)
   for (const name of Object.keys(tree)) {
     if (names.includes(name)) continue
@@ -57,7 +67,8 @@ export async function readObject<const Entries extends v.ObjectEntries>(
     const hint = nearest === undefined ? `known are ${names.join(', ')}` : `did you mean ${nearest}?`
     throw new MillraceError('INVALID_ARGUMENT', `unknown member ${JSON.stringify(name)}: ${hint}`)
   }
-  const result = v.safeParse(schema, tree)
+  checkLists(tree, list)
+  const result = v.safeParse(schema, tree, { abortEarly: true })
   if (result.success) return result.output
   const [issue] = result.issues
   const where = issue.path?.map(item => String(item.key)).join('.') ?? 'body'
@@ -65,11 +76,26 @@ export async function readObject<const Entries extends v.ObjectEntries>(
   throw new MillraceError('INVALID_ARGUMENT', `${where}: ${isMissing ? 'is missing' : issue.message}`)
 }
 
-function parseObject(body: Uint8Array, example: string): object {
+function checkLists(tree: object, list: DescField | undefined): void {
+  if (list === undefined) return
+  const lists = Object.entries(tree).filter(([, value]) => Array.isArray(value))
+  const size = lists.reduce((sum, [, items]) => sum + items.length, 0)
+  if (size > itemsMaxOf(list)) throw tooManyItems(list, size, lists.map(([name]) => name).join(', '))
+}
+
+function tooManyValues(list: DescField | undefined): MillraceError {
+  const limit = list === undefined ? '' : `; ${list.localName}: at most ${itemsMaxOf(list)}`
+  return new MillraceError('INVALID_ARGUMENT', `body: has more than ${BODY_VALUES_MAX} members and items${limit}`)
+}
+
+async function parseObject(body: Uint8Array, example: string, list: DescField | undefined): Promise<object> {
   let tree: unknown
   try {
-    tree = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(body))
+    const text = new TextDecoder('utf-8', { fatal: true }).decode(body)
+    if ((await inPieces(countJsonValues(text))) > BODY_VALUES_MAX) throw tooManyValues(list)
+    tree = await inPieces(parseJsonInPieces(text))
   } catch (error) {
+    if (error instanceof MillraceError) throw error
     throw new MillraceError('INVALID_ARGUMENT', `body: is not JSON; send ${example}`, { cause: error })
   }
   if (typeof tree === 'object' && tree !== null && !Array.isArray(tree)) return tree

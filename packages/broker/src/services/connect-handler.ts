@@ -15,7 +15,7 @@ import {
 } from '@connectrpc/connect'
 import type { Compression, UniversalServerResponse } from '@connectrpc/connect/protocol'
 import { universalRequestFromNodeRequest, universalResponseToNodeResponse } from '@connectrpc/connect-node'
-import { ClusterService, GroupService, LogService } from '@millrace/proto'
+import { ClusterService, ConsoleService, GroupService, LogService } from '@millrace/proto'
 import { LIMITS } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { CallAccess } from '../access/call-access.ts'
@@ -25,12 +25,15 @@ import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { CallOptions } from '../cluster/node-call.ts'
 import { consumeStream } from '../consumers/consume-stream.ts'
 import { backUpGroup } from '../members/backup-stream.ts'
+import { JSON_OPTIONS } from '../pieces/encode-in-pieces.ts'
 import { readPartitions } from '../read/read-partitions.ts'
 import { handlerError } from '../support/connect-error.ts'
 import { type NodeRequest, type NodeResponse, piecesOf, whenLost } from '../support/node-http.ts'
 import { dropLongLimits } from './call-limit.ts'
 import { accessOf, CALL_ACCESS, checkCaller, checkPermissions } from './call-permissions.ts'
+import { LARGE_MESSAGES, LargeMessages, realMessages } from './large-messages.ts'
 import { append, appendStream, isForwarded, read } from './log-service.ts'
+import { recordsAnswer } from './records-answer.ts'
 import { withErrorDetail } from './unary-error.ts'
 
 const CALL_RESPONSE = createContextKey<NodeResponse | undefined>(undefined)
@@ -59,9 +62,8 @@ export function connectHandler(context: BrokerContext, roundRobin: RoundRobin): 
     compressMinBytes: NEVER_COMPRESS,
     readMaxBytes: MESSAGE_BYTES_MAX,
     requestGate: checkCaller,
-    interceptors: [typedErrors(context), checkPermissions],
-    // Offset 0 appears in JSON as 0, not as an absent field.
-    jsonOptions: { ignoreUnknownFields: false, alwaysEmitImplicit: true },
+    interceptors: [typedErrors(context), realMessages, checkPermissions],
+    jsonOptions: JSON_OPTIONS,
   })
   addMethods(router, context, roundRobin)
   const handlers = new Map(router.handlers.map(handler => [handler.requestPath, handler]))
@@ -73,8 +75,11 @@ export function connectHandler(context: BrokerContext, roundRobin: RoundRobin): 
     const values = createContextValues().set(CALL_ACCESS, access).set(CALL_RESPONSE, response)
     const call = universalRequestFromNodeRequest(request, response, undefined, values)
     dropLongLimits(call.header)
-    handler(call)
+    const large = new LargeMessages(handler.method, call.header.get('content-type') ?? '', access, response)
+    values.set(LARGE_MESSAGES, large)
+    handler(large.forConnect(call, MESSAGE_BYTES_MAX))
       .then(withErrorDetail)
+      .then(answer => large.forClient(answer))
       .then(answer => universalResponseToNodeResponse(inPieces(answer), response))
       .catch((reason: unknown) => {
         const code = ConnectError.from(reason).code
@@ -98,8 +103,15 @@ async function* cut(body: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Asy
 }
 
 function addMethods(router: ConnectRouter, context: BrokerContext, roundRobin: RoundRobin): void {
+  const { getRecords } = ConsoleService.method
   for (const method of CALLS.keys())
-    router.rpc(method, (request, call) => context.call(method, request, callOptions(call)))
+    if (method !== getRecords) router.rpc(method, (request, call) => context.call(method, request, callOptions(call)))
+  router.rpc(getRecords, async (request, call) => {
+    const large = call.values.get(LARGE_MESSAGES)!
+    const options = { ...callOptions(call), access: accessOf(call), signal: large.closed, encoding: large.encoding }
+    large.answerWith(await recordsAnswer(context, request, options))
+    return {}
+  })
   const until = ({ signal }: HandlerContext) => AbortSignal.any([signal, context.stopping])
   router
     .rpc(LogService.method.append, (request, call) => append(context, roundRobin, request, call))

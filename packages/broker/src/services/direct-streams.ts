@@ -5,7 +5,7 @@
  * connect-es.
  */
 import { constants, type ServerHttp2Stream } from 'node:http2'
-import { type DescMessage, type DescMethod, fromBinary, type MessageShape, toBinary } from '@bufbuild/protobuf'
+import { type DescMessage, type DescMethod, type MessageShape, toBinary } from '@bufbuild/protobuf'
 import { Code, ConnectError } from '@connectrpc/connect'
 import { endStreamToJson } from '@connectrpc/connect/protocol-connect'
 import {
@@ -33,6 +33,7 @@ import { header, type NodeRequest } from '../support/node-http.ts'
 import { COMPRESSED_UNDER_IDENTITY } from '../support/protocol-error.ts'
 import { whileAllowed } from './call-permissions.ts'
 import { type ConnectHandler, MESSAGE_BYTES_MAX } from './connect-handler.ts'
+import { RequestDecoder } from './request-decoder.ts'
 
 /** Bytes of requests that each stream may read ahead. */
 const AHEAD_BYTES_MAX = 1_048_576
@@ -129,7 +130,7 @@ async function* appends(
   { requests, signal, access }: DirectCall,
 ): AsyncGenerator<MessageParts> {
   const stream = new AppendStream(context, signal, access)
-  for await (const response of stream.run(messages(LogService.method.appendStream, requests, access))) {
+  for await (const response of stream.run(messages(LogService.method.appendStream, requests, access, signal))) {
     yield [toBinary(AppendStreamResponseSchema, response)]
   }
 }
@@ -139,14 +140,14 @@ async function* consumes(
   { requests, signal, forwarded, access }: DirectCall,
 ): AsyncGenerator<MessageParts> {
   const members = (async function* () {
-    for await (const { request } of messages(GroupService.method.consume, requests, access)) yield request
+    for await (const { request } of messages(GroupService.method.consume, requests, access, signal)) yield request
   })()
   for await (const response of consumeStream(context, members, signal, { access, forwarded }))
     yield consumeResponseParts(response)
 }
 
 async function* reads(context: BrokerContext, { requests, signal, access }: DirectCall): AsyncGenerator<MessageParts> {
-  const request = await onlyMessage(messages(LogService.method.read, requests, access))
+  const request = await onlyMessage(messages(LogService.method.read, requests, access, signal))
   const bytesMax = batchBytesMax(context.settings.limits)
   for await (const message of readStream(context, request, signal, bytesMax)) yield readMessageParts(message)
 }
@@ -167,14 +168,18 @@ async function* messages<Input extends DescMessage>(
   method: DescMethod & { readonly input: Input },
   envelopes: AsyncIterable<Envelope>,
   access: CallAccess,
+  signal: AbortSignal,
 ): AsyncGenerator<{ request: MessageShape<Input>; owned: boolean }> {
+  const decoder = new RequestDecoder<Input>(method.input, access, signal)
   try {
     for await (const { flags, message, owned } of envelopes) {
       if (flags === EnvelopeFlag.compressed) throw new ConnectError(COMPRESSED_UNDER_IDENTITY, Code.Internal)
       if (flags !== 0) throw new ConnectError(`an envelope with flags ${flags} is not known`, Code.InvalidArgument)
-      const request = decode(method.input, message)
+      const decoded = decoder.binary(message)
+      const request = decoded instanceof Promise ? await decoded : decoded
       checkRequest(access, method, request)
       yield { request, owned }
+      decoder.release()
     }
   } catch (error) {
     throw error instanceof ConnectError || error instanceof MillraceError ? error : streamError(error)
@@ -190,12 +195,4 @@ function streamError(error: unknown): ConnectError {
   if (error instanceof IncompleteMessageError) return new ConnectError(error.message, Code.InvalidArgument)
   // Any other error means that the client cancelled the call or disconnected.
   return new ConnectError('the call was cancelled', Code.Canceled, undefined, undefined, error)
-}
-
-function decode<Desc extends DescMessage>(schema: Desc, message: Uint8Array): MessageShape<Desc> {
-  try {
-    return fromBinary(schema, message)
-  } catch (error) {
-    throw new ConnectError(`parse binary: ${error instanceof Error ? error.message : error}`, Code.InvalidArgument)
-  }
 }

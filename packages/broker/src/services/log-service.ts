@@ -24,6 +24,7 @@ import { appendPlain, type PartitionAppended, type RoundRobin } from '../append/
 import { findTopic } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { FORWARDED_HEADER } from '../cluster/node-directory.ts'
+import { inPieces, mapped } from '../pieces/in-pieces.ts'
 import { copiedBatchBytesMax } from '../read/read-buffer.ts'
 import { readResponse, readStream } from '../read/read-stream.ts'
 
@@ -87,7 +88,7 @@ async function appendBody(
   const { body, partition, producer, expect } = request
   switch (body.case) {
     case 'records': {
-      const records = body.value.records.map(plainRecord)
+      const records = await inPieces(mapped(body.value.records, plainRecord))
       return appendPlain(context, roundRobin, topic, { records, partition, producer, expect }, call)
     }
     case 'recordSet': {

@@ -63,7 +63,8 @@ export class JsonItems implements Splitter {
     return this.#depth > 0
   }
 
-  push(bytes: Uint8Array, records: Buffer[]): void {
+  /** @param records absent: only finds out whether the value {@link isOpen} */
+  push(bytes: Uint8Array, records?: Buffer[]): void {
     const chunk = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
     /** Where the unfinished record begins. */
     let start = 0
@@ -78,7 +79,7 @@ export class JsonItems implements Splitter {
       }
       const end = this.#take(chunk[i]!)
       if (end === undefined) continue
-      this.#cut(chunk.subarray(start, end === 'before' ? i : i + 1), records)
+      if (records !== undefined) this.#cut(chunk.subarray(start, end === 'before' ? i : i + 1), records)
       start = i + 1
     }
     if (this.#depth > 0 && start < chunk.length) {

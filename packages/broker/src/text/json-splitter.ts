@@ -4,6 +4,10 @@
  */
 import { JsonItems } from './json-items.ts'
 import { LineSplitter, type Splitter, type SplitterOptions } from './line-splitter.ts'
+import { UnfinishedRecord } from './unfinished-record.ts'
+
+const LF = 0x0a
+const CR = 0x0d
 
 export interface JsonSplitterOptions extends SplitterOptions {
   /** Take the items of an array as records even if it is on one line. Default: such an array is one record. */
@@ -14,7 +18,7 @@ export class JsonSplitter implements Splitter {
   readonly #options: SplitterOptions
   #splitter: Splitter | undefined
   /** Text received before the first line is complete. */
-  #head: Buffer = Buffer.of()
+  readonly #head = new UnfinishedRecord()
 
   constructor({ items = false, ...options }: JsonSplitterOptions) {
     this.#options = options
@@ -29,17 +33,23 @@ export class JsonSplitter implements Splitter {
   push(chunk: Uint8Array, records: Buffer[]): void {
     let next = chunk
     if (this.#splitter === undefined) {
-      this.#head = Buffer.concat([this.#head, chunk])
-      const first = firstLine(this.#head)
-      if (first === undefined && this.#head.length <= this.#options.recordBytesMax) return
+      this.#head.add(Buffer.from(chunk))
+      const isShort = this.#head.bytes <= this.#options.recordBytesMax
+      if (isShort && !chunk.includes(LF) && !chunk.includes(CR)) return
+      const head = this.#head.take()
+      const first = firstLine(head)
+      if (first === undefined && isShort) {
+        this.#head.add(head)
+        return
+      }
       this.#begin(first)
-      next = this.#head
+      next = head
     }
     this.#splitter?.push(next, records)
   }
 
   end(records: Buffer[]): void {
-    if (this.#splitter === undefined) this.#begin(undefined).push(this.#head, records)
+    if (this.#splitter === undefined) this.#begin(undefined).push(this.#head.take(), records)
     this.#splitter?.end(records)
   }
 
@@ -54,15 +64,15 @@ export class JsonSplitter implements Splitter {
 function firstLine(text: Buffer): Buffer | undefined {
   const begin = text.findIndex(byte => byte > 0x20)
   if (begin === -1) return undefined
-  const end = text.findIndex((byte, i) => i > begin && (byte === 0x0a || byte === 0x0d))
-  return end === -1 ? undefined : text.subarray(begin, end)
+  const ends = [text.indexOf(LF, begin), text.indexOf(CR, begin)].filter(at => at !== -1)
+  return ends.length === 0 ? undefined : text.subarray(begin, Math.min(...ends))
 }
 
 /** Whether a line begins a JSON value that continues on the next one. A line that is not JSON does not. */
 function isUnfinished(line: Buffer): boolean {
   const items = new JsonItems({ recordBytesMax: line.length })
   try {
-    items.push(line, [])
+    items.push(line)
   } catch {
     return false
   }

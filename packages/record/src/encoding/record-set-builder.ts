@@ -146,6 +146,11 @@ export class RecordSetBuilder {
     return true
   }
 
+  /** For a caller whose records must fit into one set, after `add` has returned false. */
+  fullError(): MillraceError {
+    return tooLarge(`record set bytes at record ${this.#count}`, this.#byteLength, 'recordSetBytesMax')
+  }
+
   /** Adds a record that has waited in the partition; as {@link add}. @param number under which it waits */
   release(record: RecordInput, number: number): boolean {
     if (!this.add(record)) return false
@@ -344,10 +349,7 @@ export function encodeRecordSet(
 ): EncodedRecordSet {
   if (records.length > LIMITS.recordsPerSetMax) throw tooLarge('records', records.length, 'recordsPerSetMax')
   const builder = new RecordSetBuilder(options)
-  for (const record of records) {
-    if (builder.add(record)) continue
-    throw tooLarge(`record set bytes at record ${builder.count}`, builder.byteLength, 'recordSetBytesMax')
-  }
+  for (const record of records) if (!builder.add(record)) throw builder.fullError()
   return builder.build()
 }
 

@@ -1,5 +1,6 @@
 /** Errors for people who open an address in their browser. */
 import { ERRORS, type MillraceError } from '@millrace/record'
+import { shownText } from '../../support/connect-error.ts'
 import { header, type NodeRequest, type NodeResponse } from '../../support/node-http.ts'
 import { accepts } from '../records/event-stream.ts'
 
@@ -11,10 +12,12 @@ export function isNavigation(request: NodeRequest): boolean {
 /** @param againSeconds after which the browser tries again; absent: never */
 export function sendErrorPage(
   response: NodeResponse,
-  { code, message }: MillraceError,
+  error: MillraceError,
   headers: Readonly<Record<string, string>> = {},
   againSeconds?: number,
 ): void {
+  const { code } = error
+  const { message } = shownText(error)
   const page = `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">

@@ -1,8 +1,13 @@
 import { MillraceError } from '@millrace/record'
 import { describe, expect, test } from 'vitest'
 
+import { atOnce } from '../../testing/at-once.ts'
 import { booleanParameter, decodeSegment, numberParameter, parseQuery, splitUrl } from '../query.ts'
-import { requestRecords } from './request-records.ts'
+import { type RequestRecords, requestRecords as steps } from './request-records.ts'
+
+function requestRecords(...args: Parameters<typeof steps>): RequestRecords {
+  return atOnce(steps(...args))
+}
 
 function parse(type: string | undefined, body: string): unknown {
   const { records, many } = requestRecords(type, new TextEncoder().encode(body), null, 1)

@@ -9,7 +9,8 @@
  * Text is stored as UTF-8: the first three are converted from the encoding of their byte-order mark or `charset`.
  */
 import { isUtf8 } from 'node:buffer'
-import { MillraceError, type RecordInput } from '@millrace/record'
+import { LIMITS, MillraceError, type RecordInput } from '@millrace/record'
+import type { Steps } from '../../pieces/in-pieces.ts'
 import { JsonSplitter } from '../../text/json-splitter.ts'
 import { parseJson } from '../../text/json-text.ts'
 import { LineSplitter, type Splitter } from '../../text/line-splitter.ts'
@@ -22,16 +23,21 @@ export interface RequestRecords {
   readonly many: boolean
 }
 
+const LF = 0x0a
+const CR = 0x0d
+/** Text that is split in one step. */
+const PIECE_BYTES = 8_192
+
 /** The size of records is checked when the batch is encoded. */
 const WHOLE_BODY = { recordBytesMax: Number.POSITIVE_INFINITY }
 
 /** @throws MillraceError INVALID_ARGUMENT naming the line that is not JSON, or the likely encoding of the text */
-export function requestRecords(
+export function* requestRecords(
   contentType: string | undefined,
   body: Uint8Array,
   key: Uint8Array | null,
   createTime: number,
-): RequestRecords {
+): Steps<RequestRecords> {
   const type = (contentType ?? '').split(';', 1)[0]!.trim().toLowerCase()
   const record = (value: Uint8Array, stored: string): RecordInput => ({ key, value, contentType: stored, createTime })
   switch (type) {
@@ -40,11 +46,11 @@ export function requestRecords(
     case 'application/x-ndjson':
     case 'application/ndjson':
     case 'application/jsonl': {
-      const records = jsonRecords(body, contentType).map(value => record(value, 'application/json'))
+      const records = (yield* jsonRecords(body, contentType)).map(value => record(value, 'application/json'))
       return { records: atLeastOne(records, type), many: true }
     }
     case 'text/plain': {
-      const lines = split(utf8Text(body, contentType), new LineSplitter(WHOLE_BODY))
+      const lines = yield* split(withLf(utf8Text(body, contentType)), new LineSplitter(WHOLE_BODY))
       const records = lines.map(line => record(line, 'text/plain'))
       return { records: atLeastOne(records, type), many: true }
     }
@@ -62,26 +68,68 @@ export function requestRecords(
 
 function jsonBody(body: Uint8Array, contentType: string | undefined): Uint8Array {
   const text = utf8Text(body, contentType)
-  checked('body', () => parseJson(text))
+  checkJson('body', text)
   return text
 }
 
-function jsonRecords(body: Uint8Array, contentType: string | undefined): readonly Buffer[] {
+function* jsonRecords(body: Uint8Array, contentType: string | undefined): Steps<readonly Uint8Array[]> {
   const splitter = new JsonSplitter(WHOLE_BODY)
-  const records = split(utf8Text(body, contentType), splitter)
-  return records.filter((value, i) => {
+  const text = withLf(utf8Text(body, contentType))
+  const blank = leadingBlankLines(text)
+  let number = 0
+  return yield* split(text.subarray(blank.bytes), splitter, value => {
+    number++
     if (isBlank(value)) return false
-    checked(`${splitter.unit} ${i + 1}`, () => parseJson(value))
+    checkJson(`${splitter.unit} ${splitter.unit === 'line' ? blank.lines + number : number}`, value)
     return true
   })
 }
 
-function split(text: Uint8Array, splitter: Splitter): readonly Buffer[] {
-  const records: Buffer[] = []
-  checked('item', () => {
-    splitter.push(text, records)
-    splitter.end(records)
-  })
+/** The splitter would hold them back, and cut all of them at once. */
+function leadingBlankLines(text: Uint8Array): { readonly lines: number; readonly bytes: number } {
+  const blank = { lines: 0, bytes: 0 }
+  for (let at = 0; text[at] === LF || isBlankByte(text[at]); at++) {
+    if (text[at] !== LF) continue
+    blank.lines++
+    blank.bytes = at + 1
+  }
+  return blank
+}
+
+/** The same goes for a text whose lines end with CR. */
+function withLf(text: Uint8Array): Uint8Array {
+  if (text.includes(LF) || !text.includes(CR)) return text
+  const copy = new Uint8Array(text)
+  for (let at = 0; at < copy.length; at++) if (copy[at] === CR) copy[at] = LF
+  return copy
+}
+
+function checkJson(what: string, value: Uint8Array): void {
+  // A larger one is refused for its size.
+  if (value.length <= LIMITS.recordBytesMax) checked(what, () => parseJson(value))
+}
+
+/** @throws MillraceError RECORD_TOO_LARGE as soon as there are more records than a batch may have */
+function* split(
+  text: Uint8Array,
+  splitter: Splitter,
+  isRecord: (line: Uint8Array) => boolean = () => true,
+): Steps<readonly Uint8Array[]> {
+  const records: Uint8Array[] = []
+  const take = (cut: (lines: Buffer[]) => void): void => {
+    const lines: Buffer[] = []
+    checked('item', () => cut(lines))
+    for (const line of lines) if (isRecord(line)) records.push(line)
+    if (records.length <= LIMITS.recordsPerSetMax) return
+    const details = { limit: 'recordsPerSetMax', max: LIMITS.recordsPerSetMax }
+    const message = `records: the body has more than the limit of ${details.max} (${details.limit})`
+    throw new MillraceError('RECORD_TOO_LARGE', message, { details })
+  }
+  for (let at = 0; at < text.length; at += PIECE_BYTES) {
+    if (at > 0) yield
+    take(cut => splitter.push(text.subarray(at, at + PIECE_BYTES), cut))
+  }
+  take(cut => splitter.end(cut))
   return records
 }
 
@@ -121,5 +169,9 @@ function atLeastOne(records: readonly RecordInput[], type: string): readonly Rec
 }
 
 function isBlank(line: Uint8Array): boolean {
-  return line.every(byte => byte === 0x20 || byte === 0x09 || byte === 0x0d)
+  return line.every(isBlankByte)
+}
+
+function isBlankByte(byte: number | undefined): boolean {
+  return byte === 0x20 || byte === 0x09 || byte === CR
 }

@@ -3,16 +3,21 @@ import { randomUUID } from 'node:crypto'
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import type { ScheduleSchema } from '@millrace/proto'
 import { checkNumber, ID_WINDOW_MS, MillraceError, type RecordInput } from '@millrace/record'
+import { checkCronLength } from '@millrace/topics'
 import type { PlainSchedule } from '../../append/plain-schedule.ts'
+import { mapped, type Steps } from '../../pieces/in-pieces.ts'
 import { parseTime } from '../../text/time.ts'
 import { numberParameter, type Query, withPlus } from '../query.ts'
+
+/** A leader takes in all that are for its partition in one turn. */
+const RECORDS_MAX = 16_384
 
 const WHEN = ['delayMs', 'at', 'cron', 'everyMs'] as const
 export const ID_PARAMETERS = ['id', 'idWindowMs'] as const
 export const SCHEDULE_PARAMETERS = ['delayMs', 'at', 'cron', 'everyMs', 'timeZone'] as const
 
 /** The records as they wait; undefined: they are to be appended now. @throws MillraceError INVALID_ARGUMENT */
-export function scheduled(query: Query, records: readonly RecordInput[]): readonly PlainSchedule[] | undefined {
+export function* scheduled(query: Query, records: readonly RecordInput[]): Steps<readonly PlainSchedule[] | undefined> {
   const given = WHEN.filter(name => query[name] !== undefined)
   if (given.length === 0 && query.timeZone === undefined) return undefined
   const [name] = given
@@ -23,8 +28,11 @@ export function scheduled(query: Query, records: readonly RecordInput[]): readon
   if (query.idWindowMs !== undefined) throw invalid('parameter idWindowMs: what is scheduled under an id replaces it')
   const { id } = query
   if (id !== undefined) checkSingle(records)
+  if (records.length > RECORDS_MAX)
+    throw invalid(`lines: ${records.length} is above the limit of ${RECORDS_MAX} scheduled records in one call`)
+  checkCronLength({ cron: query.cron ?? '', timeZone: query.timeZone ?? '' })
   const when = { ...whenOf(query, name), timeZone: query.timeZone ?? '' }
-  return records.map(record => ({ record, schedule: { id: id ?? randomUUID(), ...when } }))
+  return yield* mapped(records, record => ({ record, schedule: { id: id ?? randomUUID(), ...when } }))
 }
 
 /** The records with the id that the query gives them. @throws MillraceError INVALID_ARGUMENT */

@@ -5,6 +5,7 @@ import { appendPlain } from '../../append/plain-append.ts'
 import { schedulePlain } from '../../append/plain-schedule.ts'
 import { checkPartition, findTopic } from '../../catalogue/topic-lookup.ts'
 import { FORWARDED_HEADER } from '../../cluster/node-directory.ts'
+import { inPieces } from '../../pieces/in-pieces.ts'
 import { closedSignal, header } from '../../support/node-http.ts'
 import { sendJson } from '../http-error.ts'
 import { numberParameter, parseQuery } from '../query.ts'
@@ -30,13 +31,13 @@ export async function appendRoute({
   const body = await readBody(request, LIMITS.recordSetBytesMax, 'recordSetBytesMax')
   await access.pace(body.length)
   const key = parameters.key === undefined ? null : Buffer.from(parameters.key)
-  const { records, many } = requestRecords(header(request, 'content-type'), body, key, Date.now())
+  const { records, many } = await inPieces(requestRecords(header(request, 'content-type'), body, key, Date.now()))
   const call = {
     forwarded: header(request, FORWARDED_HEADER) !== undefined,
     deadline: performance.now() + context.settings.appendTimeoutMs,
     signal: closedSignal(response),
   }
-  const later = scheduled(parameters, records)
+  const later = await inPieces(scheduled(parameters, records))
   if (later !== undefined) {
     const waiting = await schedulePlain(context, topic, later, call)
     sendJson(response, 200, many ? { records: waiting } : waiting[0]!)

@@ -78,6 +78,7 @@ export async function settleRoute({ call, topic, query, request, response, group
     request,
     settleSchema,
     '{"ack":["RECEIPT"],"nack":["RECEIPT"]}',
+    groups.settleRecords.input.field.settlements,
   )
   const failed = (entries: typeof nack, outcome: SettledAs) =>
     entries.map(entry => {
@@ -179,7 +180,12 @@ const seekSchema = v.object({
 
 export async function seekRoute({ call, topic, query, request, response, group }: RouteCall): Promise<void> {
   parseQuery(query, [])
-  const { to, partitions, dryRun } = await readObject(request, seekSchema, '{"to":"earliest"}')
+  const { to, partitions, dryRun } = await readObject(
+    request,
+    seekSchema,
+    '{"to":"earliest"}',
+    groups.seekGroup.input.field.partitions,
+  )
   const sought = await call(groups.seekGroup, { topic, group, to: positionOf('to', String(to)), partitions, dryRun })
   sendJson(response, 200, {
     dryRun,
@@ -213,10 +219,11 @@ export async function releaseRoute(route: RouteCall, drop?: boolean): Promise<vo
   const { call, topic, query, request, response, group } = route
   parseQuery(query, [])
   const example = '{"partition":0,"offsets":[42]}'
+  const list = groups.releaseParked.input.field.offsets
   const { offsets, reason, parkedBefore, max, ...release } =
     drop === undefined
-      ? await readObject(request, eitherSchema, example)
-      : { ...(await readObject(request, parkedSchema, example)), drop }
+      ? await readObject(request, eitherSchema, example, list)
+      : { ...(await readObject(request, parkedSchema, example, list)), drop }
   if (reason === undefined && parkedBefore === undefined && max === undefined) {
     const { released } = await call(groups.releaseParked, { topic, group, offsets: offsets.map(BigInt), ...release })
     sendJson(response, 200, { released })
@@ -237,7 +244,7 @@ const takeBackSchema = v.object({ ...some, member: v.optional(numberOf('member')
 /** Takes records from members that have them for too long. */
 export async function takeBackRoute({ call, topic, query, request, response, group }: RouteCall): Promise<void> {
   parseQuery(query, [])
-  const body = await readObject(request, takeBackSchema, '{"member":4242}')
+  const body = await readObject(request, takeBackSchema, '{"member":4242}', groups.takeBack.input.field.offsets)
   const wanted = { ...body, offsets: body.offsets.map(BigInt), member: BigInt(body.member) }
   const { taken } = await call(groups.takeBack, { topic, group, ...wanted })
   sendJson(response, 200, { taken })

@@ -1,0 +1,133 @@
+/**
+ * Encodes large messages as protobuf-es does, but in pieces. Protobuf-es encodes a message at once, and builds base64 one
+ * character at a time, which takes a hundred times the memory of the bytes.
+ */
+import { type DescField, type DescMessage, type Message, ScalarType, toBinary, toJson } from '@bufbuild/protobuf'
+import { type ReflectMessage, reflect } from '@bufbuild/protobuf/reflect'
+import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
+import { inPieces, type Steps } from './in-pieces.ts'
+
+export type Encoding = 'binary' | 'json'
+
+/** Offset 0 appears in JSON as 0, not as an absent field. */
+export const JSON_OPTIONS = { ignoreUnknownFields: false, alwaysEmitImplicit: true } as const
+
+/** What is encoded at once, and the size of chunks that small parts are joined to. */
+const PIECE_BYTES = 16_384
+/** What a field counts for beside its text or bytes. */
+const FIELD_BYTES = 8
+
+/** Whether a message, or its JSON, is too large to be converted at once. */
+export function isLarge(message: unknown): boolean {
+  return roomAfter(message, PIECE_BYTES) < 0
+}
+
+/** Stops counting below zero. */
+function roomAfter(value: unknown, room: number): number {
+  if (typeof value === 'string' || value instanceof Uint8Array) return room - FIELD_BYTES - value.length
+  let left = room - FIELD_BYTES
+  if (typeof value !== 'object' || value === null) return left
+  const parts: readonly unknown[] = Array.isArray(value) ? value : Object.values(value)
+  for (let at = 0; at < parts.length && left >= 0; at++) left = roomAfter(parts[at], left)
+  return left
+}
+
+/** Consecutive chunks of an encoding. Small parts are joined; large ones are kept by reference. */
+export class Chunks {
+  bytes = 0
+  readonly #chunks: Uint8Array[] = []
+  #small: Uint8Array[] = []
+  #smallBytes = 0
+
+  add(part: Uint8Array | string): void {
+    const bytes = typeof part === 'string' ? Buffer.from(part) : part
+    this.bytes += bytes.length
+    if (this.#smallBytes + bytes.length > PIECE_BYTES) this.#join()
+    this.#small.push(bytes)
+    this.#smallBytes += bytes.length
+  }
+
+  all(): readonly Uint8Array[] {
+    this.#join()
+    return this.#chunks
+  }
+
+  #join(): void {
+    if (this.#smallBytes > 0) this.#chunks.push(this.#small.length === 1 ? this.#small[0]! : Buffer.concat(this.#small))
+    this.#small = []
+    this.#smallBytes = 0
+  }
+}
+
+export async function encodeInPieces(type: DescMessage, message: Message, encoding: Encoding): Promise<Chunks> {
+  const chunks = new Chunks()
+  await inPieces((encoding === 'json' ? writeJson : writeBinary)(reflect(type, message, false), chunks))
+  return chunks
+}
+
+/** Whether a field is written here where its message is large. Numbers are left to protobuf-es. */
+function isBulky({ message, scalar }: DescField): boolean {
+  return message !== undefined || scalar === ScalarType.BYTES || scalar === ScalarType.STRING
+}
+
+function without({ desc, message }: ReflectMessage, fields: readonly DescField[]): Message {
+  const rest = reflect(desc, { ...message }, false)
+  for (const field of fields) rest.clear(field)
+  return rest.message
+}
+
+type Bulk = ReflectMessage | Uint8Array | string
+
+function* writeBinary(message: ReflectMessage, chunks: Chunks): Steps<void> {
+  yield
+  if (!isLarge(message.message)) return chunks.add(toBinary(message.desc, message.message))
+  const bulky = message.fields.filter(field => isBulky(field) && field.fieldKind !== 'map' && message.isSet(field))
+  chunks.add(toBinary(message.desc, without(message, bulky)))
+  for (const field of bulky) {
+    const values = field.fieldKind === 'list' ? message.get(field) : [message.get(field)]
+    for (const value of values as Iterable<Bulk>) {
+      const content = new Chunks()
+      if (typeof value === 'string' || value instanceof Uint8Array) content.add(value)
+      else yield* writeBinary(value, content)
+      chunks.add(new BinaryWriter().tag(field.number, WireType.LengthDelimited).uint32(content.bytes).finish())
+      for (const chunk of content.all()) chunks.add(chunk)
+    }
+  }
+}
+
+function* writeJson(message: ReflectMessage, chunks: Chunks): Steps<void> {
+  yield
+  const { desc, sortedFields } = message
+  if (!isLarge(message.message)) return chunks.add(JSON.stringify(toJson(desc, message.message, JSON_OPTIONS)))
+  const bulky = sortedFields.filter(field => isBulky(field) && message.isSet(field))
+  const rest = toJson(desc, without(message, bulky), JSON_OPTIONS) as Readonly<Record<string, unknown>>
+  const shown = sortedFields.filter(field => bulky.includes(field) || rest[field.jsonName] !== undefined)
+  chunks.add('{')
+  for (const [at, field] of shown.entries()) {
+    chunks.add(`${at === 0 ? '' : ','}"${field.jsonName}":`)
+    if (bulky.includes(field)) yield* writeJsonField(message, field, chunks)
+    else chunks.add(JSON.stringify(rest[field.jsonName]))
+  }
+  chunks.add('}')
+}
+
+function* writeJsonField(message: ReflectMessage, field: DescField, chunks: Chunks): Steps<void> {
+  if (field.fieldKind !== 'list' && field.fieldKind !== 'map')
+    return yield* writeJsonValue(message.get(field) as Bulk, chunks)
+  const isMap = field.fieldKind === 'map'
+  let separator = ''
+  chunks.add(isMap ? '{' : '[')
+  for (const [key, value] of message.get(field).entries()) {
+    chunks.add(isMap ? `${separator}${JSON.stringify(String(key))}:` : separator)
+    separator = ','
+    yield* writeJsonValue(value as Bulk, chunks)
+  }
+  chunks.add(isMap ? '}' : ']')
+}
+
+function* writeJsonValue(value: Bulk, chunks: Chunks): Steps<void> {
+  if (typeof value === 'string') chunks.add(JSON.stringify(value))
+  else if (value instanceof Uint8Array)
+    chunks.add(`"${Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('base64')}"`)
+  else yield* writeJson(value, chunks)
+}

@@ -1,0 +1,32 @@
+/** Runs long work that is written as a generator: it yields wherever other calls may get their turn. */
+import { giveWay } from '../support/give-way.ts'
+
+export type Steps<T> = Generator<undefined, T, undefined>
+
+/** Work that never yields costs no more than a call. */
+export async function inPieces<T>(steps: Steps<T>): Promise<T> {
+  for (;;) {
+    const step = steps.next()
+    if (step.done) return step.value
+    const turn = giveWay()
+    if (turn !== undefined) await turn
+  }
+}
+
+/** Items of a list between two pauses, where each takes microseconds. */
+const ITEMS_PER_STEP = 128
+
+/** Whether a loop over a list should yield before this item. Short lists never do. */
+export function isStepEnd(at: number): boolean {
+  return at % ITEMS_PER_STEP === ITEMS_PER_STEP - 1
+}
+
+/** As `items.map`, in steps. */
+export function* mapped<T, U>(items: readonly T[], convert: (item: T, at: number) => U): Steps<U[]> {
+  const results: U[] = []
+  for (let at = 0; at < items.length; at++) {
+    if (isStepEnd(at)) yield
+    results.push(convert(items[at]!, at))
+  }
+  return results
+}

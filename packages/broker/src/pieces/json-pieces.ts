@@ -1,0 +1,102 @@
+/** Parses the JSON of a request in pieces: `JSON.parse` takes a tenth of a second for megabytes of small values. */
+import type { Steps } from './in-pieces.ts'
+
+/** Characters that are parsed at once. */
+const PIECE = 16_384
+/** Of values that are longer than a piece. Each level is scanned again. */
+const DEPTH_MAX = 8
+/** Of an object that is longer than a piece. No request has as many, and listing them is slow. */
+const MEMBERS_MAX = 4_096
+
+const QUOTE = 0x22
+const COMMA = 0x2c
+const BACKSLASH = 0x5c
+const isOpening = (code: number): boolean => code === 0x5b || code === 0x7b
+const isClosing = (code: number): boolean => code === 0x5d || code === 0x7d
+
+/** About the number of values in a JSON text, without parsing it. */
+export function* countJsonValues(text: string): Steps<number> {
+  let values = 1
+  let pauseAt = PIECE
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at)
+    if (code === QUOTE) at = stringEnd(text, at)
+    else if (code === COMMA) values++
+    else if (isOpening(code) && !isClosing(text.charCodeAt(at + 1))) values++
+    if (at < pauseAt) continue
+    pauseAt = at + PIECE
+    yield
+  }
+  return values
+}
+
+/** As `JSON.parse`. @throws SyntaxError, also for what is nested too deeply or has too many members */
+export function* parseJsonInPieces(json: string, depth: number = 0): Steps<unknown> {
+  if (json.length <= PIECE) return JSON.parse(json)
+  const text = json.trim()
+  const brackets = `${text[0]}${text.at(-1)}`
+  if (!isOpening(text.charCodeAt(0)) || text.length <= PIECE) return JSON.parse(json)
+  if (brackets !== '[]' && brackets !== '{}') throw new SyntaxError('a closing bracket is missing at the end')
+  if (depth === DEPTH_MAX) throw new SyntaxError(`large values are nested more than ${DEPTH_MAX} deep`)
+  const inner = text.slice(1, -1)
+  if (inner.trim() === '') return JSON.parse(brackets)
+  const isArray = brackets === '[]'
+  /** Items of the array, or entries of the object. */
+  const parts: unknown[] = []
+  for (const run of runsOf(inner)) {
+    yield
+    if (run === undefined) continue
+    if (run.trim() === '') throw new SyntaxError('a value is missing beside a comma')
+    if (run.length > PIECE) parts.push(yield* isArray ? parseJsonInPieces(run, depth + 1) : parseMember(run, depth + 1))
+    else parts.push(...(isArray ? (JSON.parse(`[${run}]`) as unknown[]) : Object.entries(JSON.parse(`{${run}}`))))
+    if (!isArray && parts.length > MEMBERS_MAX) throw new SyntaxError(`an object has more than ${MEMBERS_MAX} members`)
+  }
+  return isArray ? parts : Object.fromEntries(parts as [string, unknown][])
+}
+
+function* parseMember(member: string, depth: number): Steps<[string, unknown]> {
+  const text = member.trimStart()
+  const nameEnd = stringEnd(text, 0) + 1
+  const name: unknown = JSON.parse(text.slice(0, nameEnd))
+  const rest = text.slice(nameEnd).trimStart()
+  if (typeof name !== 'string' || !rest.startsWith(':')) throw new SyntaxError('a member needs a name and a colon')
+  return [name, yield* parseJsonInPieces(rest.slice(1), depth)]
+}
+
+/**
+ * Splits what stands between two brackets at its commas: into runs of values up to a piece, and single longer values.
+ * Yields undefined where it has only scanned for a while.
+ */
+function* runsOf(text: string): Generator<string | undefined> {
+  let start = 0
+  let lastComma = -1
+  let depth = 0
+  let pauseAt = PIECE
+  for (let at = 0; at <= text.length; at++) {
+    const code = text.charCodeAt(at)
+    if (code === QUOTE) at = Math.min(stringEnd(text, at), text.length - 1)
+    else if (isOpening(code)) depth++
+    else if (isClosing(code)) depth--
+    else if (at === text.length || (code === COMMA && depth === 0)) {
+      if (at - start > PIECE && lastComma >= start) {
+        yield text.slice(start, lastComma)
+        start = lastComma + 1
+      }
+      lastComma = at
+    }
+    if (at < pauseAt) continue
+    pauseAt = at + PIECE
+    yield undefined
+  }
+  yield text.slice(start)
+}
+
+/** The place of the closing quote, or the end of the text. */
+function stringEnd(text: string, opening: number): number {
+  for (let at = text.indexOf('"', opening + 1); at !== -1; at = text.indexOf('"', at + 1)) {
+    let backslashes = 0
+    while (text.charCodeAt(at - 1 - backslashes) === BACKSLASH) backslashes++
+    if (backslashes % 2 === 0) return at
+  }
+  return text.length
+}

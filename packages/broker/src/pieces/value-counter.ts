@@ -1,0 +1,91 @@
+/** Counts what a binary message would become, without decoding it: two bytes can become an object. */
+import { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf'
+import { BinaryReader, WireType } from '@bufbuild/protobuf/wire'
+
+const fieldsByNumber = new Map<DescMessage, ReadonlyMap<number, DescField>>()
+
+export function fieldOf(type: DescMessage, number: number): DescField | undefined {
+  let fields = fieldsByNumber.get(type)
+  if (fields === undefined) {
+    fields = new Map(type.fields.map(field => [field.number, field]))
+    fieldsByNumber.set(type, fields)
+  }
+  return fields.get(number)
+}
+
+/** Counts the fields and items of a binary message, a part at a time. */
+export class ValueCounter {
+  values = 0
+  readonly #bytes: Uint8Array
+  readonly #reader: BinaryReader
+  /** The messages around the place of the reader, the innermost last. An entry of a map has no type. */
+  readonly #open: { readonly type: DescMessage | undefined; readonly end: number }[]
+
+  constructor(type: DescMessage, bytes: Uint8Array) {
+    this.#bytes = bytes
+    this.#reader = new BinaryReader(bytes)
+    this.#open = [{ type, end: bytes.length }]
+  }
+
+  /**
+   * @returns whether the message has ended before so many more values
+   * @throws Error for bytes that are no message
+   */
+  count(more: number): boolean {
+    const until = this.values + more
+    for (let inner = this.#open.at(-1); inner !== undefined; inner = this.#open.at(-1)) {
+      if (this.values >= until) return false
+      if (this.#reader.pos < inner.end) this.#countField(inner.type)
+      else if (this.#reader.pos === inner.end) this.#open.pop()
+      else throw new Error('premature EOF')
+    }
+    return true
+  }
+
+  #countField(type: DescMessage | undefined): void {
+    const reader = this.#reader
+    const [number, wireType] = reader.tag()
+    const field = type && fieldOf(type, number)
+    this.values++
+    // The decoder goes by the field and not by the wire type, so it would read other values than are counted here.
+    if (field !== undefined && !mayHave(field, wireType)) throw new Error(`${field.name} has wire type ${wireType}`)
+    if (type === undefined && (number > 2 || wireType !== WireType.LengthDelimited))
+      throw new Error(`an entry of a map has field ${number} of wire type ${wireType}`)
+    if (wireType !== WireType.LengthDelimited) {
+      reader.skip(wireType, number, GROUP_DEPTH_MAX)
+      return
+    }
+    const end = reader.uint32() + reader.pos
+    if (end > reader.len) throw new Error('premature EOF')
+    if (field?.message !== undefined || field?.fieldKind === 'map') {
+      this.#open.push({ type: field.message, end })
+      return
+    }
+    if (field?.fieldKind === 'list' && !isDelimited(field))
+      this.values += packedItems(field, this.#bytes, reader.pos, end)
+    reader.pos = end
+  }
+}
+
+const GROUP_DEPTH_MAX = 100
+
+function isDelimited({ fieldKind, message, scalar }: DescField): boolean {
+  return fieldKind === 'map' || message !== undefined || scalar === ScalarType.STRING || scalar === ScalarType.BYTES
+}
+
+function mayHave(field: DescField, wireType: WireType): boolean {
+  if (wireType === WireType.LengthDelimited) return isDelimited(field) || field.fieldKind === 'list'
+  if (isDelimited(field)) return false
+  if (field.scalar === ScalarType.FIXED32) return wireType === WireType.Bit32
+  return wireType === (field.scalar === ScalarType.DOUBLE ? WireType.Bit64 : WireType.Varint)
+}
+
+function packedItems({ scalar, name }: DescField, bytes: Uint8Array, start: number, end: number): number {
+  const isFixed = scalar === ScalarType.FIXED32
+  const isWhole = isFixed ? (end - start) % 4 === 0 : end === start || bytes[end - 1]! < 0x80
+  if (!isWhole) throw new Error(`the last item of ${name} is not complete`)
+  if (isFixed) return (end - start) / 4
+  let items = 0
+  for (let at = start; at < end; at++) if (bytes[at]! < 0x80) items++
+  return items
+}

@@ -1,0 +1,53 @@
+/** Finds the messages in the body of a request, and lets its reader put others in their place. */
+
+export const ENVELOPE_BYTES = 5
+
+type Body = AsyncIterable<Uint8Array>
+/** @returns what takes the place of the message */
+type Replace = (message: Uint8Array) => Uint8Array
+
+/** The flags and the length that stand before a message in gRPC and in streams. */
+export function envelopeHead(flags: number, length: number): Uint8Array {
+  const head = Buffer.alloc(ENVELOPE_BYTES, flags)
+  head.writeUInt32BE(length, 1)
+  return head
+}
+
+/** For a body that is one message. One above `bytesMax` stays as it is, for the reader to refuse. */
+export async function* replaceWhole(body: Body, bytesMax: number, replace: Replace): AsyncGenerator<Uint8Array> {
+  const chunks: Uint8Array[] = []
+  let bytes = 0
+  for await (const chunk of body) {
+    chunks.push(chunk)
+    bytes += chunk.length
+    if (bytes > bytesMax) yield* chunks.splice(0)
+  }
+  if (bytes <= bytesMax) yield replace(Buffer.concat(chunks.splice(0)))
+}
+
+/** For a body of envelopes. One above `bytesMax`, or incomplete, stays as it is. */
+export async function* replaceEnveloped(body: Body, bytesMax: number, replace: Replace): AsyncGenerator<Uint8Array> {
+  let chunks: Uint8Array[] = []
+  let bytes = 0
+  let needed = ENVELOPE_BYTES
+  let isTooLong = false
+  for await (const chunk of body) {
+    chunks.push(chunk)
+    bytes += chunk.length
+    while (!isTooLong && bytes >= needed) {
+      const all = chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks)
+      chunks = [all]
+      const length = new DataView(all.buffer, all.byteOffset).getUint32(1)
+      isTooLong = length > bytesMax
+      needed = ENVELOPE_BYTES + length
+      if (isTooLong || bytes < needed) break
+      const message = replace(all.subarray(ENVELOPE_BYTES, needed))
+      bytes -= needed
+      chunks = bytes === 0 ? [] : [all.subarray(needed)]
+      needed = ENVELOPE_BYTES
+      yield Buffer.concat([envelopeHead(all[0]!, message.length), message])
+    }
+    if (isTooLong) yield* chunks.splice(0)
+  }
+  yield* chunks
+}

@@ -1,0 +1,9 @@
+import type { Steps } from '../pieces/in-pieces.ts'
+
+/** Runs work in steps without pauses. */
+export function atOnce<T>(steps: Steps<T>): T {
+  for (;;) {
+    const step = steps.next()
+    if (step.done) return step.value
+  }
+}
