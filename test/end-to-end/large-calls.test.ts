@@ -1,14 +1,134 @@
 // @module-tag slow
 // @module-tag one-mode
-/** Large calls get an answer from a node with little memory, and the node serves others meanwhile. */
-import { expect, it } from 'vitest'
+/**
+ * Every method and route answers requests with long lists and large texts, on a node with little memory, and the node serves
+ * others meanwhile. The requests are made from the descriptors and the table of routes, so new ones are covered.
+ */
+import { once } from 'node:events'
+import { type ClientHttp2Session, connect } from 'node:http2'
+import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
+import { ROUTES } from '../../packages/broker/src/http/routes/route-table.ts'
+import { LARGE, type LargeRequest, largeRequests, METHODS } from '../../packages/broker/src/testing/large-requests.ts'
+import { largeBodies, largeRouteCalls, type RouteCall } from './large-route-calls.ts'
 import { appendOne, createTopic } from './testkit.ts'
-import { startWatchedNode } from './watched-node.ts'
+import { startWatchedNode, type WatchedNode } from './watched-node.ts'
 
-it('a node with a small heap stores the largest record', async () => {
-  await using node = await startWatchedNode()
-  await createTopic(node.cluster, 'large', 1)
-  await node.watch('one record of 1 MB', () => appendOne(node.cluster, 'large', 'x'.repeat(1_000_000)))
-  process.stdout.write(node.report())
-  expect(node.faults).toEqual([])
+/** No error repeats a large request. */
+const ERROR_BYTES_MAX = 24_000
+const RECORDS = 100
+const JSON_TYPE = { 'content-type': 'application/json' }
+
+let node: WatchedNode
+let session: ClientHttp2Session
+let knownFaults = 0
+
+beforeAll(async () => {
+  node = await startWatchedNode({ kafka: false })
+  session = connect(node.cluster.urls[0]!)
+  for (const topic of [LARGE.topic, 'routes', 'lines']) {
+    await createTopic(node.cluster, topic, 1)
+    const body = JSON.stringify({ group: LARGE.group })
+    await node.cluster.fetch(`/v1/topics/${topic}/groups`, { method: 'POST', headers: JSON_TYPE, body })
+  }
+  const value = JSON.stringify({ total: 7, numbers: Array.from({ length: 150_000 }, (_, at) => at) })
+  for (let i = 0; i < RECORDS; i++) await appendOne(node.cluster, LARGE.topic, value)
+}, 180_000)
+
+afterEach(() => {
+  const faults = node.faults.slice(knownFaults)
+  knownFaults += faults.length
+  expect(faults).toEqual([])
+})
+
+afterAll(async () => {
+  process.stdout.write(node.report(Number(process.env.TURNS ?? 5)))
+  session.destroy()
+  await node[Symbol.asyncDispose]()
+})
+
+type Method = (typeof METHODS)[number]
+
+/** @returns the size of the answer, and its error; '' if there is none */
+async function call(method: Method, encoding: LargeRequest['encoding'], message: Uint8Array) {
+  const isUnary = method.methodKind === 'unary'
+  const stream = session.request({
+    ':method': 'POST',
+    ':path': `/${method.parent.typeName}/${method.name}`,
+    'content-type': `application/${isUnary ? '' : 'connect+'}${encoding}`,
+  })
+  const envelope = Buffer.alloc(isUnary ? 0 : 5)
+  if (!isUnary) envelope.writeUInt32BE(message.length, 1)
+  stream.end(Buffer.concat([envelope, message]))
+  const [headers] = (await once(stream, 'response')) as [Readonly<Record<string, unknown>>]
+  let bytes = 0
+  let tail: Buffer = Buffer.of()
+  stream.on('data', (chunk: Buffer) => {
+    bytes += chunk.length
+    tail = Buffer.concat([tail, chunk]).subarray(-2 * ERROR_BYTES_MAX)
+  })
+  await once(stream, 'end')
+  if (isUnary) return { bytes, error: headers[':status'] === 200 ? '' : tail.toString() }
+  return { bytes, error: /\{"error":\{"code".*$/s.exec(tail.toString())?.[0] ?? '' }
+}
+
+function methodNamed(name: string): Method {
+  return METHODS.find(method => method.name === name)!
+}
+
+const json = (request: object): Uint8Array => Buffer.from(JSON.stringify(request))
+
+it('large records are read, twice at once, and searched', async () => {
+  const { topic } = LARGE
+  const records = Array.from({ length: RECORDS }, (_, offset) => ({ offset }))
+  const read = () => call(methodNamed('GetRecords'), 'json', json({ topic, records }))
+  const answers = await node.watch('GetRecords, two at once', () => Promise.all([read(), read()]))
+  for (const { bytes } of answers) expect(bytes).toBeGreaterThan(RECORDS * 1_000_000)
+  const calls: readonly (readonly [string, string, object])[] = [
+    ['GetRecords', 'as lines', { records: records.slice(0, 20), asLines: true }],
+    ['SearchRecords', 'whole values', { recordsMax: 1_000, valueBytesMax: 4_000_000_000 }],
+    ['SearchRecords', 'a long list', { terms: Array(100).fill('numbers = 149999') }],
+    ['SearchRecords', 'many words', { terms: Array(100).fill('149999') }],
+    ['SearchRecords', 'many ranges', { ranges: Array(500).fill({ end: 50 }) }],
+    ['TakeRecords', 'many records', { group: LARGE.group, recordsMax: 1_000 }],
+    ['Read', 'decoded records', { format: 'FORMAT_RECORDS', recordsMax: 10, from: { earliest: true } }],
+  ]
+  for (const [name, what, request] of calls) {
+    const send = () => call(methodNamed(name), 'json', json({ topic, ...request }))
+    expect((await node.watch(`${name}, ${what}`, send)).error).toBe('')
+  }
+})
+
+it.each(METHODS)('$parent.name/$name answers large requests', async method => {
+  for (const { name, encoding, body, list } of largeRequests(method)) {
+    const what = `${method.name}, ${name}, ${encoding}`
+    const message = body()
+    const { error } = await node.watch(what, () => call(method, encoding, message))
+    expect.soft(error.length, what).toBeLessThan(ERROR_BYTES_MAX)
+    expect.soft(error, what).not.toMatch(/"code":"(internal|unknown)"/)
+    if (list === undefined) continue
+    const refusal = new RegExp(`${list.name}: (\\d+ is above the limit of|at most) \\d+`)
+    expect.soft(refusal.test(error), `${what}: ${error.slice(0, 300)}`).toBe(list.isAbove)
+  }
+})
+
+async function expectAnswer({ name, path, ...options }: RouteCall): Promise<number> {
+  const response = await node.watch(name, () => node.cluster.fetch(path, options))
+  expect.soft(response.status, name).toBeLessThan(500)
+  if (!response.ok) expect.soft((await response.text()).length, name).toBeLessThan(ERROR_BYTES_MAX)
+  return response.status
+}
+
+it('an append over HTTP takes as many lines as a batch may have', async () => {
+  for (const { status, ...sent } of largeBodies('lines')) expect.soft(await expectAnswer(sent), sent.name).toBe(status)
+})
+
+/** What deletes comes last, and the topic after its group. */
+const routes = [
+  ...ROUTES.filter(({ method }) => method !== 'DELETE'),
+  ...ROUTES.filter(({ method }) => method === 'DELETE').reverse(),
+]
+
+it.each(routes)('$method $path answers large requests', async route => {
+  const names = { topic: 'routes', group: LARGE.group, id: 'one' }
+  for (const sent of await largeRouteCalls(node.cluster, route, names)) await expectAnswer(sent)
 })

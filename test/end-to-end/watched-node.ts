@@ -9,7 +9,7 @@
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { sleep } from '@millrace/record/real-timers'
 import { vi } from 'vitest'
 import { type ClusterOptions, startCluster, type TestCluster, temporaryFolder } from './testkit.ts'
 import type { Turns } from './turn-meter.ts'
@@ -91,7 +91,8 @@ export class WatchedNode implements AsyncDisposable {
       const { status } = await this.cluster.fetch('/livez')
       if (status !== 200) throw new Error(`/livez answered with ${status}`)
       if (answered.aborted) return answers
-      await sleep(LIVEZ_PAUSE_MS)
+      await sleep(LIVEZ_PAUSE_MS, answered)
+      if (answered.aborted) return answers + 1
     }
   }
 }
