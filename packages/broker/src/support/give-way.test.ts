@@ -23,3 +23,17 @@ test('many long calls share the time of each turn, and all of them end', async (
   await all
   expect(mostInATurn).toBeLessThanOrEqual(24)
 })
+
+test('short work that had to wait does not take a turn each', async () => {
+  await nextTurn()
+  let nowMs = performance.now()
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs)
+  onTestFinished(() => clock.mockRestore())
+  void giveWay()
+  nowMs += 100
+  let done = 0
+  for (let i = 0; i < 100; i++) void giveWay()?.then(() => done++)
+  await nextTurn()
+  await nextTurn()
+  expect(done).toBe(100)
+})

@@ -7,7 +7,7 @@
  *       // what takes well below a millisecond
  *     }
  */
-import { nextTurn, performance } from '@millrace/record/real-timers'
+import { nextTurn, performance, queueMicrotask } from '@millrace/record/real-timers'
 
 const PIECE_MS = 8
 
@@ -28,9 +28,21 @@ function beginPiece(): undefined {
 
 function endPiece(): void {
   pieceEndMs = undefined
+  if (waiting.size === 0) return
+  beginPiece()
+  wakeNext()
+}
+
+/** Those that wait go on one after the other while the piece lasts, so short work does not take a turn each. */
+function wakeNext(): void {
   const [next] = waiting
   if (next === undefined) return
   waiting.delete(next)
-  beginPiece()
   next()
+  // A tick that a microtask asks for comes after all microtasks: by then the woken work waits again, or is done.
+  queueMicrotask(() =>
+    process.nextTick(() => {
+      if (pieceEndMs !== undefined && performance.now() < pieceEndMs) wakeNext()
+    }),
+  )
 }
