@@ -25,7 +25,8 @@ const FIELDS: Readonly<Record<number, string>> = {
 export class ValueBlock {
   readonly #values: Uint8Array
   readonly #valueStarts: Uint32Array
-  readonly #headers: readonly Uint8Array[]
+  readonly #block: Uint8Array
+  readonly #headers: readonly number[]
   /** Number of the first header of each record; null if no record has headers. */
   readonly #headerStarts: Uint32Array | null
   readonly #typeIndexes: Uint32Array | null
@@ -35,6 +36,7 @@ export class ValueBlock {
     const parts = readParts(block)
     this.#values = parts.values
     this.#valueStarts = starts(parts.valueLengths, count, parts.values.length, 'value_lengths')
+    this.#block = block
     this.#headers = parts.headers
     this.#headerStarts =
       parts.headerCounts.length === 0 ? null : starts(parts.headerCounts, count, parts.headers.length, 'header_counts')
@@ -56,7 +58,9 @@ export class ValueBlock {
   headers(i: number): readonly RecordHeader[] {
     const headerStarts = this.#headerStarts
     if (headerStarts === null || headerStarts[i] === headerStarts[i + 1]) return NO_HEADERS
-    return this.#headers.slice(headerStarts[i], headerStarts[i + 1]).map(readHeader)
+    return this.#headers
+      .slice(headerStarts[i], headerStarts[i + 1])
+      .map(at => readHeader(new WireReader(this.#block, at).lengthDelimited('headers')))
   }
 }
 
@@ -91,7 +95,8 @@ function unpack(index: RecordSetIndex): Uint8Array {
 interface Parts {
   valueLengths: Uint8Array
   headerCounts: Uint8Array
-  headers: Uint8Array[]
+  /** Where the length of each stands in the block. Views would take too long: a block may have a million headers. */
+  headers: number[]
   contentTypeIndexes: Uint8Array
   contentTypes: Uint8Array[]
   values: Uint8Array
@@ -99,7 +104,7 @@ interface Parts {
 
 function readParts(block: Uint8Array): Parts {
   const single: Uint8Array[] = []
-  const headers: Uint8Array[] = []
+  const headers: number[] = []
   const contentTypes: Uint8Array[] = []
   const reader = new WireReader(block)
   while (reader.at < reader.end) {
@@ -112,9 +117,13 @@ function readParts(block: Uint8Array): Parts {
       continue
     }
     if ((tag & 7) !== WireType.bytes) throw corruptBatch(name, `wire type ${tag & 7} instead of ${WireType.bytes}`)
+    if (field === 3) {
+      headers.push(reader.at)
+      reader.skipDelimited(name)
+      continue
+    }
     const content = reader.lengthDelimited(name)
-    if (field === 3) headers.push(content)
-    else if (field === 5) contentTypes.push(content)
+    if (field === 5) contentTypes.push(content)
     else if (single[field] !== undefined) throw corruptBatch(name, 'comes twice')
     else single[field] = content
   }

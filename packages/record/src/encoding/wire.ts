@@ -195,11 +195,17 @@ export class WireReader {
 
   /** The bytes of a length-delimited field, as a view. */
   lengthDelimited(field: string): Uint8Array {
+    const start = this.skipDelimited(field)
+    return this.bytes.subarray(start, this.at)
+  }
+
+  /** Passes a length-delimited field. @returns where its bytes begin */
+  skipDelimited(field: string): number {
     const length = this.varint(field)
     const start = this.at
     if (length > this.end - start) throw corruptBatch(field, `${length} bytes announced, ${this.end - start} left`)
     this.at = start + length
-    return this.bytes.subarray(start, start + length)
+    return start
   }
 
   /** Skips the value of a field that this version does not know. */
@@ -207,7 +213,7 @@ export class WireReader {
     if (wireType === WireType.varint) {
       while (this.at < this.end && this.bytes[this.at]! >= 0x80) this.at++
       this.at++
-    } else if (wireType === WireType.bytes) this.lengthDelimited('an unknown field')
+    } else if (wireType === WireType.bytes) this.skipDelimited('an unknown field')
     else if (wireType === WireType.fixed32) this.at += 4
     else if (wireType === WireType.fixed64) this.at += 8
     else throw corruptBatch('tag', `wire type ${wireType} does not exist`)
