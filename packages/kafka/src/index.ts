@@ -7,11 +7,14 @@ export {
   type RecordBatch,
   readBatch,
 } from './batch/record-batch.ts'
-export { answerTo, type RequestHead, readBody, readHead } from './codec/envelope.ts'
+export { answerInSteps, answerTo, type RequestHead, readBody, readBodyInSteps, readHead } from './codec/envelope.ts'
 export { MessageSplitter } from './codec/message-splitter.ts'
-export { ProtocolError } from './codec/protocol-error.ts'
+export { LimitError, ProtocolError } from './codec/protocol-error.ts'
 export type { Reader } from './codec/reader.ts'
+export { inSteps, type Pause } from './codec/steps.ts'
+export { Writer } from './codec/writer.ts'
 export * from './groups/index.ts'
 export { KafkaError } from './messages/error-codes.ts'
-export type { Api, DraftOf, Fields, MessageOf } from './messages/fields.ts'
+export type { Api, DraftOf, Field, Fields, MessageOf } from './messages/fields.ts'
 export { APIS, apiOf } from './messages/index.ts'
+export { itemsMaxOf, REQUEST_LIMITS } from './messages/request-limits.ts'

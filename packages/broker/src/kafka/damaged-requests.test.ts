@@ -1,13 +1,14 @@
 /** Whatever bytes come to the port for Kafka clients: they are refused, and others go on. */
 import { connect } from 'node:net'
-import { APIS, BatchError, encodeBatch, ProtocolError, readHead } from '@millrace/kafka'
+import { APIS, BatchError, encodeBatch, ProtocolError, readBody, readHead } from '@millrace/kafka'
 import { MillraceError } from '@millrace/record'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { startBroker } from '../node/start-broker.ts'
+import { Effort } from './effort.ts'
 import { ConnectionEnd } from './kafka-call.ts'
-import { appendBatchOf } from './record-conversion.ts'
-import { readRequest } from './router.ts'
+import { appendBatchOf, receivedBatch } from './record-conversion.ts'
+import { servedApi } from './router.ts'
 
 /** A request of any kind and version, with random bytes behind its head. */
 const message = fc
@@ -25,7 +26,7 @@ test('a request is read, or refused by name', () => {
     fc.property(fc.oneof(message, fc.uint8Array({ maxLength: 60 })), bytes => {
       try {
         const { head, reader } = readHead(bytes)
-        readRequest(head, reader)
+        readBody(servedApi(head), head, reader)
       } catch (error) {
         expect(error instanceof ProtocolError || error instanceof ConnectionEnd, String(error)).toBe(true)
       }
@@ -44,9 +45,9 @@ test('a batch is stored whole, or refused', async () => {
     fc.asyncProperty(damage, async ({ at, byte, cut }) => {
       const bytes = Buffer.from(batch)
       bytes[at] = byte
-      const stored = await appendBatchOf(cut % 4 === 0 ? bytes.subarray(0, cut) : bytes, 0).catch(
-        (error: unknown) => error,
-      )
+      const store = async () =>
+        await appendBatchOf(receivedBatch(cut % 4 === 0 ? bytes.subarray(0, cut) : bytes), 0, new Effort())
+      const stored = await store().catch((error: unknown) => error)
       const isRefusal = stored instanceof BatchError || stored instanceof MillraceError
       expect(isRefusal || (stored as { count: number }).count === records.length, String(stored)).toBe(true)
     }),

@@ -2,8 +2,10 @@
 import type { Api, DraftOf, MessageOf } from '@millrace/kafka'
 import type { CallRights } from '../access/call-rights.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
+import type { Effort } from './effort.ts'
 import type { GroupCoordinator } from './group-coordinator.ts'
 import type { KafkaAddresses } from './kafka-addresses.ts'
+import type { RequestRoom } from './request-room.ts'
 import type { Turns } from './turns.ts'
 
 /** The node, as Kafka clients see it. */
@@ -23,8 +25,12 @@ export interface KafkaCall {
   readonly version: number
   /** '': the client did not say it. */
   readonly clientId: string
-  /** Of the connection, for appends to a partition. */
+  /** Of the connection, for its appends. */
   readonly turns: Turns
+  /** Of the connection, for requests that follow each other without a pause. */
+  readonly effort?: Effort
+  /** Undefined: the call came over no connection, and nothing is counted. */
+  readonly room?: RequestRoom
   /** Fires when the connection is closed, or the node stops. */
   readonly signal: AbortSignal
 }

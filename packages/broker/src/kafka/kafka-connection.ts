@@ -1,169 +1,242 @@
 /**
- * One connection of a Kafka client. Several requests are worked on at a time, and answered in their order. One without an
- * answer to its failure ends the connection, after those before it. It reads on while what is not answered stays within its
- * bounds.
+ * One connection of a Kafka client. Requests begin and are answered in their order. One without an answer to its failure
+ * ends the connection, after those before it. A request is read only when its caller has room for it, and one whose answer
+ * may be large begins only when the client has taken all earlier answers.
  */
 import type { Socket } from 'node:net'
-import { APIS, MessageSplitter, ProtocolError, readBody, readHead } from '@millrace/kafka'
-import { Permission } from '@millrace/proto'
+import { APIS, type Api, LimitError, ProtocolError, type RequestHead, readBody, readHead } from '@millrace/kafka'
 import { MillraceError } from '@millrace/record'
-import type { AccessControl } from '../access/access-control.ts'
+import { performance } from '@millrace/record/real-timers'
+import { SMALL_BYTES_MAX } from '../access/allowance.ts'
+import type { CallAccess } from '../access/call-access.ts'
 import { toMillraceError } from '../support/connect-error.ts'
-import { ConnectionEnd, type KafkaNode } from './kafka-call.ts'
-import { type Connected, Login } from './login.ts'
-import { readRequest } from './router.ts'
+import { AnswerQueue } from './connection/answer-queue.ts'
+import type { ConnectionLog } from './connection/connection-log.ts'
+import { decodeLong, decodeShort, type Received } from './connection/request-decoding.ts'
+import { RequestIntake } from './connection/request-intake.ts'
+import { TIME_LIMITS } from './connection/time-limits.ts'
+import { Effort, ITEM_COST_BYTES } from './effort.ts'
+import { ConnectionEnd, type KafkaCall, type KafkaNode } from './kafka-call.ts'
+import type { Login } from './login.ts'
+import { RequestRoom } from './request-room.ts'
+import { answerOf, limitAnswer, newerVersionsAnswer, servedApi } from './router.ts'
 import { Turns } from './turns.ts'
 
 const REQUEST_BYTES_MAX = 100 * 1_048_576
-/** Of a sender that nobody knows yet. */
-const LOGIN_BYTES_MAX = 65_536
-const REQUESTS_MAX = 100
-/** Answers that the client does not take. */
-const UNSENT_BYTES_MAX = 8 * 1_048_576
+/** Clients need up to four to log in. */
+const STRANGER_REQUESTS_MAX = 10
+/** A caller without room for this is short of it. */
+const BATCH_BYTES = 4 * 1_048_576
+const REQUEST_COST_BYTES = 4 * ITEM_COST_BYTES
+
+/** Requests that begin while earlier ones are not answered. Their answers are small, or made of what the node has anyway. */
+const PIPELINED: ReadonlySet<number> = new Set(
+  [APIS.produce, APIS.joinGroup, APIS.syncGroup, APIS.heartbeat, APIS.leaveGroup, APIS.offsetCommit].map(
+    ({ key }) => key,
+  ),
+)
 
 /**
  * Requests whose answers do not wait for the limits of their identity: a client would give up, and then store its records again,
  * never get any, or be put out of its group. Appends and fetches wait before they begin.
  */
-const NOT_HELD_BACK: ReadonlySet<number> = new Set(
-  [APIS.produce, APIS.fetch, APIS.joinGroup, APIS.syncGroup, APIS.heartbeat, APIS.leaveGroup, APIS.offsetCommit].map(
-    ({ key }) => key,
-  ),
-)
+const NOT_HELD_BACK: ReadonlySet<number> = new Set([...PIPELINED, APIS.fetch.key])
 
-interface Waiting {
-  readonly bytes: number
-  /** Undefined: it is not known yet. */
-  answer: readonly Uint8Array[] | Failure | undefined
-}
-
-/** Of a request to which the protocol has no answer. */
-interface Failure {
-  readonly error: unknown
+/** Apart, so that strangers cannot use up the lines about known callers. */
+export interface ConnectionLogs {
+  readonly known: ConnectionLog
+  readonly strangers: ConnectionLog
 }
 
 export class KafkaConnection {
   readonly #socket: Socket
   readonly #node: KafkaNode
   readonly #login: Login
-  readonly #splitter: MessageSplitter
+  readonly #logs: ConnectionLogs
+  readonly #intake: RequestIntake
+  readonly #answers: AnswerQueue
   readonly #turns = new Turns()
+  readonly #effort = new Effort()
   readonly #closed = new AbortController()
+  /** Also fires when the client has ended its side. */
   readonly #signal: AbortSignal
-  /** The oldest first. */
-  readonly #waiting: Waiting[] = []
-  #unansweredBytes = 0
-  /** A request has failed: no other begins. */
-  #isEnding = false
+  readonly #openedMs = performance.now()
+  #strangerRequests = 0
 
-  constructor(socket: Socket, node: KafkaNode, control: AccessControl, presented: Connected['presented']) {
+  constructor(socket: Socket, node: KafkaNode, login: Login, logs: ConnectionLogs) {
     this.#socket = socket
     this.#node = node
-    this.#login = new Login(control, { address: socket.remoteAddress ?? '', presented, connection: socket })
-    this.#splitter = new MessageSplitter(() => (this.#login.isDone ? REQUEST_BYTES_MAX : LOGIN_BYTES_MAX))
-    this.#signal = AbortSignal.any([this.#closed.signal, node.context.stopping])
+    this.#login = login
+    this.#logs = logs
+    const { settings, stopping } = node.context
+    const ended = new AbortController()
+    this.#signal = AbortSignal.any([ended.signal, this.#closed.signal, stopping])
+    socket.once('end', () => ended.abort())
     socket.once('close', () => this.#closed.abort())
-    socket.on('drain', () => this.#flowOn())
-    socket.on('data', bytes => this.#take(bytes))
-    socket.resume()
+    this.#intake = new RequestIntake(socket)
+    this.#answers = new AnswerQueue(socket, settings.limits.streamInflightBytesMax, error => this.#logEnd(error))
+    this.#serve().catch((error: unknown) => this.#answers.fail(error))
   }
 
   /** Whether requests are being worked on. */
   get isBusy(): boolean {
-    return this.#waiting.length > 0
+    return this.#answers.isBusy
   }
 
-  #take(bytes: Uint8Array): void {
-    if (this.#isEnding) return
-    try {
-      for (const message of this.#splitter.push(bytes)) this.#begin(message)
-    } catch (error) {
-      this.#fail(this.#expect(0), error)
+  /** Ends the connection if it has passed one of its time limits. */
+  checkProgress(nowMs: number): void {
+    const reason = this.#lateness(nowMs)
+    if (reason === undefined || this.#socket.destroyed) return
+    this.#logEnd(new ConnectionEnd(reason))
+    this.#socket.destroy()
+  }
+
+  #lateness(nowMs: number): string | undefined {
+    const { loginMs, stallMs } = TIME_LIMITS
+    const { held, isKnown } = this.#login
+    if (!isKnown) return nowMs - this.#openedMs > loginMs ? `no login within ${loginMs} ms` : undefined
+    const isStalled = ({ stalledSinceMs = nowMs }: RequestIntake | AnswerQueue) => nowMs - stalledSinceMs > stallMs
+    if (!isStalled(this.#intake) && !isStalled(this.#answers)) return undefined
+    const shortage = `for ${stallMs} ms, and the caller has no room for other calls (limits.heldBytesMax)`
+    if (isStalled(this.#intake) && !held.hasRoom('request', BATCH_BYTES)) return `a request has not gone on ${shortage}`
+    if (isStalled(this.#answers) && !held.hasRoom('answer', BATCH_BYTES)) return `no answer was taken ${shortage}`
+    return undefined
+  }
+
+  async #serve(): Promise<void> {
+    const answers = this.#answers
+    while (!answers.isEnding && (await this.#takeRequest())) {
+      await this.#effort.spend(REQUEST_COST_BYTES)
+      await answers.untilNotFull()
     }
-    this.#flowOn()
+    if (!answers.isEnding) this.#socket.destroySoon()
   }
 
-  #begin(message: Uint8Array): void {
-    const waiting = this.#expect(message.length)
-    this.#answer(message).then(
-      answer => {
-        waiting.answer = answer
-        this.#send()
-      },
-      (error: unknown) => this.#fail(waiting, error),
-    )
+  /** A function of its own, so that an idle connection keeps nothing of its last request. @returns false at the end */
+  async #takeRequest(): Promise<boolean> {
+    const length = await this.#intake.length()
+    if (length === undefined) return false
+    const room = new RequestRoom(this.#login.held)
+    let isBegun = false
+    try {
+      await this.#admit(length, room)
+      const message = this.#answers.isEnding ? undefined : await this.#intake.message()
+      if (message !== undefined) isBegun = await this.#begin(message, room)
+      return message !== undefined
+    } finally {
+      if (!isBegun) room.release()
+    }
   }
 
-  #expect(bytes: number): Waiting {
-    const waiting: Waiting = { bytes, answer: undefined }
-    this.#waiting.push(waiting)
-    this.#unansweredBytes += bytes
-    return waiting
+  /**
+   * Waits until a request of this length may be read. One small request at a time needs no room.
+   *
+   * @throws ProtocolError; MillraceError CANCELLED
+   */
+  #admit(length: number, room: RequestRoom): Promise<unknown> | undefined {
+    const { isKnown } = this.#login
+    const max = isKnown ? REQUEST_BYTES_MAX : SMALL_BYTES_MAX
+    if (length > max)
+      throw new ProtocolError(
+        `a request of ${length} bytes: at most ${max} are allowed${isKnown ? '' : ' before the login'}`,
+      )
+    if (!isKnown && ++this.#strangerRequests > STRANGER_REQUESTS_MAX)
+      throw new ProtocolError(`more than ${STRANGER_REQUESTS_MAX} requests before the login`)
+    if (length > SMALL_BYTES_MAX)
+      return room.tryRequest(length) ? undefined : room.forRequest(length, this.#closed.signal)
+    if (this.#answers.isEmpty || (isKnown && room.tryRequest(length))) return undefined
+    return this.#answers.untilEmpty()
   }
 
-  #fail(waiting: Waiting, error: unknown): void {
-    waiting.answer = { error }
-    this.#isEnding = true
-    this.#send()
-  }
-
-  /** Runs without a pause until the handler has taken note of the order of the requests. */
-  async #answer(message: Uint8Array): Promise<readonly Uint8Array[]> {
-    const login = this.#login
-    if (login.isPlain) return await login.authenticatePlain(message)
-    const { head, reader } = readHead(message)
+  /**
+   * Resolves when the handler has taken note of the order of the requests.
+   *
+   * @returns whether a handler has begun, and the queue of answers releases the room
+   */
+  async #begin(message: Uint8Array, room: RequestRoom): Promise<boolean> {
+    const [login, answers] = [this.#login, this.#answers]
+    if (login.isPlain) return this.#answerAtOnce(await login.authenticatePlain(message))
+    const received = { message, room, ...readHead(message) }
+    const { head, reader } = received
+    if (!PIPELINED.has(head.apiKey)) await answers.untilEmpty()
+    if (answers.isEnding) return false
     if (head.apiKey === APIS.saslHandshake.key)
-      return login.handshake(head, readBody(APIS.saslHandshake, head, reader).mechanism)
-    if (head.apiKey === APIS.saslAuthenticate.key)
-      return await login.authenticate(head, readBody(APIS.saslAuthenticate, head, reader).authBytes)
-    const answer = readRequest(head, reader)
-    const found = login.access()
-    const access = found instanceof Promise ? await found : found
-    // A client asks for it before it logs in.
-    if (head.apiKey !== APIS.apiVersions.key) access.require(Permission.KNOWN)
-    const { version, clientId } = head
-    const [node, turns, signal] = [this.#node, this.#turns, this.#signal]
-    const parts = await answer({ node, access, version, clientId: clientId ?? '', turns, signal })
+      return this.#answerAtOnce(login.handshake(head, readBody(APIS.saslHandshake, head, reader).mechanism))
+    if (head.apiKey === APIS.saslAuthenticate.key) return await this.#authenticate(received)
+    const newer = newerVersionsAnswer(head)
+    if (newer !== undefined) return this.#answerAtOnce(newer)
+    const api = servedApi(head)
+    const access = await login.access()
+    // A client asks for the versions before it logs in.
+    if (api !== APIS.apiVersions || login.isKnown) login.require(access)
+    try {
+      const request = decodeShort(api, received) ?? (await this.#decodeLong(api, received))
+      if (answers.isEnding) return false
+      answers.add(this.#answer(api, head, request, access, room, message.length), message.length, room)
+      return true
+    } catch (error) {
+      const refusal = error instanceof LimitError ? limitAnswer(api, head) : undefined
+      if (refusal === undefined) throw error
+      return this.#answerAtOnce(refusal)
+    }
+  }
+
+  #answerAtOnce(parts: readonly Uint8Array[]): false {
+    this.#answers.add(Promise.resolve(parts))
+    return false
+  }
+
+  async #authenticate({ head, reader }: Received): Promise<false> {
+    const { authBytes } = readBody(APIS.saslAuthenticate, head, reader)
+    const { answer, refusal } = await this.#login.authenticate(head, authBytes)
+    this.#answerAtOnce(answer)
+    if (refusal !== null) throw new ConnectionEnd(refusal)
+    return false
+  }
+
+  async #decodeLong(api: Api, received: Received): Promise<object> {
+    await this.#answers.untilEmpty()
+    return await decodeLong(api, received, this.#closed.signal)
+  }
+
+  async #answer(
+    api: Api,
+    head: RequestHead,
+    request: object,
+    access: CallAccess,
+    room: RequestRoom,
+    requestBytes: number,
+  ): Promise<readonly Uint8Array[]> {
+    const [node, turns, effort, signal] = [this.#node, this.#turns, this.#effort, this.#signal]
+    const call: KafkaCall = {
+      node,
+      access,
+      version: head.version,
+      clientId: head.clientId ?? '',
+      turns,
+      effort,
+      room,
+      signal,
+    }
+    if (PIPELINED.has(api.key)) room.acceptAnswer()
+    const parts = await answerOf(api, head, call, request)
     const answerBytes = parts.reduce((sum, part) => sum + part.length, 0)
+    room.checkAnswer(answerBytes)
+    room.countAnswer(answerBytes)
     // Appends have counted the records that they took.
-    const bytes = answerBytes + (head.apiKey === APIS.produce.key ? 0 : message.length)
-    if (NOT_HELD_BACK.has(head.apiKey)) access.count(bytes, 1)
+    const bytes = answerBytes + (api === APIS.produce ? 0 : requestBytes)
+    if (NOT_HELD_BACK.has(api.key)) access.count(bytes, 1)
     else await access.pace(bytes, 1)
+    room.releaseRequest()
     return parts
   }
 
-  #send(): void {
-    const socket = this.#socket
-    if (!socket.writable) return
-    socket.cork()
-    for (let first = this.#waiting[0]; first?.answer !== undefined; first = this.#waiting[0]) {
-      this.#waiting.shift()
-      this.#unansweredBytes -= first.bytes
-      if ('error' in first.answer) this.#end(first.answer.error)
-      else for (const part of first.answer) socket.write(part)
-    }
-    socket.uncork()
-    this.#flowOn()
-  }
-
-  #flowOn(): void {
-    const { streamInflightBytesMax } = this.#node.context.settings.limits
-    const isFull =
-      this.#unansweredBytes >= streamInflightBytesMax ||
-      this.#waiting.length >= REQUESTS_MAX ||
-      this.#socket.writableLength >= UNSENT_BYTES_MAX
-    if (isFull) this.#socket.pause()
-    else this.#socket.resume()
-  }
-
-  #end(error: unknown): void {
-    this.#waiting.length = 0
-    const { log } = this.#node.context
+  #logEnd(error: unknown): void {
     const from = this.#socket.remoteAddress
+    const log = this.#login.isKnown ? this.#logs.known : this.#logs.strangers
     if (error instanceof ProtocolError || error instanceof ConnectionEnd || isRefusal(error))
-      log.warn({ from, reason: error.message }, 'a Kafka connection was ended')
-    else log.error({ from, err: toMillraceError(error).cause ?? error }, 'a Kafka request failed')
-    this.#socket.destroySoon()
+      log.warn(from, 'a Kafka connection was ended', error.message)
+    else this.#node.context.log.error({ from, err: toMillraceError(error).cause ?? error }, 'a Kafka request failed')
   }
 }
 

@@ -3,21 +3,27 @@ import { createServer, type Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
 import { detectTls, presentedBy, TlsAcceptor } from '@millrace/credentials'
 import { filesLimit } from '@millrace/log-store'
-import { performance, sleep } from '@millrace/record/real-timers'
+import { clearInterval, performance, setInterval, sleep } from '@millrace/record/real-timers'
 import type { Logger } from 'pino'
 import type { AccessControl } from '../access/access-control.ts'
+import { StrangerConnections } from '../access/strangers.ts'
 import type { Address } from '../config/address.ts'
 import type { NodeTls } from '../config/node-tls.ts'
 import { HandshakeFailures } from '../server/handshake-failures.ts'
 import { bind } from '../server/http-listener.ts'
 import type { BrokerCounters } from '../support/counters.ts'
+import { ConnectionLog } from './connection/connection-log.ts'
+import { TIME_LIMITS } from './connection/time-limits.ts'
 import type { KafkaNode } from './kafka-call.ts'
 import { KafkaConnection } from './kafka-connection.ts'
+import { Login } from './login.ts'
 
 export interface KafkaListenerOptions {
   readonly address: Address
   readonly tls: Pick<NodeTls, 'files' | 'mode'> | undefined
   readonly connectionsMax: number
+  /** `auth.enabled`. */
+  readonly needsLogin: boolean
   readonly counters: Pick<BrokerCounters, 'kafkaConnections'>
   readonly log: Logger
 }
@@ -42,13 +48,21 @@ const CLOSE_CHECK_MS = 10
 export async function listenKafka(options: KafkaListenerOptions): Promise<KafkaListener> {
   const { tls, log, counters } = options
   const served = Promise.withResolvers<readonly [KafkaNode, AccessControl]>()
-  const connections = new Map<Socket, KafkaConnection | undefined>()
+  /** As they were accepted, below TLS. */
+  const sockets = new Set<Socket>()
+  const connections = new Set<KafkaConnection>()
+  const strangers = options.needsLogin ? new StrangerConnections() : undefined
+  const logs = { known: new ConnectionLog(log), strangers: new ConnectionLog(log) }
   const failures = new HandshakeFailures(log)
-  const begin = async (socket: Socket, secured: Socket): Promise<void> => {
+  const begin = async (socket: Socket): Promise<void> => {
     const [node, control] = await served.promise
     if (socket.destroyed) return
-    const presented = secured instanceof TLSSocket ? presentedBy(secured) : ({ type: 'none' } as const)
-    connections.set(socket, new KafkaConnection(secured, node, control, presented))
+    const presented = socket instanceof TLSSocket ? presentedBy(socket) : ({ type: 'none' } as const)
+    const sender = { address: socket.remoteAddress ?? '', presented, connection: socket }
+    const login = new Login(control, sender, () => strangers?.markKnown(socket))
+    const connection = new KafkaConnection(socket, node, login, logs)
+    connections.add(connection)
+    socket.once('close', () => connections.delete(connection))
   }
   const acceptor =
     tls &&
@@ -58,17 +72,18 @@ export async function listenKafka(options: KafkaListenerOptions): Promise<KafkaL
       secured: socket => {
         socket.on('error', error => log.debug({ reason: error.message }, 'a Kafka connection failed'))
         socket.pause()
-        void begin(socket, socket)
+        void begin(socket)
       },
       failed: (socket, error) => failures.note(socket, error),
     })
   const server = createServer({ noDelay: true, keepAlive: true }, socket => {
-    connections.set(socket, undefined)
-    counters.kafkaConnections = connections.size
+    sockets.add(socket)
+    counters.kafkaConnections = sockets.size
     socket.once('close', () => {
-      connections.delete(socket)
-      counters.kafkaConnections = connections.size
+      sockets.delete(socket)
+      counters.kafkaConnections = sockets.size
     })
+    strangers?.add(socket, sockets.size >= server.maxConnections)
     socket.on('error', error => log.debug({ reason: error.message }, 'a Kafka connection failed'))
     socket.setTimeout(IDLE_MS, () => socket.destroy())
     detectTls(socket, FIRST_BYTE_MS, isTls => {
@@ -77,22 +92,26 @@ export async function listenKafka(options: KafkaListenerOptions): Promise<KafkaL
         const asked = isTls
           ? 'TLS, and this node has no certificate (tls.cert)'
           : 'a plain connection, and this port takes TLS only'
-        log.warn({ from: socket.remoteAddress }, `a Kafka client was refused: it asked for ${asked}`)
+        logs.strangers.warn(socket.remoteAddress, `a Kafka client was refused: it asked for ${asked}`)
         socket.destroy()
-      } else void begin(socket, socket)
+      } else void begin(socket)
     })
   })
   server.maxConnections = Math.min(options.connectionsMax, Math.max(1, Math.floor(filesLimit() * FILES_SHARE)))
   const address = await bind(server, 'kafka', options.address, log)
+  const checks = setInterval(() => {
+    const nowMs = performance.now()
+    for (const connection of connections) connection.checkProgress(nowMs)
+  }, TIME_LIMITS.checkMs)
   return {
     address,
     serve: (node, control) => served.resolve([node, control]),
     close: async graceMs => {
+      clearInterval(checks)
       const closed = new Promise<void>(resolve => server.close(() => resolve()))
       const untilMs = performance.now() + graceMs
-      while (performance.now() < untilMs && [...connections.values()].some(connection => connection?.isBusy))
-        await sleep(CLOSE_CHECK_MS)
-      for (const socket of connections.keys()) socket.destroy()
+      while (performance.now() < untilMs && [...connections].some(({ isBusy }) => isBusy)) await sleep(CLOSE_CHECK_MS)
+      for (const socket of sockets) socket.destroy()
       await closed
     },
   }

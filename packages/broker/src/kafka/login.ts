@@ -5,34 +5,56 @@
 import { APIS, answerTo, KafkaError, ProtocolError, type RequestHead } from '@millrace/kafka'
 import { Permission } from '@millrace/proto'
 import type { AccessControl, Sender } from '../access/access-control.ts'
+import type { Allowance } from '../access/allowance.ts'
 import type { CallAccess } from '../access/call-access.ts'
 import { toMillraceError } from '../support/connect-error.ts'
 
 const MECHANISMS = ['PLAIN', 'OAUTHBEARER']
+/** Of what a client sends to log in. Tokens are far shorter. */
+const AUTH_BYTES_MAX = 16_384
 /** Since when the rest of the login has requests of its own, instead of plain bytes. */
 const AUTHENTICATE_VERSION = 1
 
 /** What a connection says of its sender by itself. */
-export type Connected = Omit<Sender, 'authorization'>
+type Connected = Omit<Sender, 'authorization'>
 
 export class Login {
   readonly #control: AccessControl
   readonly #sender: Connected
   #mechanism = ''
   #authorization: string | undefined
-  #isDone = false
+  readonly #becameKnown: () => void
+  #held: Allowance
+  /** Whether the sender has shown who it is, so that it may cost something. */
+  isKnown = false
   /** Whether the next message is what a mechanism asks for, without a head. */
   isPlain = false
 
-  constructor(control: AccessControl, sender: Connected) {
+  constructor(control: AccessControl, sender: Connected, becameKnown: () => void) {
     this.#control = control
     this.#sender = sender
+    this.#becameKnown = becameKnown
+    this.#held = control.allowanceOf({ type: 'anyone', isNode: false }, sender.address)
+    const { type } = sender.presented
+    const access = !control.isEnabled || type === 'client' || type === 'node' ? this.access() : undefined
+    if (access !== undefined && !(access instanceof Promise) && access.may(Permission.KNOWN)) this.#know(access)
   }
 
-  /** Whether the sender is known, so that it may cost something. */
-  get isDone(): boolean {
-    const { type } = this.#sender.presented
-    return this.#isDone || !this.#control.isEnabled || type === 'client' || type === 'node'
+  /** The share of the sender's identity, or of its address. */
+  get held(): Allowance {
+    return this.#held
+  }
+
+  /** Checks that the sender of a request is known. @throws as `CallRights.require` */
+  require(access: CallAccess): void {
+    access.require(Permission.KNOWN)
+    if (!this.isKnown) this.#know(access)
+  }
+
+  #know(access: CallAccess): void {
+    this.isKnown = true
+    this.#held = access.held
+    this.#becameKnown()
   }
 
   /** What the sender of a request may do. */
@@ -48,9 +70,13 @@ export class Login {
     return answerTo(APIS.saslHandshake, head, { errorCode, mechanisms: MECHANISMS })
   }
 
-  async authenticate(head: RequestHead, bytes: Uint8Array): Promise<readonly Uint8Array[]> {
+  /** @returns the answer, and why the connection has to end after it, if it has to */
+  async authenticate(
+    head: RequestHead,
+    bytes: Uint8Array,
+  ): Promise<{ readonly answer: readonly Uint8Array[]; readonly refusal: string | null }> {
     const { errorCode, errorMessage } = await this.#check(bytes)
-    return answerTo(APIS.saslAuthenticate, head, { errorCode, errorMessage })
+    return { answer: answerTo(APIS.saslAuthenticate, head, { errorCode, errorMessage }), refusal: errorMessage }
   }
 
   /** @throws ProtocolError where the token does not count: there is no other answer */
@@ -64,11 +90,11 @@ export class Login {
   async #check(bytes: Uint8Array): Promise<{ readonly errorCode: KafkaError; readonly errorMessage: string | null }> {
     if (this.#mechanism === '')
       return { errorCode: KafkaError.ILLEGAL_SASL_STATE, errorMessage: 'a handshake has to name the mechanism first' }
-    this.#authorization = `Bearer ${tokenIn(this.#mechanism, Buffer.from(bytes).toString())}`
+    this.#authorization = `Bearer ${tokenIn(this.#mechanism, Buffer.from(bytes.subarray(0, AUTH_BYTES_MAX)).toString())}`
     try {
       const access = await this.access()
       access.require(Permission.KNOWN)
-      this.#isDone = true
+      this.#know(access)
       return { errorCode: KafkaError.NONE, errorMessage: null }
     } catch (error) {
       return { errorCode: KafkaError.SASL_AUTHENTICATION_FAILED, errorMessage: toMillraceError(error).message }

@@ -17,36 +17,59 @@ import {
   RecordSetBuilder,
   RecordSetReader,
 } from '@millrace/record'
-import { nextTurn } from '@millrace/record/real-timers'
 import { type AppendBatch, kafkaProducerId } from '@millrace/topics'
+import { giveWay } from '../support/give-way.ts'
+import type { Effort } from './effort.ts'
 
 /** Bytes that are converted at a time, which takes about two milliseconds. */
 const PIECE_BYTES = 262_144
 /** What a record takes besides its value, as the time for so many bytes. */
 const RECORD_COST_BYTES = 100
+const HEADER_COST_BYTES = 200
+/** A batch of Kafka has up to 30 bytes more for each record than a record set. */
+const RECEIVED_BYTES_MAX = 2 * LIMITS.recordSetBytesMax
 const NO_VALUE = new Uint8Array(0)
 /** Builders keep their memory for the next batch, unless they are larger than that. */
 const IDLE_BYTES_MAX = 1_048_576
 const idleBuilders = new Map<'none' | 'zstd', RecordSetBuilder>()
 
 /**
- * @param nowMs for records without a time
+ * The one batch in the records of a partition, still packed.
+ *
  * @throws BatchError, MillraceError RECORD_TOO_LARGE, INVALID_ARGUMENT
  */
-export async function appendBatchOf(bytes: Uint8Array, nowMs: number): Promise<AppendBatch> {
+export function receivedBatch(bytes: Uint8Array): RecordBatch {
+  if (bytes.length > RECEIVED_BYTES_MAX) throw tooLarge(`${bytes.length} bytes`)
   const batch = readBatch(bytes)
   if (batch.length < bytes.length)
     throw new MillraceError('INVALID_ARGUMENT', 'one request may have one batch for each partition')
+  return batch
+}
+
+/** The memory that the conversion may take: the unpacked records, and the record set. */
+export function conversionBytes({ compression, length }: RecordBatch): number {
+  return compression === 'none' ? length : 2 * LIMITS.recordSetBytesMax
+}
+
+/**
+ * @param nowMs for records without a time
+ * @throws BatchError, MillraceError RECORD_TOO_LARGE, INVALID_ARGUMENT
+ */
+export async function appendBatchOf(batch: RecordBatch, nowMs: number, effort: Effort): Promise<AppendBatch> {
+  // How large it becomes is not known before, and many connections may get their room at the same moment.
+  const turn = batch.compression === 'none' ? undefined : giveWay()
+  if (turn !== undefined) await turn
+  const records = await openRecords(batch, LIMITS.recordSetBytesMax, giveWay)
   const codec = batch.compression === 'none' ? 'none' : 'zstd'
   const builder = idleBuilders.get(codec) ?? new RecordSetBuilder({ codec, anyTimes: true })
   idleBuilders.delete(codec)
-  let doneBytes = 0
-  for (const { timestamp, key, value, headers } of await openRecords(batch, LIMITS.recordSetBytesMax)) {
+  for (const { timestamp, key, value, headers } of records) {
     const createTime = timestamp < 0 ? nowMs : timestamp
-    if (!builder.add({ key, value, headers: headers.map(storedHeader), createTime })) throw tooLarge(batch)
-    if (builder.byteLength - doneBytes < PIECE_BYTES) continue
-    doneBytes = builder.byteLength
-    await nextTurn()
+    const before = builder.byteLength
+    if (!builder.add({ key, value, headers: headers.map(storedHeader), createTime }))
+      throw tooLarge(`${batch.count} records`)
+    const pause = effort.spend(builder.byteLength - before + RECORD_COST_BYTES + headers.length * HEADER_COST_BYTES)
+    if (pause !== undefined) await pause
   }
   const { byteLength } = builder
   const { bytes: payload, ...built } = builder.build()
@@ -54,8 +77,8 @@ export async function appendBatchOf(bytes: Uint8Array, nowMs: number): Promise<A
   return { payload, payloadCrc: crc32(payload), ...built, ...producerOf(batch) }
 }
 
-function tooLarge({ count }: RecordBatch): MillraceError {
-  const message = `a batch of ${count} records has more than ${LIMITS.recordSetBytesMax} bytes (recordSetBytesMax): send smaller ones`
+function tooLarge(size: string): MillraceError {
+  const message = `a batch of ${size} has more than ${LIMITS.recordSetBytesMax} bytes (recordSetBytesMax): send smaller ones`
   return new MillraceError('RECORD_TOO_LARGE', message)
 }
 
@@ -72,6 +95,8 @@ export interface SentBatch {
   readonly bytes: Uint8Array
   /** Of the first record behind it. */
   readonly nextOffset: number
+  /** The work that it took, for an {@link Effort}. */
+  readonly costBytes: number
 }
 
 /**
@@ -86,11 +111,18 @@ export function* kafkaBatchesOf(frame: Frame, from: number): Generator<SentBatch
   let records: KafkaRecord[] = []
   let bytes = 0
   for (let i = first; i < set.count; i++) {
+    const key = set.key(i)
     const value = set.value(i)
-    records.push({ timestamp: set.createTime(i), key: set.key(i), value, headers: set.headers(i).map(sentHeader) })
-    bytes += RECORD_COST_BYTES + (value?.length ?? 0)
+    const headers = set.headers(i).map(sentHeader)
+    records.push({ timestamp: set.createTime(i), key, value, headers })
+    bytes += RECORD_COST_BYTES + (key?.length ?? 0) + (value?.length ?? 0)
+    for (const header of headers) bytes += HEADER_COST_BYTES + (header.value?.length ?? 0)
     if (bytes < PIECE_BYTES && i + 1 < set.count) continue
-    yield { bytes: encodeBatch(baseOffset + first, records), nextOffset: baseOffset + i + 1 }
+    yield {
+      bytes: encodeBatch(baseOffset + first, records),
+      nextOffset: baseOffset + i + 1,
+      costBytes: bytes,
+    }
     first = i + 1
     records = []
     bytes = 0

@@ -1,5 +1,16 @@
 /** Which function answers which request. */
-import { APIS, answerTo, apiOf, KafkaError, type Reader, type RequestHead, readBody } from '@millrace/kafka'
+import {
+  APIS,
+  type Api,
+  answerInSteps,
+  answerTo,
+  apiOf,
+  inSteps,
+  KafkaError,
+  type RequestHead,
+  Writer,
+} from '@millrace/kafka'
+import { giveWay } from '../support/give-way.ts'
 import { apiVersions, SERVED } from './handlers/api-versions.ts'
 import { describeCluster, findCoordinator } from './handlers/cluster.ts'
 import { describeConfigs, incrementalAlterConfigs } from './handlers/configs.ts'
@@ -53,28 +64,40 @@ const BY_KEY: ReadonlyMap<number, AnyHandler> = new Map(
   ]),
 )
 
-/** Answers a request whose bytes are read. */
-export type AnswerRequest = (call: KafkaCall) => Promise<readonly Uint8Array[]>
-
-/**
- * @param reader of what follows the head
- * @throws ProtocolError; ConnectionEnd for a request that this node does not serve
- */
-export function readRequest(head: RequestHead, reader: Reader): AnswerRequest {
-  const { apiKey, version } = head
+/** @throws ConnectionEnd for a request that this node does not serve */
+export function servedApi({ apiKey, version }: RequestHead): Api {
   const api = apiOf(apiKey)
-  if (api === APIS.apiVersions && version > APIS.apiVersions.versions[1]) return newerVersions(head)
-  if (api === undefined || version < api.versions[0] || version > api.versions[1])
-    throw new ConnectionEnd(`request ${api?.name ?? apiKey} of version ${version} is not supported`)
-  const request = readBody(api, head, reader)
-  return async call => {
-    const answer = await BY_KEY.get(apiKey)!(call, request)
-    return answer === undefined ? [] : answerTo(api, head, answer)
-  }
+  if (api !== undefined && version >= api.versions[0] && version <= api.versions[1]) return api
+  throw new ConnectionEnd(`request ${api?.name ?? apiKey} of version ${version} is not supported`)
 }
 
-/** A client that is newer than this node asks again with a version that both know. */
-function newerVersions(head: RequestHead): AnswerRequest {
-  const answer = { errorCode: KafkaError.UNSUPPORTED_VERSION, apiKeys: SERVED }
-  return async () => answerTo(APIS.apiVersions, { ...head, version: 0 }, answer)
+/** Calls the handler at once, and encodes its answer in pieces. Empty: the client expects no answer. */
+export async function answerOf(
+  api: Api,
+  head: RequestHead,
+  call: KafkaCall,
+  request: object,
+): Promise<readonly Uint8Array[]> {
+  const answer = await BY_KEY.get(api.key)!(call, request)
+  if (answer === undefined) return []
+  const writer = new Writer()
+  return await inSteps(answerInSteps(api, head, answer, writer), () => {
+    call.room?.checkAnswer(writer.length)
+    return giveWay()
+  })
+}
+
+/** For a request that contains more than is allowed. Undefined: its answer has no error for the request as a whole. */
+export function limitAnswer(api: Api, head: RequestHead): readonly Uint8Array[] | undefined {
+  const { errorCode } = api.answer
+  if (errorCode === undefined || head.version < errorCode.since || head.version > errorCode.until) return undefined
+  const answer: object = { errorCode: KafkaError.INVALID_REQUEST }
+  return answerTo(api, head, answer)
+}
+
+/** A client that is newer than this node asks again with a version that both know. Undefined: it is another request. */
+export function newerVersionsAnswer(head: RequestHead): readonly Uint8Array[] | undefined {
+  const { apiVersions: api } = APIS
+  if (head.apiKey !== api.key || head.version <= api.versions[1]) return undefined
+  return answerTo(api, { ...head, version: 0 }, { errorCode: KafkaError.UNSUPPORTED_VERSION, apiKeys: SERVED })
 }

@@ -113,7 +113,14 @@ async function openKafka({ config, tls, counters, log }: PortOptions): Promise<K
   const { listen, limits } = config
   if (listen.kafka === '') return undefined
   const { connectionsMax } = limits
-  return await listenKafka({ address: addressOf('kafka', listen.kafka), tls, connectionsMax, counters, log })
+  return await listenKafka({
+    address: addressOf('kafka', listen.kafka),
+    tls,
+    connectionsMax,
+    needsLogin: config.auth.enabled,
+    counters,
+    log,
+  })
 }
 
 /** As other nodes and clients know it. */

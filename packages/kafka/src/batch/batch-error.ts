@@ -23,3 +23,7 @@ export class BatchError extends Error {
 export function corrupt(message: string): BatchError {
   return new BatchError('corrupt', message)
 }
+
+export function tooLarge(bytesMax: number): BatchError {
+  return new BatchError('too-large', `the batch has more than ${bytesMax} bytes unpacked`)
+}

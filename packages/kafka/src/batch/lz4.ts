@@ -1,10 +1,10 @@
 /** Opens frames of LZ4. Their checksums are not compared: that of the batch covers the same bytes. */
-import { copyWithin } from './back-reference.ts'
-import { BatchError, corrupt } from './batch-error.ts'
+import type { Steps } from '../codec/steps.ts'
+import { corrupt } from './batch-error.ts'
+import { BLOCK_PARTS, Output } from './output.ts'
 
 const MARK = 0x184d_2204
 const UNPACKED_BLOCK = 0x8000_0000
-const FIRST_BYTES = 65_536
 
 /** Flags of a frame. */
 const HAS_BLOCK_CHECKSUMS = 0x10
@@ -13,7 +13,7 @@ const HAS_CHECKSUM = 0x04
 const HAS_DICTIONARY = 0x01
 
 /** @throws BatchError */
-export function openLz4(packed: Uint8Array, bytesMax: number): Uint8Array {
+export function* openLz4(packed: Uint8Array, bytesMax: number): Steps<Uint8Array> {
   const out = new Output(bytesMax)
   const view = new DataView(packed.buffer, packed.byteOffset, packed.length)
   const word = (at: number): number => {
@@ -29,17 +29,18 @@ export function openLz4(packed: Uint8Array, bytesMax: number): Uint8Array {
       at += 4
       const length = size % UNPACKED_BLOCK
       if (length > packed.length - at) throw corrupt('lz4: a block is cut off')
-      const block = packed.subarray(at, at + length)
-      if (size >= UNPACKED_BLOCK) out.add(block)
-      else openBlock(block, out)
+      if (size >= UNPACKED_BLOCK) out.add(packed, at, length)
+      else yield* openBlock(packed.subarray(at, at + length), out)
+      if (out.endsStep(BLOCK_PARTS)) yield
       at += length + ((flags & HAS_BLOCK_CHECKSUMS) === 0 ? 0 : 4)
     }
     at += 4 + ((flags & HAS_CHECKSUM) === 0 ? 0 : 4)
+    if (out.endsStep(1)) yield
   }
   return out.bytes
 }
 
-function openBlock(block: Uint8Array, out: Output): void {
+function* openBlock(block: Uint8Array, out: Output): Steps<void> {
   let at = 0
   const next = (): number => {
     const byte = block[at++]
@@ -59,47 +60,11 @@ function openBlock(block: Uint8Array, out: Output): void {
     const token = next()
     const literals = length(token >>> 4)
     if (literals > block.length - at) throw corrupt('lz4: a literal is too long')
-    out.add(block.subarray(at, at + literals))
+    out.add(block, at, literals)
     at += literals
     if (at === block.length) return
     const distance = next() + (next() << 8)
     out.repeat(distance, length(token & 15) + 4)
-  }
-}
-
-/** Grows with what is there, up to a limit: how long it will be, nobody says. */
-class Output {
-  readonly #bytesMax: number
-  #buffer: Uint8Array
-  #length = 0
-
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax
-    this.#buffer = new Uint8Array(Math.min(FIRST_BYTES, bytesMax))
-  }
-
-  get bytes(): Uint8Array {
-    return this.#buffer.subarray(0, this.#length)
-  }
-
-  add(bytes: Uint8Array): void {
-    this.#makeRoom(bytes.length)
-    this.#buffer.set(bytes, this.#length)
-    this.#length += bytes.length
-  }
-
-  repeat(distance: number, bytes: number): void {
-    this.#makeRoom(bytes)
-    this.#length = copyWithin(this.#buffer, this.#length, distance, bytes)
-  }
-
-  #makeRoom(bytes: number): void {
-    const needed = this.#length + bytes
-    if (needed > this.#bytesMax)
-      throw new BatchError('too-large', `the batch has more than ${this.#bytesMax} bytes unpacked`)
-    if (needed <= this.#buffer.length) return
-    const larger = new Uint8Array(Math.min(this.#bytesMax, Math.max(needed, this.#buffer.length * 2)))
-    larger.set(this.bytes)
-    this.#buffer = larger
+    if (out.endsStep(2)) yield
   }
 }

@@ -7,6 +7,7 @@
  *     51               53               57      61
  */
 import { Reader } from '../codec/reader.ts'
+import type { Pause } from '../codec/steps.ts'
 import { varintBytes, Writer } from '../codec/writer.ts'
 import { BatchError, corrupt } from './batch-error.ts'
 import { crc32c } from './crc32c.ts'
@@ -33,6 +34,8 @@ const HEAD_BYTES = 61
 const VERSION = 2
 /** A record has at least so many bytes, and its length. */
 const RECORD_BYTES_MIN = 7
+/** Of one record. Far more than can be stored: it only keeps a million of them from being made. */
+const HEADERS_MAX = 1_024
 const IS_TRANSACTIONAL = 0x10
 const IS_CONTROL = 0x20
 const NO_HEADERS: readonly KafkaHeader[] = []
@@ -90,8 +93,12 @@ export function readBatch(bytes: Uint8Array): RecordBatch {
  *
  * @throws BatchError, from the call or from the iterator
  */
-export async function openRecords(batch: RecordBatch, bytesMax: number): Promise<Generator<KafkaRecord, void>> {
-  return recordsIn(batch, await unpack(batch.packed, batch.compression, bytesMax))
+export async function openRecords(
+  batch: RecordBatch,
+  bytesMax: number,
+  pause: Pause = () => undefined,
+): Promise<Generator<KafkaRecord, void>> {
+  return recordsIn(batch, await unpack(batch.packed, batch.compression, bytesMax, pause))
 }
 
 function* recordsIn({ count, firstTimestamp }: RecordBatch, bytes: Uint8Array): Generator<KafkaRecord, void> {
@@ -117,7 +124,8 @@ function readRecord(reader: Reader, number: number, firstTimestamp: number): Kaf
   if (delta !== number) throw corrupt(`record ${number} has number ${delta}`)
   const key = readBytes(reader)
   const value = readBytes(reader)
-  const count = reader.items(reader.varint())
+  const count = reader.varint()
+  if (count > HEADERS_MAX) throw new BatchError('too-large', `record ${number} has ${count} headers`)
   const headers: KafkaHeader[] = []
   for (let i = 0; i < count; i++) headers.push({ name: reader.text(reader.varint()), value: readBytes(reader) })
   if (reader.at !== end) throw corrupt(`record ${number} is not as long as it says`)

@@ -1,7 +1,8 @@
 /** Opens what producers have compressed, within a bound. */
 import { promisify } from 'node:util'
 import zlib from 'node:zlib'
-import { BatchError, corrupt } from './batch-error.ts'
+import { inSteps, type Pause } from '../codec/steps.ts'
+import { BatchError, corrupt, tooLarge } from './batch-error.ts'
 import { openLz4 } from './lz4.ts'
 import { openSnappy } from './snappy.ts'
 
@@ -9,24 +10,37 @@ import { openSnappy } from './snappy.ts'
 export const COMPRESSIONS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
 export type Compression = (typeof COMPRESSIONS)[number]
 
-const openGzip = promisify(zlib.gunzip)
+const GZIP = { now: zlib.gunzipSync, later: promisify(zlib.gunzip) }
 /** Node 22 has it from 22.15 on. */
-const openZstd = (zlib.zstdDecompress as unknown) === undefined ? undefined : promisify(zlib.zstdDecompress)
+const ZSTD =
+  (zlib.zstdDecompress as unknown) === undefined
+    ? undefined
+    : { now: zlib.zstdDecompressSync, later: promisify(zlib.zstdDecompress) }
+
+/** Fewer bytes take a few milliseconds at most, and usually less than the way to another thread and back. */
+const AT_ONCE_BYTES_MAX = 32_768
+/** Each chunk is one way to another thread. */
+const CHUNK_BYTES = 524_288
 
 /** @throws BatchError */
-export async function unpack(packed: Uint8Array, compression: Compression, bytesMax: number): Promise<Uint8Array> {
+export async function unpack(
+  packed: Uint8Array,
+  compression: Compression,
+  bytesMax: number,
+  pause: Pause,
+): Promise<Uint8Array> {
   if (compression === 'none') return packed
-  if (compression === 'snappy') return openSnappy(packed, bytesMax)
-  if (compression === 'lz4') return openLz4(packed, bytesMax)
-  const open = compression === 'gzip' ? openGzip : openZstd
+  if (compression === 'snappy') return await inSteps(openSnappy(packed, bytesMax), pause)
+  if (compression === 'lz4') return await inSteps(openLz4(packed, bytesMax), pause)
+  const open = compression === 'gzip' ? GZIP : ZSTD
   if (open === undefined)
     throw new BatchError('unknown-compression', `this node runs on Node.js ${process.version}, which cannot open zstd`)
   try {
-    return await open(packed, { maxOutputLength: bytesMax })
+    if (packed.length <= AT_ONCE_BYTES_MAX) return open.now(packed, { maxOutputLength: bytesMax })
+    return await open.later(packed, { maxOutputLength: bytesMax, chunkSize: CHUNK_BYTES })
   } catch (error) {
-    const { code, message } = error as NodeJS.ErrnoException
-    if (code === 'ERR_BUFFER_TOO_LARGE')
-      throw new BatchError('too-large', `the batch has more than ${bytesMax} bytes unpacked`)
-    throw corrupt(`${compression}: ${message}`)
+    if (!(error instanceof Error)) throw error
+    if ('code' in error && error.code === 'ERR_BUFFER_TOO_LARGE') throw tooLarge(bytesMax)
+    throw corrupt(`${compression}: ${error.message}`)
   }
 }

@@ -1,8 +1,9 @@
 /** What stands before each request and each answer. */
 import type { Api, DraftOf, Fields, MessageOf } from '../messages/fields.ts'
 import { APIS } from '../messages/index.ts'
-import { readRequest, writeAnswer } from './message-codec.ts'
+import { answerSteps, requestSteps, skipTagged } from './message-codec.ts'
 import { Reader } from './reader.ts'
+import { finish, type Steps } from './steps.ts'
 import { Writer } from './writer.ts'
 
 export interface RequestHead {
@@ -25,27 +26,44 @@ export function readHead(message: Uint8Array): { readonly head: RequestHead; rea
 }
 
 /** The request behind its head. @throws ProtocolError */
-export function readBody<Q extends Fields>(api: Api<Q>, { version }: RequestHead, reader: Reader): MessageOf<Q> {
-  // Tagged fields of the head: none is known.
-  if (version >= api.flexibleSince)
-    for (let left = reader.items(reader.uvarint()); left > 0; left--) {
-      reader.uvarint()
-      reader.bytes(reader.uvarint())
-    }
-  return readRequest(api, version, reader)
+export function readBody<Q extends Fields>(api: Api<Q>, head: RequestHead, reader: Reader): MessageOf<Q> {
+  return finish(readBodyInSteps(api, head, reader))
+}
+
+/** As {@link readBody}, for requests that may have long lists. */
+export function readBodyInSteps<Q extends Fields>(
+  api: Api<Q>,
+  { version }: RequestHead,
+  reader: Reader,
+): Steps<MessageOf<Q>> {
+  if (version >= api.flexibleSince) skipTagged(reader)
+  return requestSteps(api, version, reader)
 }
 
 /** The answer to a request, with its length. */
 export function answerTo<A extends Fields>(
   api: Api<Fields, A>,
-  { version, correlationId }: RequestHead,
+  head: RequestHead,
   answer: DraftOf<A>,
 ): readonly Uint8Array[] {
-  const writer = new Writer()
+  return finish(answerInSteps(api, head, answer, new Writer()))
+}
+
+/**
+ * As {@link answerTo}, for answers that may have long lists.
+ *
+ * @param writer an empty one; between steps it tells how long the answer has become
+ */
+export function* answerInSteps<A extends Fields>(
+  api: Api<Fields, A>,
+  { version, correlationId }: RequestHead,
+  answer: DraftOf<A>,
+  writer: Writer,
+): Steps<readonly Uint8Array[]> {
   writer.int32(correlationId)
   // A client that has just connected does not know yet what the node speaks.
   if (version >= api.flexibleSince && api.key !== APIS.apiVersions.key) writer.uvarint(0)
-  writeAnswer(api, version, answer, writer)
+  yield* answerSteps(api, version, answer, writer)
   const length = Buffer.allocUnsafe(4)
   length.writeInt32BE(writer.length)
   return [length, ...writer.finish()]

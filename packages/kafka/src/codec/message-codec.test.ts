@@ -2,9 +2,10 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Api, DraftOf, Field, Fields } from '../messages/fields.ts'
 import { APIS } from '../messages/index.ts'
-import { readAnswer, readRequest, writeAnswer, writeRequest } from './message-codec.ts'
-import { ProtocolError } from './protocol-error.ts'
+import { answerSteps, readAnswer, requestSteps, writeRequest } from './message-codec.ts'
+import { LimitError, ProtocolError } from './protocol-error.ts'
 import { Reader } from './reader.ts'
+import { finish } from './steps.ts'
 import { Writer } from './writer.ts'
 
 const VALUES: Readonly<Record<string, fc.Arbitrary<unknown>>> = {
@@ -55,6 +56,10 @@ const calls = fc.constantFrom(...apis).chain(api => {
   )
 })
 
+function readRequest(api: Api, version: number, reader: Reader): unknown {
+  return finish(requestSteps(api, version, reader))
+}
+
 function bytesOf(write: (writer: Writer) => void): Buffer {
   const writer = new Writer()
   write(writer)
@@ -69,7 +74,7 @@ test('every message of every version is read as it was written', () => {
     fc.property(calls, ({ api, version, request, answer }) => {
       const sent = bytesOf(writer => writeRequest(api, version, request, writer))
       expect(readRequest(api, version, new Reader(sent))).toEqual(request)
-      const answered = bytesOf(writer => writeAnswer(api, version, answer, writer))
+      const answered = bytesOf(writer => finish(answerSteps(api, version, answer, writer)))
       expect(readAnswer(api, version, new Reader(answered))).toEqual(answer)
     }),
     { numRuns: 1_000 },
@@ -99,6 +104,32 @@ test('damaged requests are refused, or read as another one, and nothing else hap
 test('a list that says that it is long takes no memory', () => {
   const bytes = Buffer.from([0x7f, 0xff, 0xff, 0xff, 0, 0])
   expect(() => readRequest(APIS.metadata, 1, new Reader(bytes))).toThrow(ProtocolError)
+})
+
+test('nested lists count with their total, and are refused before their items are made', () => {
+  const request = (...counts: number[]): Reader => {
+    const topics = counts.map(count => ({ name: 't', partitionIndexes: new Array<number>(count).fill(0) }))
+    return new Reader(bytesOf(writer => writeRequest(APIS.offsetFetch, 7, { topics }, writer)))
+  }
+  expect([...requestSteps(APIS.offsetFetch, 7, request(50_000, 50_000))].length).toBeGreaterThan(40)
+  const above = request(50_000, 50_001)
+  expect(() => readRequest(APIS.offsetFetch, 7, above)).toThrow(LimitError)
+  expect(above.items).toBe(50_001)
+})
+
+test('texts and tagged fields have limits', () => {
+  const names = (count: number, length: number): Reader => {
+    const groups = new Array<string>(count).fill('x'.repeat(length))
+    return new Reader(bytesOf(writer => writeRequest(APIS.describeGroups, 5, { groups }, writer)))
+  }
+  expect(() => readRequest(APIS.describeGroups, 5, names(1, 32_767))).not.toThrow()
+  expect(() => readRequest(APIS.describeGroups, 5, names(1, 32_768))).toThrow(/32767 bytes in one text/)
+  expect(() => readRequest(APIS.describeGroups, 5, names(257, 32_767))).toThrow(/bytes in all its texts/)
+  const tagged = bytesOf(writer => {
+    writer.uvarint(10_001)
+    writer.bytes(new Uint8Array(2 * 10_001))
+  })
+  expect(() => readRequest(APIS.listGroups, 3, new Reader(tagged))).toThrow(/10000 tagged fields/)
 })
 
 test('an answer has to say whether it is an error', () => {

@@ -1,46 +1,54 @@
-/** Reads and writes messages by their descriptions. What follows from a version is worked out once. */
+/**
+ * Reads and writes messages by their descriptions. What follows from a version is worked out once. Lists are read and
+ * written in steps, and those of requests are compared with their limits before their items are made.
+ */
 import { type Api, type DraftOf, type Field, type Fields, initialOf, type MessageOf } from '../messages/fields.ts'
+import { itemsMaxOf, REQUEST_LIMITS } from '../messages/request-limits.ts'
 import { ProtocolError } from './protocol-error.ts'
 import type { Reader } from './reader.ts'
+import { finish, type Steps } from './steps.ts'
+import { type Dialect, noValue, readLength, type ValueCodec, valueCodec, writeLength } from './value-codec.ts'
 import { Writer } from './writer.ts'
 
-/** `D`: what may be given to write it. */
-interface Codec<T = unknown, D = T> {
-  read(reader: Reader): T
-  write(writer: Writer, value: D): void
+/** For a list, or a group that contains one. `D`: what may be given to write it. */
+interface SteppedCodec<T = unknown, D = T> {
+  readonly hasSteps: true
+  read(reader: Reader): Steps<T>
+  write(writer: Writer, value: D): Steps<void>
 }
 
-interface Dialect {
-  readonly version: number
-  /** Short lengths, and tagged fields at the end of each group. */
-  readonly isFlexible: boolean
-}
+type Codec = ValueCodec | SteppedCodec
 
-const utf8 = new TextEncoder()
-const cache = new WeakMap<Fields, Map<number, Codec>>()
+/** Items of lists in one step. */
+const STEP_ITEMS = 2_048
+/** A step also ends at each multiple of so many bytes of text that were read, or of bytes that were copied. */
+const STEP_BYTES = 262_144
 
-export function readRequest<Q extends Fields>(api: Api<Q>, version: number, reader: Reader): MessageOf<Q> {
+const cache = new WeakMap<Fields, Map<number, SteppedCodec>>()
+
+/** @throws ProtocolError, which is a LimitError for a request that contains too much */
+export function requestSteps<Q extends Fields>(api: Api<Q>, version: number, reader: Reader): Steps<MessageOf<Q>> {
   return codecOf(api, api.request, version).read(reader)
 }
 
 export function writeRequest<Q extends Fields>(api: Api<Q>, version: number, request: DraftOf<Q>, to: Writer): void {
-  codecOf(api, api.request, version).write(to, request)
+  finish(codecOf(api, api.request, version).write(to, request))
 }
 
 export function readAnswer<A extends Fields>(api: Api<Fields, A>, version: number, reader: Reader): MessageOf<A> {
-  return codecOf(api, api.answer, version).read(reader)
+  return finish(codecOf(api, api.answer, version).read(reader))
 }
 
-export function writeAnswer<A extends Fields>(
+export function answerSteps<A extends Fields>(
   api: Api<Fields, A>,
   version: number,
   answer: DraftOf<A>,
   to: Writer,
-): void {
-  codecOf(api, api.answer, version).write(to, answer)
+): Steps<void> {
+  return codecOf(api, api.answer, version).write(to, answer)
 }
 
-function codecOf<F extends Fields>(api: Api, fields: F, version: number): Codec<MessageOf<F>, DraftOf<F>> {
+function codecOf<F extends Fields>(api: Api, fields: F, version: number): SteppedCodec<MessageOf<F>, DraftOf<F>> {
   let versions = cache.get(fields)
   if (versions === undefined) {
     versions = new Map()
@@ -48,141 +56,152 @@ function codecOf<F extends Fields>(api: Api, fields: F, version: number): Codec<
   }
   let codec = versions.get(version)
   if (codec === undefined) {
-    codec = groupCodec(fields, { version, isFlexible: version >= api.flexibleSince })
+    const dialect = { version, isFlexible: version >= api.flexibleSince, isRequest: fields === api.request }
+    codec = steppedGroup(layoutOf(fields, dialect))
     versions.set(version, codec)
   }
-  return codec as Codec<MessageOf<F>, DraftOf<F>>
+  return codec as SteppedCodec<MessageOf<F>, DraftOf<F>>
 }
 
-interface Member {
+interface Member<C extends Codec = Codec> {
   readonly name: string
-  readonly codec: Codec
+  readonly codec: C
   readonly initial: unknown
   readonly tag: number
 }
 
-function groupCodec(fields: Fields, dialect: Dialect): Codec {
+/** The fields of a group that a version has. */
+interface Layout {
+  readonly plain: readonly Member[]
+  /** Undefined: the version has no tagged fields. */
+  readonly tagged: readonly Member[] | undefined
+  readonly initial: object
+}
+
+type Group = Record<string, unknown>
+
+function layoutOf(fields: Fields, dialect: Dialect): Layout {
   const { version, isFlexible } = dialect
   const present = Object.entries(fields).filter(([, { since, until }]) => version >= since && version <= until)
   const members = present.map(([name, field]): Member => {
-    return { name, codec: fieldCodec(field, dialect), initial: field.initial, tag: field.tag ?? -1 }
+    return { name, codec: fieldCodec(name, field, dialect), initial: field.initial, tag: field.tag ?? -1 }
   })
-  const plain = members.filter(({ tag }) => tag < 0)
-  const tagged = members.filter(({ tag }) => tag >= 0).sort((a, b) => a.tag - b.tag)
-  const initial = initialOf(fields)
   return {
+    plain: members.filter(({ tag }) => tag < 0),
+    tagged: isFlexible ? members.filter(({ tag }) => tag >= 0).sort((a, b) => a.tag - b.tag) : undefined,
+    initial: initialOf(fields),
+  }
+}
+
+function groupCodec(layout: Layout): Codec {
+  const { plain, tagged, initial } = layout
+  if (!plain.every((member): member is Member<ValueCodec> => !member.codec.hasSteps)) return steppedGroup(layout)
+  return {
+    hasSteps: false,
     read(reader) {
-      const group: Record<string, unknown> = { ...initial }
+      const group: Group = { ...initial }
       for (const { name, codec } of plain) group[name] = codec.read(reader)
-      if (isFlexible) readTagged(reader, tagged, group)
+      if (tagged !== undefined) readTagged(reader, tagged, group)
       return group
     },
     write(writer, value) {
-      const group = value as Readonly<Record<string, unknown>>
+      const group = value as Group
       for (const { name, codec, initial: unset } of plain) codec.write(writer, group[name] ?? unset)
-      if (isFlexible) writeTagged(writer, tagged, group)
+      if (tagged !== undefined) writeTagged(writer, tagged, group)
     },
   }
 }
 
+function steppedGroup({ plain, tagged, initial }: Layout): SteppedCodec {
+  return {
+    hasSteps: true,
+    *read(reader) {
+      const group: Group = { ...initial }
+      for (const { name, codec } of plain) group[name] = codec.hasSteps ? yield* codec.read(reader) : codec.read(reader)
+      if (tagged !== undefined) readTagged(reader, tagged, group)
+      return group
+    },
+    *write(writer, value) {
+      const group = value as Group
+      for (const { name, codec, initial: unset } of plain) {
+        if (codec.hasSteps) yield* codec.write(writer, group[name] ?? unset)
+        else codec.write(writer, group[name] ?? unset)
+      }
+      if (tagged !== undefined) writeTagged(writer, tagged, group)
+    },
+  }
+}
+
+/** For the head of a request, where none is known. */
+export function skipTagged(reader: Reader): void {
+  readTagged(reader, [], {})
+}
+
 /** Those that this version of Millrace does not know are left out. */
-function readTagged(reader: Reader, known: readonly Member[], group: Record<string, unknown>): void {
-  for (let left = reader.items(reader.uvarint()); left > 0; left--) {
+function readTagged(reader: Reader, known: readonly Member[], group: Group): void {
+  const count = reader.uvarint()
+  reader.announce('tagged fields', count, REQUEST_LIMITS.taggedFieldsMax)
+  for (let i = 0; i < count; i++) {
     const tag = reader.uvarint()
     const end = reader.uvarint() + reader.at
     const member = known.find(other => other.tag === tag)
-    if (member !== undefined) group[member.name] = member.codec.read(reader)
+    if (member !== undefined)
+      group[member.name] = member.codec.hasSteps ? finish(member.codec.read(reader)) : member.codec.read(reader)
     if (end < reader.at) throw new ProtocolError(`tagged field ${tag} is longer than it says`)
     reader.bytes(end - reader.at)
   }
 }
 
-function writeTagged(writer: Writer, known: readonly Member[], group: Readonly<Record<string, unknown>>): void {
+function writeTagged(writer: Writer, known: readonly Member[], group: Group): void {
   const set = known.filter(({ name }) => group[name] !== undefined)
   writer.uvarint(set.length)
   for (const { name, codec, tag } of set) {
     const own = new Writer()
-    codec.write(own, group[name])
+    if (codec.hasSteps) finish(codec.write(own, group[name]))
+    else codec.write(own, group[name])
     writer.uvarint(tag)
     writer.uvarint(own.length)
     for (const part of own.finish()) writer.bytes(part)
   }
 }
 
-function fieldCodec(field: Field<unknown>, dialect: Dialect): Codec {
+function fieldCodec(name: string, field: Field<unknown>, dialect: Dialect): Codec {
   const { type, item, fields, nullSince } = field
   const mayBeNull = dialect.version >= nullSince
-  if (type === 'group') return groupCodec(fields!, dialect)
-  if (type === 'list') return listCodec(fieldCodec(item!, dialect), mayBeNull, dialect)
-  if (type === 'text' || type === 'bytes') return lengthCodec(type, mayBeNull, dialect) as Codec
-  return SCALARS[type] as Codec
+  if (type === 'group') return groupCodec(layoutOf(fields!, dialect))
+  if (type === 'list') return listCodec(name, fieldCodec(name, item!, dialect), mayBeNull, dialect)
+  return valueCodec(type, mayBeNull, dialect)
 }
 
-const SCALARS: Readonly<Record<'bool' | 'int8' | 'int16' | 'int32' | 'int64' | 'uuid', Codec<never>>> = {
-  bool: {
-    read: reader => (reader.int8() !== 0) as never,
-    write: (writer, value) => writer.int8(value ? 1 : 0),
-  },
-  int8: { read: reader => reader.int8() as never, write: (writer, value) => writer.int8(value) },
-  int16: { read: reader => reader.int16() as never, write: (writer, value) => writer.int16(value) },
-  int32: { read: reader => reader.int32() as never, write: (writer, value) => writer.int32(value) },
-  int64: { read: reader => reader.int64() as never, write: (writer, value) => writer.int64(value) },
-  uuid: {
-    read: reader => Buffer.from(reader.bytes(16)).toString('hex') as never,
-    write: (writer, value) => writer.bytes(Buffer.from(value, 'hex')),
-  },
-}
-
-/** Lengths are short and one more than they say in flexible versions, where 0 is null; elsewhere that is −1. */
-function readLength(reader: Reader, isFlexible: boolean, isShort: boolean): number {
-  if (isFlexible) return reader.uvarint() - 1
-  return isShort ? reader.int16() : reader.int32()
-}
-
-function writeLength(writer: Writer, length: number, isFlexible: boolean, isShort: boolean): void {
-  if (isFlexible) writer.uvarint(length + 1)
-  else if (isShort) writer.int16(length)
-  else writer.int32(length)
-}
-
-function listCodec(item: Codec, mayBeNull: boolean, { isFlexible }: Dialect): Codec {
+function listCodec(name: string, item: Codec, mayBeNull: boolean, { isFlexible, isRequest }: Dialect): SteppedCodec {
+  const itemsMax = isRequest ? itemsMaxOf(name) : Number.POSITIVE_INFINITY
   return {
-    read(reader) {
+    hasSteps: true,
+    *read(reader) {
       const count = readLength(reader, isFlexible, false)
       if (count < 0) return noValue(mayBeNull, [])
-      const items = new Array<unknown>(reader.items(count))
-      for (let i = 0; i < count; i++) items[i] = item.read(reader)
+      reader.announce(name, count, itemsMax)
+      const items: unknown[] = []
+      for (let i = 0; i < count; i++) {
+        const before = reader.textBytes
+        items.push(item.hasSteps ? yield* item.read(reader) : item.read(reader))
+        if (endsStep(++reader.items, before, reader.textBytes)) yield
+      }
       return items
     },
-    write(writer, value) {
+    *write(writer, value) {
       const items = value as readonly unknown[] | null
       writeLength(writer, items?.length ?? (mayBeNull ? -1 : 0), isFlexible, false)
-      for (const one of items ?? []) item.write(writer, one)
+      for (const one of items ?? []) {
+        const before = writer.copiedLength
+        if (item.hasSteps) yield* item.write(writer, one)
+        else item.write(writer, one)
+        if (endsStep(++writer.items, before, writer.copiedLength)) yield
+      }
     },
   }
 }
 
-function lengthCodec(
-  type: 'text' | 'bytes',
-  mayBeNull: boolean,
-  { isFlexible }: Dialect,
-): Codec<string | Uint8Array | null> {
-  const isText = type === 'text'
-  return {
-    read(reader) {
-      const length = readLength(reader, isFlexible, isText)
-      if (length < 0) return noValue(mayBeNull, isText ? '' : new Uint8Array(0))
-      return isText ? reader.text(length) : reader.bytes(length)
-    },
-    write(writer, value) {
-      const written = typeof value === 'string' ? utf8.encode(value) : value
-      writeLength(writer, written?.length ?? (mayBeNull ? -1 : 0), isFlexible, isText)
-      if (written !== null) writer.bytes(written)
-    },
-  }
-}
-
-/** Clients say null for nothing in places where the protocol does not have it. */
-function noValue<T>(mayBeNull: boolean, empty: T): T | null {
-  return mayBeNull ? null : empty
+function endsStep(items: number, bytesBefore: number, bytes: number): boolean {
+  return items % STEP_ITEMS === 0 || Math.floor(bytesBefore / STEP_BYTES) !== Math.floor(bytes / STEP_BYTES)
 }

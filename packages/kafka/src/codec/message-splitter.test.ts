@@ -14,11 +14,13 @@ test('messages come out whole, however the connection cuts them', () => {
   fc.assert(
     fc.property(messages, fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 1 }), (sent, cuts) => {
       const bytes = Buffer.concat(sent.map(withLength))
-      const splitter = new MessageSplitter(() => 40)
+      const splitter = new MessageSplitter()
       const received: string[] = []
       for (let at = 0, i = 0; at < bytes.length; i++) {
         const to = at + cuts[i % cuts.length]!
-        for (const message of splitter.push(bytes.subarray(at, to))) received.push(Buffer.from(message).toString('hex'))
+        splitter.add(bytes.subarray(at, to))
+        for (let message = splitter.take(); message !== undefined; message = splitter.take())
+          received.push(Buffer.from(message).toString('hex'))
         at = to
       }
       expect(received).toEqual(sent.map(message => Buffer.from(message).toString('hex')))
@@ -26,8 +28,13 @@ test('messages come out whole, however the connection cuts them', () => {
   )
 })
 
-test.each([41, -1, 0x7fff_ffff])('a length of %s is refused before the message has come', length => {
-  const head = Buffer.alloc(4)
-  head.writeInt32BE(length)
-  expect(() => [...new MessageSplitter(() => 40).push(head)]).toThrow(ProtocolError)
+test('a length is known before the message has come, and a negative one is refused', () => {
+  const lengthOf = (hex: string): number | undefined => {
+    const splitter = new MessageSplitter()
+    splitter.add(Buffer.from(hex, 'hex'))
+    return splitter.nextLength()
+  }
+  expect(lengthOf('7fffff')).toBeUndefined()
+  expect(lengthOf('7fffffff')).toBe(0x7fff_ffff)
+  expect(() => lengthOf('ffffffff')).toThrow(ProtocolError)
 })

@@ -5,3 +5,11 @@ export class ProtocolError extends Error {
     this.name = 'ProtocolError'
   }
 }
+
+/** A request contains more than is allowed. Its head was read, so it can be answered. */
+export class LimitError extends ProtocolError {
+  constructor(what: string, max: number) {
+    super(`a request may have at most ${max} ${what}`)
+    this.name = 'LimitError'
+  }
+}

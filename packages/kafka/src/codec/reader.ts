@@ -1,14 +1,16 @@
 /** Reads values as the protocol writes them. Every length is compared with what is there before memory is taken. */
-import { ProtocolError } from './protocol-error.ts'
+import { LimitError, ProtocolError } from './protocol-error.ts'
 
-/** Items of all lists of one message. Each takes more memory than it has bytes. */
-const ITEMS_MAX = 1_000_000
 const TWO_32 = 0x1_0000_0000
 
 export class Reader {
   at = 0
+  /** Items of lists that were read. */
+  items = 0
+  /** Of the texts that were read. */
+  textBytes = 0
   readonly #bytes: Buffer
-  #itemsLeft = ITEMS_MAX
+  #counts: Map<string, number> | undefined
 
   /** @param bytes must not change while values are in use: those of bytes are views */
   constructor(bytes: Uint8Array) {
@@ -58,15 +60,22 @@ export class Reader {
 
   text(length: number): string {
     const from = this.#take(length)
+    this.textBytes += length
     return this.#bytes.toString('utf8', from, from + length)
   }
 
-  /** Counts the items of a list before they are read. */
-  items(count: number): number {
-    if (count > this.left || count > this.#itemsLeft)
-      throw new ProtocolError(`a list of ${count} items is longer than the message, or than allowed`)
-    this.#itemsLeft -= Math.max(0, count)
-    return count
+  /**
+   * Counts the items of a list before they are read.
+   *
+   * @param max of all lists of this name in the message
+   */
+  announce(name: string, count: number, max: number): void {
+    if (count === 0) return
+    if (count > this.left) throw new ProtocolError(`a list of ${count} ${name} is longer than the message`)
+    this.#counts ??= new Map()
+    const total = (this.#counts.get(name) ?? 0) + count
+    if (total > max) throw new LimitError(name, max)
+    this.#counts.set(name, total)
   }
 
   #number(bytesMax: number): number {

@@ -3,14 +3,19 @@
 const FIRST_BYTES = 256
 /** Longer ones are parts of their own, unless there is room for them. */
 const COPIED_BYTES_MAX = 4_096
+/** A buffer of this size is not copied to a larger one, but becomes a part. */
+const PART_BYTES = 262_144
 const TWO_32 = 0x1_0000_0000
 const NUMBER_BYTES_MAX = 10
 
 export class Writer {
+  /** Items of lists that were written. */
+  items = 0
   readonly #parts: Uint8Array[] = []
   #buffer: Buffer
   #at = 0
   #partsLength = 0
+  #notCopied = 0
 
   /** @param bytes that are expected; more is no error */
   constructor(bytes: number = FIRST_BYTES) {
@@ -21,6 +26,11 @@ export class Writer {
   /** Bytes so far. */
   get length(): number {
     return this.#partsLength + this.#at
+  }
+
+  /** Without the large bytes, which take no time. */
+  get copiedLength(): number {
+    return this.length - this.#notCopied
   }
 
   /** The message. Nothing may be written afterwards. */
@@ -67,6 +77,7 @@ export class Writer {
       this.#endPart()
       this.#parts.push(value)
       this.#partsLength += value.length
+      this.#notCopied += value.length
       return
     }
     this.#room(value.length).set(value, this.#at)
@@ -75,6 +86,7 @@ export class Writer {
 
   #room(bytes: number): Buffer {
     if (this.#at + bytes <= this.#buffer.length) return this.#buffer
+    if (this.#at >= PART_BYTES) this.#endPart()
     const larger = Buffer.allocUnsafe(Math.max(this.#buffer.length * 2, this.#at + bytes))
     larger.set(this.#buffer.subarray(0, this.#at))
     this.#buffer = larger

@@ -1,5 +1,8 @@
 /** A client that knows the protocol and nothing else, for tests of the other end. */
 import type { Duplex } from 'node:stream'
+import { crc32c } from '../batch/crc32c.ts'
+import { encodeBatch, type KafkaRecord } from '../batch/record-batch.ts'
+import { COMPRESSIONS, type Compression } from '../batch/unpack.ts'
 import { readAnswer, writeRequest } from '../codec/message-codec.ts'
 import { MessageSplitter } from '../codec/message-splitter.ts'
 import { Reader } from '../codec/reader.ts'
@@ -7,11 +10,9 @@ import { Writer } from '../codec/writer.ts'
 import type { Api, DraftOf, Fields, MessageOf } from '../messages/fields.ts'
 import { APIS } from '../messages/index.ts'
 
-const ANSWER_BYTES_MAX = 16 * 1_048_576
-
 export class ProtocolClient {
   readonly #connection: Duplex
-  readonly #splitter = new MessageSplitter(() => ANSWER_BYTES_MAX)
+  readonly #splitter = new MessageSplitter()
   /** The oldest first: answers come in the order of the requests. */
   readonly #waiting: PromiseWithResolvers<Uint8Array>[] = []
   #isClosed = false
@@ -19,7 +20,9 @@ export class ProtocolClient {
   constructor(connection: Duplex) {
     this.#connection = connection
     connection.on('data', bytes => {
-      for (const message of this.#splitter.push(bytes)) this.#waiting.shift()!.resolve(message)
+      this.#splitter.add(bytes)
+      for (let message = this.#splitter.take(); message !== undefined; message = this.#splitter.take())
+        this.#waiting.shift()!.resolve(message)
     })
     connection.on('error', () => undefined)
     connection.once('close', () => {
@@ -58,4 +61,18 @@ export class ProtocolClient {
     length.writeInt32BE(writer.length)
     this.#connection.write(Buffer.concat([length, ...writer.finish()]))
   }
+}
+
+/** A batch whose records are compressed by `pack`. record-batch.ts shows the places of the numbers. */
+export function packedBatch(
+  records: readonly KafkaRecord[],
+  compression: Compression,
+  pack: (bytes: Uint8Array) => Uint8Array,
+): Uint8Array {
+  const plain = encodeBatch(0, records)
+  const batch = Buffer.concat([plain.subarray(0, 61), pack(plain.subarray(61))])
+  batch.writeInt32BE(batch.length - 12, 8)
+  batch.writeInt16BE(COMPRESSIONS.indexOf(compression), 21)
+  batch.writeUInt32BE(crc32c(batch.subarray(21)), 17)
+  return batch
 }

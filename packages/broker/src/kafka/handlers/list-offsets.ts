@@ -1,46 +1,97 @@
 /** Where a partition begins and ends, and the first record from a time on. */
-import { type APIS, KafkaError } from '@millrace/kafka'
-import { framePayload, nextOffsetAfter, recordSetIndex } from '@millrace/record'
+import { type APIS, KafkaError, type MessageOf } from '@millrace/kafka'
+import { Permission } from '@millrace/proto'
+import { framePayload, MillraceError, nextOffsetAfter, recordSetIndex } from '@millrace/record'
 import type { Partition } from '@millrace/topics'
 import { confirmLeadership } from '../../read/leader-confirmation.ts'
+import { Effort, ITEM_COST_BYTES } from '../effort.ts'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
-import { errorAnswer } from '../kafka-error.ts'
-import { readablePartition } from '../readable-partition.ts'
+import { errorAnswer, KafkaRefusal } from '../kafka-error.ts'
+import { NamedTopics } from './named-topics.ts'
 
 interface Found {
   readonly offset: number
   readonly timestamp: number
 }
 
-export const listOffsets: HandlerOf<typeof APIS.listOffsets> = async (call, { topics }) => {
-  const find = async (name: string, index: number, timestamp: number) => {
-    try {
-      return { partitionIndex: index, errorCode: KafkaError.NONE, ...(await offsetOf(call, name, index, timestamp)) }
-    } catch (error) {
-      return { partitionIndex: index, errorCode: errorAnswer(error).errorCode }
-    }
-  }
-  return {
-    topics: await Promise.all(
-      topics.map(async ({ name, partitions }) => ({
-        name,
-        partitions: await Promise.all(
-          partitions.map(({ partitionIndex, timestamp }) => find(name, partitionIndex, timestamp)),
-        ),
-      })),
-    ),
-  }
+type Asked = MessageOf<typeof APIS.listOffsets.request>['topics'][number]['partitions'][number]
+
+interface PartitionAnswer extends Partial<Found> {
+  readonly partitionIndex: number
+  errorCode: KafkaError
+}
+
+interface Question {
+  readonly timestamp: number
+  readonly answer: PartitionAnswer
+  /** Resolves when the leadership is confirmed, or the answer has an error. */
+  readonly confirmed: Promise<void>
 }
 
 const END = -1
 const BEGINNING = -2
+const ROOM_WAIT_MS = 5_000
+/** To confirm the leadership of a partition, all replicas of the node are looked through. */
+const CONFIRM_COST_BYTES = 16 * ITEM_COST_BYTES
+const REPEATED = new KafkaRefusal(KafkaError.INVALID_REQUEST, 'the request names a partition twice')
 
-async function offsetOf(call: KafkaCall, name: string, index: number, timestamp: number): Promise<Found> {
-  const partition = await readablePartition(call, name, index)
-  await confirmLeadership(call.node.context.topics, partition)
-  if (timestamp === END) return { offset: partition.highWatermark, timestamp: -1 }
-  if (timestamp === BEGINNING) return { offset: partition.logStartOffset, timestamp: -1 }
-  return await firstSince(partition, timestamp)
+/** Leaderships are confirmed together, and logs are searched one after the other. */
+export const listOffsets: HandlerOf<typeof APIS.listOffsets> = async (call, request) => {
+  const named = new NamedTopics(call, Permission.READ)
+  const effort = new Effort()
+  const questions = new Map<Partition, Question>()
+  const ask = async (name: string, { partitionIndex, timestamp }: Asked): Promise<PartitionAnswer> => {
+    const answer: PartitionAnswer = { partitionIndex, errorCode: KafkaError.NONE }
+    try {
+      const partition = await named.partition(name, partitionIndex)
+      if (questions.has(partition)) throw REPEATED
+      const confirmed = confirmLeadership(call.node.context.topics, partition).catch(error => fail(answer, error))
+      questions.set(partition, { timestamp, answer, confirmed })
+      await effort.spend(CONFIRM_COST_BYTES)
+    } catch (error) {
+      fail(answer, error)
+    }
+    await effort.spend(ITEM_COST_BYTES)
+    return answer
+  }
+  const topics = []
+  for (const { name, partitions } of request.topics) {
+    const answers: PartitionAnswer[] = []
+    for (const asked of partitions) answers.push(await ask(name, asked))
+    topics.push({ name, partitions: answers })
+    await effort.spend(ITEM_COST_BYTES + name.length)
+  }
+  await findOffsets(call, questions, effort)
+  call.access.require(Permission.KNOWN)
+  return { topics }
+}
+
+function fail(answer: PartitionAnswer, error: unknown): void {
+  answer.errorCode = errorAnswer(error).errorCode
+}
+
+async function findOffsets(
+  { room, signal }: KafkaCall,
+  questions: ReadonlyMap<Partition, Question>,
+  effort: Effort,
+): Promise<void> {
+  let hasRoom: boolean | undefined
+  const find = async (partition: Partition, timestamp: number): Promise<Found> => {
+    if (timestamp === END) return { offset: partition.highWatermark, timestamp: -1 }
+    if (timestamp === BEGINNING) return { offset: partition.logStartOffset, timestamp: -1 }
+    hasRoom ??= (await room?.forAnswer(0, PIECE_BYTES, { ms: ROOM_WAIT_MS, signal })) ?? true
+    if (!hasRoom || signal.aborted) throw new MillraceError('THROTTLED', 'the caller has no room for a search')
+    return await firstSince(partition, timestamp, effort)
+  }
+  for (const [partition, { timestamp, answer, confirmed }] of questions) {
+    await confirmed
+    try {
+      if (answer.errorCode === KafkaError.NONE) Object.assign(answer, await find(partition, timestamp))
+    } catch (error) {
+      fail(answer, error)
+    }
+    await effort.spend(ITEM_COST_BYTES)
+  }
 }
 
 /** The log is in the order of the leaders' times, and records have those of their producers, which may be behind. */
@@ -50,7 +101,7 @@ const SEARCH_BYTES_MAX = 64 * 1_048_576
 const PIECE_BYTES = 1_048_576
 
 /** @returns −1 where there is none */
-async function firstSince(partition: Partition, timeMs: number): Promise<Found> {
+async function firstSince(partition: Partition, timeMs: number, effort: Effort): Promise<Found> {
   let offset = await partition.offsetAtTime(Math.max(0, timeMs - BEHIND_MS))
   for (let bytes = 0; offset < partition.highWatermark; ) {
     const { frames } = await partition.read(offset, PIECE_BYTES)
@@ -63,6 +114,7 @@ async function firstSince(partition: Partition, timeMs: number): Promise<Found> 
       }
       bytes += frame.bytes.length
       offset = nextOffsetAfter(frame.header)
+      await effort.spend(ITEM_COST_BYTES + 8 * set.count)
     }
   }
   return { offset: -1, timestamp: -1 }

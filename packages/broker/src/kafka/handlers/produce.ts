@@ -1,101 +1,182 @@
 /** Appends records. The node must lead their partition. Every append waits for a majority, whatever the client asks for. */
 import { type APIS, type DraftOf, KafkaError, type MessageOf } from '@millrace/kafka'
 import { Permission } from '@millrace/proto'
-import { MillraceError } from '@millrace/record'
-import { clearTimeout, setTimeout, wallMs } from '@millrace/record/real-timers'
-import type { AppendBatch, Appended, Partition } from '@millrace/topics'
+import { Condition, MillraceError } from '@millrace/record'
+import { clearTimeout, performance, setTimeout, wallMs } from '@millrace/record/real-timers'
+import type { AppendBatch, Partition } from '@millrace/topics'
+import type { Hold } from '../../access/allowance.ts'
 import { appendCounted } from '../../append/partition-append.ts'
-import { ledPartition } from '../../catalogue/led-partition.ts'
+import { Effort, ITEM_COST_BYTES } from '../effort.ts'
 import { ConnectionEnd, type HandlerOf, type KafkaCall } from '../kafka-call.ts'
-import { errorAnswer, KafkaRefusal } from '../kafka-error.ts'
-import { appendBatchOf } from '../record-conversion.ts'
+import { type ErrorAnswer, errorAnswer, KafkaRefusal } from '../kafka-error.ts'
+import { appendBatchOf, conversionBytes, receivedBatch } from '../record-conversion.ts'
+import { NamedTopics } from './named-topics.ts'
 
 type Request = MessageOf<typeof APIS.produce.request>
 type Answer = DraftOf<typeof APIS.produce.answer>
 type PartitionAnswer = NonNullable<NonNullable<Answer['responses']>[number]['partitionResponses']>[number]
 type PartitionData = Request['topicData'][number]['partitionData'][number]
 
-export const produce: HandlerOf<typeof APIS.produce> = async (call, request) => {
-  const { acks, topicData } = request
-  const responses = await Promise.all(
-    topicData.map(async ({ name, partitionData }) => {
-      const answers = partitionData.map(data => append(call, request, name, data))
-      return { name, partitionResponses: await Promise.all(answers) }
-    }),
-  )
-  if (acks !== 0) return { responses }
-  // Otherwise the client would never look for another leader.
-  const failed = responses
-    .flatMap(({ partitionResponses }) => partitionResponses)
-    .find(({ errorCode }) => errorCode !== KafkaError.NONE)
-  if (failed !== undefined) throw new ConnectionEnd(`an append with acks=0 has failed: ${failed.errorMessage}`)
-  return undefined
-}
+/** Where a client names no time. */
+const TIMEOUT_MS = 30_000
+/** Further errors of a request have their code only. */
+const MESSAGES_MAX = 100
+const MESSAGE_CHARACTERS_MAX = 1_000
+/** What an append takes while it waits for its commit, besides its records. */
+const APPEND_BYTES = 1_024
+/** A batch that is refused may have been unpacked first. */
+const UNPACK_COST_BYTES = 65_536
 
-/** Must be called in the order of the requests: batches of a connection are proposed in that order. */
-async function append(
-  call: KafkaCall,
-  { transactionalId, acks, timeoutMs }: Request,
-  topic: string,
-  { index, records }: PartitionData,
-): Promise<PartitionAnswer> {
-  const turn = call.turns.take(`${topic}/${index}`)
+/** The batches of a connection are unpacked and proposed one after the other, and wait for their commits together. */
+export const produce: HandlerOf<typeof APIS.produce> = async (call, request) => {
+  const appends = new Appends(call, request)
+  const turn = call.turns.take('produce')
   try {
-    if (transactionalId !== null)
-      throw new KafkaRefusal(KafkaError.INVALID_REQUEST, 'transactions are not supported; use an idempotent producer')
-    if (records === null) throw new KafkaRefusal(KafkaError.INVALID_RECORD, 'there are no records')
-    const { context } = call.node
-    call.access.require(Permission.APPEND, topic)
-    if (call.access.isLimited) await waitForLimits(call, acks, timeoutMs)
-    call.access.count(records.length)
-    const partition = await ledPartition(context, topic, index)
-    // Also without a producer id: headers without a value, and times that are far apart, are new to older nodes.
-    context.topics.consumers.assertKafka()
-    const batch = await appendBatchOf(records, wallMs())
     await turn.before
-    const stored = propose(call, partition, batch, timeoutMs)
-    turn.end()
-    const { baseOffset } = await stored
-    return { index, errorCode: KafkaError.NONE, baseOffset, logStartOffset: partition.logStartOffset }
-  } catch (error) {
-    return { index, baseOffset: -1, ...errorAnswer(error) }
+    await appends.proposeAll()
   } finally {
     turn.end()
   }
+  await appends.untilAnswered()
+  const { responses, firstError } = appends
+  if (request.acks !== 0) return { responses }
+  // Otherwise the client would never look for another leader.
+  if (firstError !== undefined) throw new ConnectionEnd(`an append with acks=0 has failed: ${firstError.errorMessage}`)
+  return undefined
 }
 
-/** Where a client names no time. */
-const TIMEOUT_MS = 30_000
+type Reply = (answer: PartitionAnswer) => void
 
-/** @throws MillraceError THROTTLED while the client still listens, so that it does not send again what is stored later */
-async function waitForLimits({ access, node, signal }: KafkaCall, acks: number, timeoutMs: number): Promise<void> {
-  // Without an answer nobody sends it again, and its sender may have gone.
-  const isAllowed =
-    acks === 0
-      ? await access.waitForLimits(Number.POSITIVE_INFINITY, node.context.stopping)
-      : await access.waitForLimits((timeoutMs > 0 ? timeoutMs : TIMEOUT_MS) / 2, signal)
-  if (!isAllowed) throw new MillraceError('THROTTLED', `identity ${access.identity} has reached its limit on this node`)
-}
+/** The appends of one request. */
+class Appends {
+  readonly responses: { readonly name: string; readonly partitionResponses: PartitionAnswer[] }[] = []
+  firstError: ErrorAnswer | undefined
+  readonly #call: KafkaCall
+  readonly #request: Request
+  readonly #topics: NamedTopics
+  readonly #effort: Effort
+  readonly #timeoutMs: number
+  /** Waits end while the client still listens, so that it does not send again what is stored later. */
+  readonly #waitsUntilMs: number
+  readonly #changed = new Condition()
+  /** After one batch had no room the others are refused, too: they must not pass it. */
+  #throttled: unknown
+  #unanswered = 0
+  #errors = 0
 
-/** Proposes the batch at once. */
-function propose(
-  { node: { context } }: KafkaCall,
-  partition: Partition,
-  batch: AppendBatch,
-  timeoutMs: number,
-): Promise<Appended> {
-  return new Promise((resolve, reject) => {
-    const late = (): void => reject(new MillraceError('APPEND_TIMEOUT', 'no commit within the time limit'))
-    const timer = setTimeout(late, timeoutMs > 0 ? timeoutMs : TIMEOUT_MS)
-    appendCounted(context, partition, batch, {
-      stored: place => {
-        clearTimeout(timer)
-        resolve(place)
-      },
-      failed: error => {
-        clearTimeout(timer)
-        reject(error)
-      },
+  constructor(call: KafkaCall, request: Request) {
+    this.#call = call
+    this.#request = request
+    this.#topics = new NamedTopics(call, Permission.APPEND)
+    this.#effort = call.effort ?? new Effort()
+    this.#timeoutMs = request.timeoutMs > 0 ? request.timeoutMs : TIMEOUT_MS
+    this.#waitsUntilMs = performance.now() + this.#timeoutMs / 2
+  }
+
+  async proposeAll(): Promise<void> {
+    if (this.#call.access.isLimited) await this.#waitForLimits()
+    for (const { name, partitionData } of this.#request.topicData) {
+      const partitionResponses = new Array<PartitionAnswer>(partitionData.length)
+      this.responses.push({ name, partitionResponses })
+      for (const [at, data] of partitionData.entries()) {
+        this.#unanswered++
+        await this.#append(name, data, answer => {
+          if (partitionResponses[at] !== undefined) return
+          partitionResponses[at] = answer
+          if (--this.#unanswered === 0) this.#changed.notify()
+        })
+        await this.#effort.spend(ITEM_COST_BYTES)
+      }
+      await this.#effort.spend(ITEM_COST_BYTES + name.length)
+    }
+  }
+
+  untilAnswered(): Promise<unknown> | undefined {
+    return this.#unanswered === 0 ? undefined : this.#changed.until(() => this.#unanswered === 0)
+  }
+
+  /** Without an answer nobody sends a batch again, and its sender may have gone. */
+  get #waitLimits(): { readonly ms?: number; readonly signal: AbortSignal } {
+    const { node, signal } = this.#call
+    if (this.#request.acks === 0) return { signal: node.context.stopping }
+    return { ms: Math.max(0, this.#waitsUntilMs - performance.now()), signal }
+  }
+
+  async #waitForLimits(): Promise<void> {
+    const { access } = this.#call
+    const { ms = Number.POSITIVE_INFINITY, signal } = this.#waitLimits
+    try {
+      if (await access.waitForLimits(ms, signal)) return
+      this.#throttled = new MillraceError('THROTTLED', `identity ${access.identity} has reached its limit on this node`)
+    } catch (error) {
+      this.#throttled = error
+    }
+  }
+
+  /** Resolves when the batch is proposed or refused. */
+  async #append(topic: string, { index, records }: PartitionData, reply: Reply): Promise<void> {
+    const { access, node } = this.#call
+    let hold: Hold | undefined
+    try {
+      if (this.#request.transactionalId !== null) throw NO_TRANSACTIONS
+      if (records === null) throw NO_RECORDS
+      const partition = await this.#topics.partition(topic, index)
+      if (partition.halt !== undefined) throw partition.halt.error
+      if (this.#throttled !== undefined) throw this.#throttled
+      access.count(records.length)
+      // Also without a producer id: headers without a value, and times that are far apart, are new to older nodes.
+      node.context.topics.consumers.assertKafka()
+      const received = receivedBatch(records)
+      hold = await this.#hold(conversionBytes(received))
+      const batch = await appendBatchOf(received, wallMs(), this.#effort)
+      hold?.resize(APPEND_BYTES + batch.payload.length)
+      // The token may have been revoked during a wait.
+      this.#topics.require(topic)
+      this.#propose(partition, batch, hold, reply)
+    } catch (error) {
+      reply(this.#refusal(index, error))
+      hold?.release()
+      await this.#effort.spend(hold === undefined ? (records?.length ?? 0) : UNPACK_COST_BYTES)
+    }
+  }
+
+  async #hold(bytes: number): Promise<Hold | undefined> {
+    try {
+      return await this.#call.room?.forBatch(bytes, this.#waitLimits)
+    } catch (error) {
+      this.#throttled = error
+      throw error
+    }
+  }
+
+  /** The batch counts as long as the partition has it, which may be longer than the client waits. */
+  #propose(partition: Partition, batch: AppendBatch, hold: Hold | undefined, reply: Reply): void {
+    const index = partition.partition
+    const late = (): void => reply(this.#refusal(index, LATE))
+    const timer = setTimeout(late, this.#timeoutMs)
+    const end = (answer: PartitionAnswer): void => {
+      clearTimeout(timer)
+      hold?.release()
+      reply(answer)
+    }
+    appendCounted(this.#call.node.context, partition, batch, {
+      stored: ({ baseOffset }) =>
+        end({ index, errorCode: KafkaError.NONE, baseOffset, logStartOffset: partition.logStartOffset }),
+      failed: error => end(this.#refusal(index, error)),
     })
-  })
+  }
+
+  #refusal(index: number, error: unknown): PartitionAnswer {
+    const answer = errorAnswer(error)
+    this.firstError ??= answer
+    const errorMessage = ++this.#errors > MESSAGES_MAX ? null : answer.errorMessage.slice(0, MESSAGE_CHARACTERS_MAX)
+    return { index, baseOffset: -1, errorCode: answer.errorCode, errorMessage }
+  }
 }
+
+const NO_TRANSACTIONS = new KafkaRefusal(
+  KafkaError.INVALID_REQUEST,
+  'transactions are not supported; use an idempotent producer',
+)
+const NO_RECORDS = new KafkaRefusal(KafkaError.INVALID_RECORD, 'there are no records')
+const LATE = new KafkaRefusal(KafkaError.REQUEST_TIMED_OUT, 'no commit within the time limit')

@@ -10,6 +10,13 @@ export function topicUuid({ clusterId }: Pick<Context, 'clusterId'>, id: number 
   return clusterId.replaceAll('-', '').slice(0, HALF_DIGITS) + id.toString(16).padStart(HALF_DIGITS, '0')
 }
 
+/** The number of the topic; −1 for an id of another cluster. */
+export function topicIdIn(context: Pick<Context, 'clusterId'>, uuid: string): number {
+  const id = Number.parseInt(uuid.slice(HALF_DIGITS), 16)
+  return topicUuid(context, id) === uuid ? id : -1
+}
+
 export function topicWithUuid(context: Context, uuid: string): TopicInfo | undefined {
-  return context.topics.list().find(({ id }) => topicUuid(context, id) === uuid)
+  const wanted = topicIdIn(context, uuid)
+  return context.topics.list().find(({ id }) => id === wanted)
 }

@@ -1,0 +1,27 @@
+/** Work that yields about every millisecond, so that whoever drives it can let others have a turn. */
+export type Steps<T> = Generator<void, T, void>
+
+/** Does all the steps at once. */
+export function finish<T>(steps: Steps<T>): T {
+  for (;;) {
+    const step = steps.next()
+    if (step.done === true) return step.value
+  }
+}
+
+/** Called between two steps. The work goes on when the promise is fulfilled, or at once if there is none. */
+export type Pause = () => Promise<void> | undefined
+
+/** @returns no promise for work of one step */
+export function inSteps<T>(steps: Steps<T>, pause: Pause): T | Promise<T> {
+  const first = steps.next()
+  return first.done === true ? first.value : laterSteps(steps, pause)
+}
+
+async function laterSteps<T>(steps: Steps<T>, pause: Pause): Promise<T> {
+  for (;;) {
+    await pause()
+    const step = steps.next()
+    if (step.done === true) return step.value
+  }
+}
