@@ -48,6 +48,16 @@ export class EnvelopeReader {
     return this.#headerLength > 0
   }
 
+  /** The length of the message that has begun to arrive. */
+  get pendingBytes(): number {
+    return this.#message?.length ?? 0
+  }
+
+  /** Frees the message that has begun to arrive. The reader must not be used afterwards. */
+  discard(): void {
+    this.#message = null
+  }
+
   /**
    * Parses the next chunk, and passes completed envelopes to `take`.
    *

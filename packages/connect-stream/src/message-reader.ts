@@ -14,6 +14,16 @@ export interface MessageReaderOptions {
   readonly aheadBytesMax: number
   /** Free bytes before and after each message that is assembled from several chunks. Default: none. */
   readonly room?: { readonly before: number; readonly behind: number }
+  /** Is told what the reader holds whenever that changes. If it throws, the reader ends with that error. */
+  readonly onHeld?: (held: HeldMessages) => void
+}
+
+export interface HeldMessages {
+  /** Of messages that were not taken, including the whole length of one that has begun to arrive. */
+  readonly bytes: number
+  readonly isIncomplete: boolean
+  /** The stream buffers what arrives meanwhile, up to its window. */
+  readonly isPaused: boolean
 }
 
 /** The sender ended the stream within a message. */
@@ -28,6 +38,7 @@ export class MessageReader implements AsyncIterable<Envelope>, AsyncIterator<Env
   readonly #stream: Http2Stream
   readonly #aheadBytesMax: number
   readonly #envelopes: EnvelopeReader
+  readonly #onHeld: MessageReaderOptions['onHeld']
   readonly #ahead: Envelope[] = []
   readonly #keep = (envelope: Envelope): void => this.#offer(envelope)
   #aheadBytes = 0
@@ -39,6 +50,7 @@ export class MessageReader implements AsyncIterable<Envelope>, AsyncIterator<Env
   constructor(stream: Http2Stream, options: MessageReaderOptions) {
     this.#stream = stream
     this.#aheadBytesMax = options.aheadBytesMax
+    this.#onHeld = options.onHeld
     const { before, behind } = options.room ?? { before: 0, behind: 0 }
     this.#envelopes = new EnvelopeReader(options.messageBytesMax, bytes =>
       Buffer.allocUnsafeSlow(before + bytes + behind).subarray(before, before + bytes),
@@ -65,6 +77,7 @@ export class MessageReader implements AsyncIterable<Envelope>, AsyncIterator<Env
         this.#paused = false
         this.#stream.resume()
       }
+      this.#report()
       return Promise.resolve({ done: false, value: envelope })
     }
     if (this.#error !== null) return Promise.reject(this.#error)
@@ -76,8 +89,10 @@ export class MessageReader implements AsyncIterable<Envelope>, AsyncIterator<Env
   /** Discards all further messages. */
   return(): Promise<IteratorResult<Envelope>> {
     this.#ahead.length = 0
+    this.#aheadBytes = 0
     this.#end(null)
     this.#stream.resume()
+    this.#report()
     return Promise.resolve({ done: true, value: undefined })
   }
 
@@ -92,6 +107,22 @@ export class MessageReader implements AsyncIterable<Envelope>, AsyncIterator<Env
     if (this.#aheadBytes >= this.#aheadBytesMax && !this.#paused) {
       this.#paused = true
       this.#stream.pause()
+    }
+    this.#report()
+  }
+
+  #report(): void {
+    if (this.#onHeld === undefined) return
+    const isPaused = this.#paused && !this.#ended
+    const isIncomplete = this.#envelopes.inside && !this.#paused && !this.#ended
+    try {
+      this.#onHeld({ bytes: this.#aheadBytes + this.#envelopes.pendingBytes, isIncomplete, isPaused })
+    } catch (error) {
+      // Nothing is kept from now on, not even complete messages.
+      this.#ahead.length = 0
+      this.#aheadBytes = 0
+      this.#end(error instanceof Error ? error : new Error(String(error)))
+      this.#stream.resume()
     }
   }
 
@@ -121,6 +152,8 @@ export class MessageReader implements AsyncIterable<Envelope>, AsyncIterator<Env
     if (this.#ended) return
     this.#ended = true
     this.#error = error
+    this.#envelopes.discard()
+    this.#report()
     const waiting = this.#waiting
     this.#waiting = null
     if (error !== null) waiting?.reject(error)

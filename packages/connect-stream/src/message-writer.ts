@@ -32,17 +32,23 @@ export class MessageWriter {
   readonly #stream: Http2Stream
   readonly #unsentBytesMax: number
   readonly #connection: ConnectionQueue
+  readonly #onUnsent: ((bytes: number) => void) | undefined
   #closed = false
   #unsentBytes = 0
   #over = false
   #wake: (() => void) | null = null
 
-  /** @param connection shared by all streams of a connection. Default: no limit for the connection */
+  /**
+   * @param connection shared by all streams of a connection. Default: no limit for the connection
+   * @param onUnsent is told the unsent bytes whenever they change, until the stream is closed
+   */
   constructor(
     stream: Http2Stream,
     unsentBytesMax: number,
     connection: ConnectionQueue = new ConnectionQueue(Number.POSITIVE_INFINITY),
+    onUnsent?: (bytes: number) => void,
   ) {
+    this.#onUnsent = onUnsent
     this.#stream = stream
     this.#unsentBytesMax = unsentBytesMax
     this.#connection = connection
@@ -98,10 +104,12 @@ export class MessageWriter {
     const bytes = buffers.reduce((sum, buffer) => sum + buffer.length, 0)
     this.#unsentBytes += bytes
     this.#connection.bytes += bytes
+    this.#onUnsent?.(this.#unsentBytes)
     const sent = (): void => {
       if (this.#closed) return
       this.#unsentBytes -= bytes
       this.#connection.bytes -= bytes
+      this.#onUnsent?.(this.#unsentBytes)
       if (this.roomy) this.#wakeUp()
       passedOn?.()
     }

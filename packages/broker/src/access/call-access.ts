@@ -10,6 +10,7 @@ import { performance, sleep } from '@millrace/record/real-timers'
 import { shortened } from '../support/shortened.ts'
 import type { AccessControl } from './access-control.ts'
 import type { Allowance } from './allowance.ts'
+import { CallHolds } from './call-holds.ts'
 import type { CallRights } from './call-rights.ts'
 import type { Caller } from './caller.ts'
 import type { IdentityUse } from './identity-use.ts'
@@ -32,6 +33,7 @@ export class CallAccess implements CallRights {
   #need: Permission = Permission.KNOWN
   #target: Target = NO_TARGET
   #held: Allowance | undefined
+  #holds: CallHolds | undefined
   #isCounted = false
   #isAudited = false
 
@@ -90,6 +92,13 @@ export class CallAccess implements CallRights {
   get held(): Allowance {
     this.#held ??= this.#control.allowanceOf(this.caller, this.address)
     return this.#held
+  }
+
+  /** For calls of the client port. From now on `held` counts here, and whoever asks first must end it. */
+  get holds(): CallHolds {
+    this.#holds ??= new CallHolds(this.held)
+    this.#held = this.#holds
+    return this.#holds
   }
 
   may(need: Permission, topic = '', group = ''): boolean {

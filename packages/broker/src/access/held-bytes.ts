@@ -19,7 +19,7 @@ const KEPT_BYTES_MIN = 262_144
 const SPARE_FACTOR = 1.25
 /** and so much if it is small. */
 const SMALL_SPARE_FACTOR = 1.5
-/** What a caller's small calls may hold however much the others hold. */
+/** A caller that holds no more than this of a stage gets one more thing of it, however much is held otherwise. */
 const SPARE_BYTES_MIN = 262_144
 
 /** The calls of one caller that wait for room. */
@@ -124,13 +124,10 @@ export class HeldBytes {
 
   #hasSpareRoom(caller: string, stage: Stage, bytes: number, counted: number): boolean {
     const own = this.#callers.get(caller) ?? EMPTY
-    const isSmall = bytes <= SMALL_BYTES_MAX
+    if (own.byStage[stage] - counted <= SPARE_BYTES_MIN) return true
     const more = bytes - counted
-    if (own.bytes + more <= SPARE_BYTES_MIN) return true
-    const factor = isSmall ? SMALL_SPARE_FACTOR : SPARE_FACTOR
-    if (own.bytes + more <= factor * this.callerBytesMax && this.#node.bytes + more <= factor * this.bytesMax)
-      return true
-    return own.byStage[stage] <= counted
+    const factor = bytes <= SMALL_BYTES_MAX ? SMALL_SPARE_FACTOR : SPARE_FACTOR
+    return own.bytes + more <= factor * this.callerBytesMax && this.#node.bytes + more <= factor * this.bytesMax
   }
 
   #hasRoom(caller: string, stage: Stage, bytes: number): boolean {

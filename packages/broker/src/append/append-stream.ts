@@ -17,6 +17,7 @@ import {
 } from '@millrace/proto'
 import { Condition, MillraceError, validateTopicName } from '@millrace/record'
 import type { AppendDone, Appended, Partition } from '@millrace/topics'
+import type { Hold } from '../access/allowance.ts'
 import type { CallAccess } from '../access/call-access.ts'
 import { checkPartition, findTopic, localPartition } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
@@ -28,6 +29,8 @@ import { appendCounted, checkBatch, checkSupported } from './partition-append.ts
 
 /** Counted for each batch in addition to its payload, so that many tiny batches are bounded, too. */
 const BATCH_OVERHEAD_BYTES = 512
+/** Of its caller's share, what one stream may have unanswered. */
+const STREAM_SHARE = 1 / 4
 
 export interface IncomingAppend {
   readonly request: AppendStreamRequest
@@ -44,8 +47,8 @@ class Slot implements AppendDone {
   readonly #answered: () => void
 
   /** @param answered called when it has its result */
-  constructor({ id, partition, recordSet }: AppendStreamRequest, answered: () => void) {
-    this.cost = recordSet.length + BATCH_OVERHEAD_BYTES
+  constructor({ id, topic, partition, recordSet }: AppendStreamRequest, answered: () => void) {
+    this.cost = recordSet.length + topic.length + BATCH_OVERHEAD_BYTES
     this.#id = id
     this.#partition = partition
     this.#answered = answered
@@ -74,6 +77,9 @@ export class AppendStream {
   #ready: AppendResult[] = []
   #readyCost = 0
   #unansweredBytes = 0
+  readonly #unansweredBytesMax: number
+  /** The unanswered bytes, in the caller's share. They were admitted when they arrived. */
+  readonly #hold: Hold
   #pumpEnded = false
   #pumpError: unknown
   /** The generator waits for results, and the pump for room. */
@@ -84,6 +90,9 @@ export class AppendStream {
     this.#context = context
     this.#signal = signal
     this.#access = access
+    const { streamInflightBytesMax } = context.settings.limits
+    this.#unansweredBytesMax = Math.min(streamInflightBytesMax, Math.ceil(access.held.bytesMax * STREAM_SHARE))
+    this.#hold = access.held.count('request', 0)
   }
 
   async *run(requests: AsyncIterable<IncomingAppend>): AsyncGenerator<AppendStreamResponse> {
@@ -92,7 +101,8 @@ export class AppendStream {
     this.#context.counters.appendStreams++
     try {
       // At once: the response headers are sent with the first message, and the client waits for its limit.
-      yield create(AppendStreamResponseSchema, { hello: serverHello(this.#context) })
+      const hello = { ...serverHello(this.#context), inflightBytesMax: BigInt(this.#unansweredBytesMax) }
+      yield create(AppendStreamResponseSchema, { hello })
       const pump = this.#pump(requests)
       while (!this.#signal.aborted) {
         if (this.#ready.length > 0) {
@@ -108,6 +118,7 @@ export class AppendStream {
       if (this.#pumpError !== undefined) throw this.#pumpError
     } finally {
       this.#context.counters.appendStreams--
+      this.#hold.release()
       this.#signal.removeEventListener('abort', this.#changed.notify)
     }
   }
@@ -122,14 +133,14 @@ export class AppendStream {
     const results = this.#ready
     this.#ready = []
     this.#unansweredBytes -= this.#readyCost
+    this.#hold.resize(this.#unansweredBytes)
     this.#readyCost = 0
     this.#changed.notify()
     return results
   }
 
   async #pump(requests: AsyncIterable<IncomingAppend>): Promise<void> {
-    const { streamInflightBytesMax } = this.#context.settings.limits
-    const mayRead = (): boolean => this.#unansweredBytes < streamInflightBytesMax || this.#signal.aborted
+    const mayRead = (): boolean => this.#unansweredBytes < this.#unansweredBytesMax || this.#signal.aborted
     try {
       for await (const { request, owned } of requests) {
         if (this.#signal.aborted) break
@@ -155,6 +166,7 @@ export class AppendStream {
     if (lane === undefined) this.#lanes.set(key, [slot])
     else lane.push(slot)
     this.#unansweredBytes += slot.cost
+    this.#hold.resize(this.#unansweredBytes)
     try {
       this.#access.require(Permission.APPEND, request.topic)
       const batch = checkBatch({

@@ -22,6 +22,10 @@ const READS: ReadonlySet<Permission> = new Set([
   Permission.MONITOR,
 ])
 
+export function changesNothing(method: DescMethodUnary): boolean {
+  return READS.has(needOf(method))
+}
+
 /** @param context of the node; its `call` is the result */
 export function nodeCalls(context: () => BrokerContext): NodeCall {
   return async (method, init, options = {}) => {
@@ -41,7 +45,7 @@ export function nodeCalls(context: () => BrokerContext): NodeCall {
     if (!forwarded) noteAct(context(), access, method, request)
     const bytes = sizeOf(access, method, answer)
     // What has happened must not be kept from its caller: a lease would end, or the caller would give up and try again.
-    if (READS.has(needOf(method))) await access.pace(bytes)
+    if (changesNothing(method)) await access.pace(bytes)
     else access.count(bytes)
     return answer
   }

@@ -3,6 +3,7 @@ import { PassThrough } from 'node:stream'
 import { create, type MessageInitShape } from '@bufbuild/protobuf'
 import { ConsumeRequestSchema, type ConsumeResponse } from '@millrace/proto'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { HeldBytes } from '../access/held-bytes.ts'
 import { type MemoryNode, startMemoryNodes } from '../testing/memory-nodes.ts'
 import { consumeStream } from './consume-stream.ts'
 
@@ -22,7 +23,10 @@ beforeEach(async () => {
   await fetch(`${url}/v1/topics/jobs/records`, { method: 'POST', body: 'a' })
   requests = new PassThrough({ objectMode: true })
   const caller = { type: 'anyone', isNode: false } as const
-  const call = { access: { address: '', identity: '', caller }, forwarded: false }
+  const call = {
+    access: { address: '', identity: '', caller, held: new HeldBytes(2 ** 28).of('member') },
+    forwarded: false,
+  }
   responses = consumeStream(context, requests, stop.signal, call)
   say({ topic: 'jobs', group: 'mail', member: 1n, joins: [{ partition: 0 }] })
   await hear(({ waiting }) => waiting)

@@ -32,14 +32,17 @@ import {
   type MemberMessage,
   type Settlement,
 } from '@millrace/topics/consumers'
+import type { Allowance, Hold } from '../access/allowance.ts'
 import { catchUp, checkPartition, findTopic, localPartition } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { checkHello, serverHello } from '../cluster/hello.ts'
 import { notLeader } from '../cluster/not-leader.ts'
 import { isStepEnd } from '../pieces/in-pieces.ts'
 import { countReads } from '../read/open-reads.ts'
+import { keptRequest, ReadRoom } from '../read/read-room.ts'
 import { errorDetail, toMillraceError } from '../support/connect-error.ts'
 import { giveWay } from '../support/give-way.ts'
+import { messageBytes } from '../support/message-bytes.ts'
 import { ensureGroup } from './group-admin.ts'
 import { handedOutParts } from './handed-out.ts'
 import { joinedMember, type MemberCall, memberInfo } from './member-info.ts'
@@ -57,17 +60,26 @@ export async function* consumeStream(
   const incoming = requests[Symbol.asyncIterator]()
   const { value: first, done } = await incoming.next()
   if (done) throw new MillraceError('INVALID_ARGUMENT', 'the first message must name a topic and a group')
+  using _request = keptRequest(call.access.held, first)
   checkHello(first.hello)
   first.info = memberInfo(first.info, call)
   using _counted = countReads(context, 1)
   if (first.node !== 0 && first.node !== context.nodeId) {
     if (call.forwarded) throw new MillraceError('NOT_LEADER', `this is node ${context.nodeId}, not ${first.node}`)
-    yield* passOn(context, first, incoming, signal)
+    yield* passOn(context, first, incoming, signal, call.access.held)
     return
   }
   const topic = await findTopic(context, first.topic, first.topicId)
   const group = await groupOf(context, topic, first)
-  yield* new MemberStream(context, topic, group, first, signal).run(first, incoming)
+  // A member that gave up would have its records counted as failed.
+  const room = new ReadRoom({
+    held: call.access.held,
+    sentAs: 'copied',
+    idleMs: context.settings.readIdleMs,
+    signal,
+    isPatient: true,
+  })
+  yield* new MemberStream(context, topic, group, first, signal, room).run(first, incoming)
   if (context.stopping.aborted) throw new MillraceError('SHUTTING_DOWN', `node ${context.nodeId} is stopping`)
 }
 
@@ -91,16 +103,24 @@ async function* passOn(
   first: ConsumeRequest,
   incoming: AsyncIterator<ConsumeRequest>,
   signal: AbortSignal,
+  held: Allowance,
 ): AsyncGenerator<ConsumeResponse> {
   const clients = context.directory.clients(first.node)
   const requests = (async function* () {
     yield first
     for (let next = await incoming.next(); !next.done; next = await incoming.next()) yield next.value
   })()
+  const unsent = held.count('answer', 0)
   try {
-    yield* clients.nextForMember().consume(requests, { signal })
+    for await (const response of clients.nextForMember().consume(requests, { signal })) {
+      unsent.resize(messageBytes(response))
+      yield response
+      unsent.resize(0)
+    }
   } catch (error) {
     if (!signal.aborted) throw toMillraceError(error)
+  } finally {
+    unsent.release()
   }
 }
 
@@ -112,6 +132,8 @@ const WORK_AT_ONCE = 65_536
 const UNSENT_MAX = 131_072
 /** Of one response, which is encoded in one turn. */
 const EVENTS_MAX = 4_096
+/** A response ends with the hand-out that brings its records to this size. */
+const RESPONSE_BYTES = 524_288
 
 type Message = MemberMessage | { readonly type: 'left'; readonly error: MillraceError }
 
@@ -150,6 +172,9 @@ class MemberStream {
   readonly #topic: TopicInfo
   readonly #group: ConsumerGroupInfo
   readonly #signal: AbortSignal
+  readonly #room: ReadRoom
+  /** For the records of the response that is being made or sent. */
+  #hold: Hold | undefined
   readonly #links = new Map<number, PartitionLink>()
   #queue: { readonly partition: number; readonly term: number; readonly message: Message }[] = []
   readonly #withdrawn: number[] = []
@@ -169,6 +194,7 @@ class MemberStream {
     group: ConsumerGroupInfo,
     { member, info, handlers }: ConsumeRequest,
     signal: AbortSignal,
+    room: ReadRoom,
   ) {
     if (member === 0n || member > BigInt(Number.MAX_SAFE_INTEGER))
       throw new MillraceError('INVALID_ARGUMENT', 'member: must be a number from 1 to 2^53 - 1')
@@ -179,6 +205,7 @@ class MemberStream {
     this.#topic = topic
     this.#group = group
     this.#signal = signal
+    this.#room = room
   }
 
   async *run(first: ConsumeRequest, incoming: AsyncIterator<ConsumeRequest>): AsyncGenerator<ConsumeResponse> {
@@ -200,6 +227,7 @@ class MemberStream {
       this.#signal.removeEventListener('abort', this.#changed.notify)
       for (const link of this.#links.values()) link.host.leave(this.#group.id, link, this.#hasLeft)
       this.#links.clear()
+      this.#release()
     }
   }
 
@@ -308,6 +336,7 @@ class MemberStream {
   /** Everything that waits to be sent. */
   async *#responses(): AsyncGenerator<ConsumeResponse> {
     let events: ConsumeEvent[] = []
+    let bytes = 0
     let waiting = false
     const queue = this.#queue
     const wasFull = this.#unsent > UNSENT_MAX
@@ -326,23 +355,48 @@ class MemberStream {
         events.push(create(ConsumeEventSchema, { ...head, event: eventOf(message) }))
         continue
       }
+      if (!(this.#reserve() || (yield* this.#waitForRoom()))) return
       for await (const part of this.#records(partition, message.handOut)) {
         this.#expected = Math.max(0, this.#expected - countOffsets(part.offsets))
         events.push(create(ConsumeEventSchema, { ...head, event: { case: 'handedOut', value: part } }))
-        if (!part.more) continue
+        bytes += messageBytes(part)
+        if (!part.more && bytes < RESPONSE_BYTES) continue
+        this.#hold?.resize(bytes)
         yield create(ConsumeResponseSchema, { events })
+        this.#release()
         events = []
+        bytes = 0
+        if (part.more && !(this.#reserve() || (yield* this.#waitForRoom()))) return
       }
     }
     const pong = this.#pong
     this.#pong = 0n
     const [withdrawn] = this.#withdrawn.splice(0, 1)
+    this.#hold?.resize(bytes)
     yield create(ConsumeResponseSchema, {
       events,
       waiting,
       pong,
       ...(withdrawn !== undefined && { withdrawn }),
     })
+    this.#release()
+  }
+
+  /** @returns whether there is room for the next records */
+  #reserve(): boolean {
+    this.#hold ??= this.#room.reserve()
+    return this.#hold !== undefined
+  }
+
+  /** @returns false if the call is over */
+  async *#waitForRoom(): AsyncGenerator<ConsumeResponse, boolean> {
+    this.#hold = yield* this.#room.wait(() => create(ConsumeResponseSchema))
+    return this.#hold !== undefined
+  }
+
+  #release(): void {
+    this.#hold?.release()
+    this.#hold = undefined
   }
 
   /** Ends the link to the partition if its records cannot be read here now. */

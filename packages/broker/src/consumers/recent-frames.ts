@@ -2,10 +2,16 @@
  * The frames that were read last for consumer groups. Members get a few records of the same frame each, so without it every
  * frame is looked up, read and opened once per member. One for the whole process.
  */
-import { type Frame, framePayload, nextOffsetAfter, RecordSetReader } from '@millrace/record'
+import { type Frame, FrameCodec, framePayload, nextOffsetAfter, RecordSetReader } from '@millrace/record'
 import type { Partition } from '@millrace/topics'
 
+/** A few kilobytes may unpack to megabytes, so what is unpacked has a limit of its own. */
+const UNPACKED_BYTES_MAX = 32 * 1_048_576
+
 export class OpenedFrame {
+  /** Compressed frames that keep their records, the oldest first. */
+  static readonly #unpacked = new Set<OpenedFrame>()
+  static #unpackedBytes = 0
   readonly frame: Frame
   /** The first offset after it. */
   readonly end: number
@@ -17,8 +23,27 @@ export class OpenedFrame {
   }
 
   get records(): RecordSetReader {
-    this.#records ??= new RecordSetReader(framePayload(this.frame))
-    return this.#records
+    if (this.#records !== undefined) return this.#records
+    const records = new RecordSetReader(framePayload(this.frame))
+    this.#records = records
+    if (this.unpackedBytes > 0) OpenedFrame.#keep(this)
+    return records
+  }
+
+  /** What its records take in addition to the frame, once they are opened. */
+  get unpackedBytes(): number {
+    return this.frame.header.codec === FrameCodec.none ? 0 : (this.#records?.index.blockLength ?? 0)
+  }
+
+  static #keep(opened: OpenedFrame): void {
+    OpenedFrame.#unpacked.add(opened)
+    OpenedFrame.#unpackedBytes += opened.unpackedBytes + opened.frame.bytes.length
+    for (const oldest of OpenedFrame.#unpacked) {
+      if (OpenedFrame.#unpackedBytes <= UNPACKED_BYTES_MAX) return
+      OpenedFrame.#unpacked.delete(oldest)
+      OpenedFrame.#unpackedBytes -= oldest.unpackedBytes + oldest.frame.bytes.length
+      oldest.#records = undefined
+    }
   }
 }
 

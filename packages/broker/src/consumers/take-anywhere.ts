@@ -169,7 +169,14 @@ class ClusterTake {
 
   #askHere(member: number, waitMs: number, over: AbortSignal): Promise<readonly TakenRecord[]> {
     const { recordsMax, leaseMs, info } = this.#request
-    const request = { member, recordsMax, waitMs, leaseMs, info: joinedMember(info!, wallMs()) }
+    const request = {
+      member,
+      recordsMax,
+      waitMs,
+      leaseMs,
+      info: joinedMember(info!, wallMs()),
+      held: this.#call.access?.held,
+    }
     return takeHere(this.#context, this.#place, request, over)
   }
 

@@ -8,9 +8,10 @@
 import { create, toBinary } from '@bufbuild/protobuf'
 import { type ReadRecord, type TakenRecord, TakenRecordSchema } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
-import { performance, sleep } from '@millrace/record/real-timers'
+import { nextTurn, performance, sleep } from '@millrace/record/real-timers'
 import type { ConsumerHost, MemberChannel, Partition } from '@millrace/topics'
 import type { Credit, HandOut, MemberInfo } from '@millrace/topics/consumers'
+import type { Allowance } from '../access/allowance.ts'
 import { topicReplaced } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { isLeaderMoved } from '../cluster/not-leader.ts'
@@ -26,12 +27,16 @@ export interface TakeHere {
   readonly recordsMax: number
   readonly waitMs: number
   readonly leaseMs: number
+  /** The caller's share. Undefined: a node itself calls. */
+  readonly held: Allowance | undefined
 }
 
 /** How often a call that waits looks for partitions that have been added, or have other leaders. */
 export const LOOK_MS = 1_000
 /** An answer with so many bytes of records is full: many clients of gRPC take 4 MiB. */
 const ANSWER_BYTES = 2_097_152
+/** The leases run while a call waits for room for its answer. */
+const ROOM_MS = 1_000
 
 export function randomMember(): number {
   return 1 + Math.floor(Math.random() * (Number.MAX_SAFE_INTEGER - 1))
@@ -108,7 +113,7 @@ class LocalTake {
         if (!ended.aborted) this.#join()
       }
       await this.#finish()
-      return await this.#records()
+      return this.#handedOut === 0 ? await this.#records() : await this.#recordsWithRoom()
     } finally {
       // Whoever gets nothing does not come back.
       for (const place of this.#open.values()) this.#leave(place, true)
@@ -183,6 +188,17 @@ class LocalTake {
     const { topic, group } = this.#place
     const what = `consumer group ${group.name} of ${topic.name}`
     throw new MillraceError('LEADERSHIP_LOST', `${what}: a partition got another leader while it handed out records`)
+  }
+
+  /** The room is kept until the port has counted the answer. @throws MillraceError THROTTLED */
+  async #recordsWithRoom(): Promise<readonly TakenRecord[]> {
+    const limits = { ms: Math.min(ROOM_MS, this.#request.leaseMs / 2), signal: new AbortController().signal }
+    const hold = await this.#request.held?.waitToHold('answer', 2 * ANSWER_BYTES, limits)
+    try {
+      return await this.#records()
+    } finally {
+      if (hold !== undefined) void nextTurn().then(hold.release)
+    }
   }
 
   /** As many records as an answer can have. The others go back. */

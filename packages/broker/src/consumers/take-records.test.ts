@@ -7,7 +7,7 @@ import { expect, test, vi } from 'vitest'
 import { startMemoryNodes } from '../testing/memory-nodes.ts'
 import { takeRecords } from './take-records.ts'
 
-const access = { address: '127.0.0.1', identity: '', caller: { type: 'anyone', isNode: false } } as const
+const access = { address: '127.0.0.1', identity: '', caller: { type: 'anyone', isNode: false }, recheck: vi.fn() }
 
 const request = create(TakeRecordsRequestSchema, { topic: 'jobs', group: 'billing' })
 const { signal } = new AbortController()

@@ -51,7 +51,7 @@ const running = new WeakMap<BrokerContext, Map<number, AbortController>>()
 async function takeForNode(
   context: BrokerContext,
   asked: TakeRecordsRequest,
-  { signal }: HandledCall,
+  { signal, access }: HandledCall,
 ): Promise<readonly TakenRecord[]> {
   // The other node has made sure that the group exists. This one may not have heard of it yet.
   const place = await findGroup(context, asked)
@@ -63,7 +63,7 @@ async function takeForNode(
   const finish = new AbortController()
   calls.set(member, finish)
   try {
-    const request = { member, info: joinedMember(info!, wallMs()), recordsMax, waitMs, leaseMs }
+    const request = { member, info: joinedMember(info!, wallMs()), recordsMax, waitMs, leaseMs, held: access?.held }
     return await takeHere(context, place, request, AbortSignal.any([finish.signal, signal]))
   } finally {
     calls.delete(member)

@@ -2,13 +2,15 @@
 import { create } from '@bufbuild/protobuf'
 import { ConsumeRequestSchema, TakeRecordsRequestSchema } from '@millrace/proto'
 import { beforeEach, expect, test } from 'vitest'
+import { HeldBytes } from '../access/held-bytes.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { startMemoryNodes } from '../testing/memory-nodes.ts'
 import { consumeStream } from './consume-stream.ts'
 import { takeRecords } from './take-records.ts'
 
 const signal = new AbortController().signal
-const access = { address: '127.0.0.1', identity: '', caller: { type: 'anyone', isNode: false } } as const
+const held = new HeldBytes(2 ** 28).of('member')
+const access = { held, address: '127.0.0.1', identity: '', caller: { type: 'anyone', isNode: false } } as const
 let context: BrokerContext
 
 beforeEach(async () => {

@@ -4,6 +4,7 @@
  * everything.
  */
 import { type LIMITS, MillraceError } from '@millrace/record'
+import { IncomingBody } from '../services/incoming-body.ts'
 import type { NodeRequest } from '../support/node-http.ts'
 
 /** Bytes above the limit that are read and discarded at most. */
@@ -12,7 +13,7 @@ const DISCARD_BYTES_MAX = 16 * 1_048_576
 /**
  * @param bytesMax at most this many bytes
  * @param limit its name, for the message
- * @throws MillraceError RECORD_TOO_LARGE naming the limit; CANCELLED if the client disconnected
+ * @throws MillraceError RECORD_TOO_LARGE naming the limit; THROTTLED; CANCELLED if the client disconnected
  */
 export async function readBody(
   request: NodeRequest,
@@ -23,18 +24,11 @@ export async function readBody(
   if (announced > bytesMax + DISCARD_BYTES_MAX) throw tooLong(announced, bytesMax, limit)
   const chunks: Uint8Array[] = []
   let bytes = 0
-  try {
-    for await (const chunk of request as AsyncIterable<Uint8Array>) {
-      bytes += chunk.length
-      if (bytes <= bytesMax) chunks.push(chunk)
-      else chunks.length = 0
-      if (bytes > bytesMax + DISCARD_BYTES_MAX) break
-    }
-  } catch (error) {
-    throw new MillraceError('CANCELLED', 'the request ended before its body was complete', {
-      cause: error,
-      outcome: 'not_stored',
-    })
+  for await (const chunk of IncomingBody.of(request)) {
+    bytes += chunk.length
+    if (bytes <= bytesMax) chunks.push(chunk)
+    else chunks.length = 0
+    if (bytes > bytesMax + DISCARD_BYTES_MAX) break
   }
   if (bytes > bytesMax) throw tooLong(bytes, bytesMax, limit)
   return chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks)

@@ -11,7 +11,7 @@ import { callLeader } from '../cluster/leader-call.ts'
 import { servesReads } from '../cluster/serves-reads.ts'
 import { retry } from '../support/retry.ts'
 import { type OpenRead, openPartitionRead, type ReadEvent, type ReadOptions } from './partition-read.ts'
-import { openRemoteRead } from './remote-read.ts'
+import { NoRoomError, openRemoteRead } from './remote-read.ts'
 import type { StartPosition } from './start-position.ts'
 
 const RETRY_LIMIT_MS = 15_000
@@ -64,7 +64,8 @@ async function* follow(
       }
       return
     } catch (error) {
-      if (!isTransient(error) || signal.aborted) throw error
+      if (error instanceof NoRoomError && signal.aborted) return
+      if (!(error instanceof NoRoomError || isTransient(error)) || signal.aborted) throw error
     }
     if (!live && offset >= first.highWatermark) return
     current = await open({ type: 'offset', offset })

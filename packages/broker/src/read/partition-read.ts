@@ -6,12 +6,14 @@
 import { type Frame, MillraceError, type Semaphore } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { Partition } from '@millrace/topics'
+import type { Hold } from '../access/allowance.ts'
 import { isPlacedHere } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { notLeader } from '../cluster/not-leader.ts'
 import { endOffset, servesReads } from '../cluster/serves-reads.ts'
 import { confirmLeadership } from './leader-confirmation.ts'
 import { newRecords } from './new-records.ts'
+import type { ReadRoom } from './read-room.ts'
 import { type StartPosition, startOffset } from './start-position.ts'
 
 export interface ReadOptions {
@@ -26,6 +28,8 @@ export interface ReadOptions {
   readonly signal: AbortSignal
   /** Limits how many partitions of a merged read hold a batch at the same time. */
   readonly turns?: Semaphore
+  /** Where its batches are counted. Default: nowhere. */
+  readonly room?: ReadRoom
 }
 
 /** Frames in order, or a keep-alive event. The first frame may begin before the requested offset. */
@@ -100,38 +104,73 @@ async function* events(
   end: number,
   mayServe: () => void,
 ): AsyncGenerator<ReadEvent> {
-  const { live, signal, batchBytesMax, idleMs, turns } = options
+  const { live, signal, idleMs } = options
   let offset = start
   let quietSince = performance.now()
+  let isAtEnd = false
   while (!signal.aborted && (live || offset < end)) {
     mayServe()
     if (partition.highWatermark <= offset) {
       if (partition.readRefusal !== undefined) throw partition.readRefusal
       await newRecords([{ partition, offset }], { ms: Math.min(LEADING_CHECK_MS, idleMs), signal })
+      isAtEnd = true
       if (signal.aborted || partition.highWatermark > offset) continue
       if (performance.now() - quietSince >= idleMs) {
-        yield { type: 'idle', highWatermark: partition.highWatermark }
+        yield idle(partition)
         quietSince = performance.now()
       }
       continue
     }
-    await turns?.take()
-    try {
-      const { frames, nextOffset, highWatermark } = await partition.read(offset, batchBytesMax)
-      if (frames.length === 0 && nextOffset <= offset) {
-        throw new MillraceError(
-          'INTERNAL',
-          `read of ${partition.topic}/${partition.partition} at ${offset} made no progress`,
-        )
-      }
-      offset = nextOffset
-      // `end` was a high watermark, so it is also the end of a frame.
-      const wanted = live ? frames : frames.filter(({ header }) => header.baseOffset < end)
-      if (wanted.length === 0) continue
-      yield { type: 'frames', frames: wanted, nextOffset: live ? nextOffset : Math.min(nextOffset, end), highWatermark }
-    } finally {
-      turns?.release()
-    }
+    offset = yield* batch(partition, options, { offset, end, isAtEnd })
+    isAtEnd = false
     quietSince = performance.now()
   }
+}
+
+interface BatchPlace {
+  readonly offset: number
+  /** Of a read that is not live. */
+  readonly end: number
+  /** The frames have just been appended. They are in memory anyway, so no room is reserved before they are read. */
+  readonly isAtEnd: boolean
+}
+
+/** @returns the next offset; the same one if the batch has to be read again, for lack of room */
+async function* batch(
+  partition: Partition,
+  { live, batchBytesMax, turns, room }: ReadOptions,
+  { offset, end, isAtEnd }: BatchPlace,
+): AsyncGenerator<ReadEvent, number> {
+  if (turns !== undefined) await turns.take()
+  let hold: Hold | undefined
+  try {
+    if (room !== undefined && !isAtEnd) {
+      hold = room.reserve() ?? (yield* room.wait(() => idle(partition)))
+      if (hold === undefined) return offset
+    }
+    const { frames, nextOffset, highWatermark } = await partition.read(offset, batchBytesMax)
+    if (frames.length === 0 && nextOffset <= offset) {
+      throw new MillraceError(
+        'INTERNAL',
+        `read of ${partition.topic}/${partition.partition} at ${offset} made no progress`,
+      )
+    }
+    if (room !== undefined) {
+      hold?.resize(room.bytesOf(frames))
+      hold ??= room.holdFrames(frames)
+      if (hold === undefined) return offset
+    }
+    // `end` was a high watermark, so it is also the end of a frame.
+    const wanted = live ? frames : frames.filter(({ header }) => header.baseOffset < end)
+    if (wanted.length > 0)
+      yield { type: 'frames', frames: wanted, nextOffset: live ? nextOffset : Math.min(nextOffset, end), highWatermark }
+    return nextOffset
+  } finally {
+    hold?.release()
+    turns?.release()
+  }
+}
+
+function idle({ highWatermark }: Partition): ReadEvent {
+  return { type: 'idle', highWatermark }
 }

@@ -4,10 +4,16 @@
  * memory than one read stream may.
  */
 import { create } from '@bufbuild/protobuf'
-import { type ReadPartitionsRequest, type ReadPartitionsResponse, ReadPartitionsResponseSchema } from '@millrace/proto'
+import {
+  Format,
+  type ReadPartitionsRequest,
+  type ReadPartitionsResponse,
+  ReadPartitionsResponseSchema,
+} from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { TopicInfo } from '@millrace/topics'
+import type { Allowance } from '../access/allowance.ts'
 import { checkPartition, findTopic } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { checkHello } from '../cluster/hello.ts'
@@ -17,6 +23,7 @@ import { mergeSources } from './merged-read.ts'
 import { countReads } from './open-reads.ts'
 import type { ReadOptions } from './partition-read.ts'
 import { copiedBatchBytesMax, shareBuffer } from './read-buffer.ts'
+import { keptRequest, ReadRoom } from './read-room.ts'
 import { readBatches, readResponse, subscribed } from './read-stream.ts'
 import { fromWirePosition } from './start-position.ts'
 
@@ -28,8 +35,10 @@ export async function* readPartitions(
   context: BrokerContext,
   request: ReadPartitionsRequest,
   signal: AbortSignal,
+  held: Allowance,
 ): AsyncGenerator<ReadPartitionsResponse> {
   const { settings, stopping, nodeId } = context
+  using _request = keptRequest(held, request)
   checkHello(request.hello)
   const highest = Math.max(0, ...request.partitions.map(({ partition }) => partition))
   const topic = await findTopic(context, request.topic, request.topicId, highest)
@@ -38,7 +47,7 @@ export async function* readPartitions(
   // Ends the reads of all partitions with the call.
   const over = new AbortController()
   try {
-    const options = sharedOptions(context, request, AbortSignal.any([signal, over.signal]))
+    const options = sharedOptions(context, request, AbortSignal.any([signal, over.signal]), held)
     const reads = request.partitions.map((_, i) => readOne(context, topic, request, i, options))
     let quietSince = performance.now()
     for await (const arrival of mergeSources(reads)) {
@@ -76,8 +85,9 @@ type SharedOptions = Omit<ReadOptions, 'from'>
 
 function sharedOptions(
   { settings }: BrokerContext,
-  { live, anyReplica, partitions, batchBytesMax }: ReadPartitionsRequest,
+  { live, anyReplica, partitions, batchBytesMax, format }: ReadPartitionsRequest,
   signal: AbortSignal,
+  held: Allowance,
 ): SharedOptions {
   const shared = shareBuffer(copiedBatchBytesMax(settings.limits), partitions.length)
   return {
@@ -87,6 +97,12 @@ function sharedOptions(
     idleMs: settings.readIdleMs,
     signal,
     turns: shared.turns,
+    room: new ReadRoom({
+      held,
+      sentAs: format === Format.RECORDS ? 'decoded' : 'copied',
+      idleMs: settings.readIdleMs,
+      signal,
+    }),
   }
 }
 

@@ -16,13 +16,16 @@ import {
 import { frameBatchParts, type MessageParts } from '@millrace/proto/message-parts'
 import { type Frame, framePayload, MillraceError, type RecordData, RecordSetReader } from '@millrace/record'
 import type { TopicInfo } from '@millrace/topics'
+import type { Allowance } from '../access/allowance.ts'
 import { checkPartition, findTopic, localPartition } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { checkHello, serverHello } from '../cluster/hello.ts'
 import { notLeader } from '../cluster/not-leader.ts'
+import { giveWay } from '../support/give-way.ts'
 import { openRead } from './leader-read.ts'
 import { countReads } from './open-reads.ts'
 import { type OpenRead, openPartitionRead, type ReadEvent, type ReadOptions } from './partition-read.ts'
+import { keptRequest, ReadRoom, type SentAs } from './read-room.ts'
 import { fromWirePosition } from './start-position.ts'
 
 /** One message of the stream. Frames are sent as stored, by reference; a message has at least one. */
@@ -30,22 +33,32 @@ export type ReadMessage =
   | { readonly type: 'response'; readonly response: ReadResponse }
   | { readonly type: 'frames'; readonly frames: readonly Frame[]; readonly highWatermark: number }
 
-/**
- * Reads a partition for a client.
- *
- * @param signal fires when the call is over or the node stops
- * @param batchBytesMax largest batch; the request may ask for less
- */
+export interface ReadCall {
+  /** Fires when the call is over or the node stops. */
+  readonly signal: AbortSignal
+  /** The largest batch; the request may ask for less. */
+  readonly batchBytesMax: number
+  readonly held: Allowance
+  /** What becomes of frames, unless the request asks for records. */
+  readonly sentAs: SentAs
+}
+
+/** A message with decoded records ends at this size, since a small batch may unpack to hundreds of megabytes. */
+const DECODED_BYTES_MAX = 524_288
+/** Counted for each record and each header in addition to its bytes. */
+const DECODED_OVERHEAD_BYTES = 128
+
+/** Reads a partition for a client. */
 export async function* readStream(
   context: BrokerContext,
   request: ReadRequest,
-  signal: AbortSignal,
-  batchBytesMax: number,
+  call: ReadCall,
 ): AsyncGenerator<ReadMessage> {
   using _counted = countReads(context, 1)
+  using _request = keptRequest(call.held, request)
   checkHello(request.hello)
   const topic = await findTopic(context, request.topic, request.topicId, request.partition)
-  const read = await open(context, request, topic, signal, batchBytesMax)
+  const read = await open(context, request, topic, call)
   yield subscribed(context, read, topic)
   yield* readBatches(context, request, read)
   if (context.stopping.aborted) throw new MillraceError('SHUTTING_DOWN', `node ${context.nodeId} is stopping`)
@@ -55,8 +68,7 @@ async function open(
   context: BrokerContext,
   request: ReadRequest,
   topic: TopicInfo,
-  signal: AbortSignal,
-  batchBytesMax: number,
+  { signal, batchBytesMax, held, sentAs }: ReadCall,
 ): Promise<OpenRead> {
   const { topics, directory, settings } = context
   checkPartition(topic, request.partition)
@@ -67,6 +79,12 @@ async function open(
     batchBytesMax: request.batchBytesMax === 0 ? batchBytesMax : Math.min(request.batchBytesMax, batchBytesMax),
     idleMs: settings.readIdleMs,
     signal,
+    room: new ReadRoom({
+      held,
+      sentAs: request.format === Format.RECORDS ? 'decoded' : sentAs,
+      idleMs: settings.readIdleMs,
+      signal,
+    }),
   }
   // The caller did not choose this node for its replicas, so the read may be forwarded.
   if (request.anyReplica) return openRead(context, topic, request.partition, options)
@@ -121,15 +139,17 @@ export async function* readBatches(
   let offset = read.startOffset
   let left = request.recordsMax === 0n ? Number.POSITIVE_INFINITY : Number(request.recordsMax)
   for await (const event of read.events) {
-    const next = event.type === 'idle' ? idle(event.highWatermark) : message(request.format, event, offset, left)
-    if (event.type === 'frames') {
-      const records = event.nextOffset - offset
-      offset = event.nextOffset
-      left -= records
-      counters.recordsRead += records
-      counters.bytesRead += event.frames.reduce((sum, frame) => sum + frame.bytes.length, 0)
+    if (event.type === 'idle') {
+      yield idle(event.highWatermark)
+      continue
     }
-    yield next
+    const { frames, nextOffset, highWatermark } = event
+    counters.recordsRead += nextOffset - offset
+    counters.bytesRead += frames.reduce((sum, frame) => sum + frame.bytes.length, 0)
+    if (request.format === Format.RECORDS) yield* decodedMessages(event, offset, left)
+    else yield { type: 'frames', frames, highWatermark }
+    left -= nextOffset - offset
+    offset = nextOffset
     if (left <= 0) return
   }
 }
@@ -143,13 +163,42 @@ function idle(highWatermark: number): ReadMessage {
 
 type FramesEvent = Extract<ReadEvent, { type: 'frames' }>
 
-function message(format: Format, event: FramesEvent, offset: number, left: number): ReadMessage {
-  const { frames, highWatermark } = event
-  if (format !== Format.RECORDS) return { type: 'frames', frames, highWatermark }
-  const value = create(RecordBatchSchema, {
-    records: decodeFrames(frames, offset, left),
-    highWatermark: BigInt(highWatermark),
-  })
+async function* decodedMessages(
+  { frames, highWatermark }: FramesEvent,
+  from: number,
+  recordsMax: number,
+): AsyncGenerator<ReadMessage> {
+  let records: ReadRecord[] = []
+  let bytes = 0
+  let left = recordsMax
+  for (const frame of frames) {
+    const { baseOffset, timestamp } = frame.header
+    const set = new RecordSetReader(framePayload(frame))
+    for (let i = Math.max(0, from - baseOffset); i < set.count && left > 0; i++, left--) {
+      if (bytes >= DECODED_BYTES_MAX) {
+        yield recordsMessage(records, highWatermark)
+        records = []
+        bytes = 0
+        await giveWay()
+      }
+      const record = set.record(i)
+      records.push(recordMessage(record, baseOffset + i, timestamp))
+      bytes += decodedBytes(record)
+    }
+  }
+  yield recordsMessage(records, highWatermark)
+}
+
+function decodedBytes({ key, value, headers }: RecordData): number {
+  const ofHeaders = headers.reduce(
+    (sum, header) => sum + DECODED_OVERHEAD_BYTES + header.name.length + header.value.length,
+    0,
+  )
+  return DECODED_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0) + ofHeaders
+}
+
+function recordsMessage(records: ReadRecord[], highWatermark: number): ReadMessage {
+  const value = create(RecordBatchSchema, { records, highWatermark: BigInt(highWatermark) })
   return { type: 'response', response: create(ReadResponseSchema, { event: { case: 'records', value } }) }
 }
 
@@ -171,16 +220,4 @@ export function recordMessage(record: RecordData, offset: number, timestamp: num
 
 export function joinFrames(frames: readonly Frame[]): Uint8Array {
   return frames.length === 1 ? frames[0]!.bytes : Buffer.concat(frames.map(frame => frame.bytes))
-}
-
-function decodeFrames(frames: readonly Frame[], from: number, recordsMax: number): ReadRecord[] {
-  const records: ReadRecord[] = []
-  for (const frame of frames) {
-    const { baseOffset, timestamp } = frame.header
-    const set = new RecordSetReader(framePayload(frame))
-    for (let i = Math.max(0, from - baseOffset); i < set.count && records.length < recordsMax; i++) {
-      records.push(recordMessage(set.record(i), baseOffset + i, timestamp))
-    }
-  }
-  return records
 }

@@ -8,19 +8,38 @@ import {
 } from '@millrace/proto'
 import { decodeFrame, type Frame, MillraceError, nextOffsetAfter } from '@millrace/record'
 import type { TopicInfo } from '@millrace/topics'
+import type { Hold } from '../access/allowance.ts'
 import type { PeerClients } from '../cluster/node-directory.ts'
 import { toMillraceError } from '../support/connect-error.ts'
 import type { OpenRead, ReadEvent, ReadOptions } from './partition-read.ts'
 import type { StartPosition } from './start-position.ts'
 
-/** @throws MillraceError errors of the other node; UNREACHABLE, CONNECTION_LOST */
+/** @throws MillraceError errors of the other node; UNREACHABLE, CONNECTION_LOST; THROTTLED */
 export async function openRemoteRead(
   clients: PeerClients,
   topic: TopicInfo,
   partition: number,
   options: ReadOptions,
 ): Promise<OpenRead> {
-  const { from, live, batchBytesMax, signal } = options
+  const hold = await options.room?.enter(options.batchBytesMax)
+  try {
+    return await subscribe(clients, topic, partition, options, hold)
+  } catch (error) {
+    hold?.release()
+    throw error
+  }
+}
+
+async function subscribe(
+  clients: PeerClients,
+  topic: TopicInfo,
+  partition: number,
+  options: ReadOptions,
+  hold: Hold | undefined,
+): Promise<OpenRead> {
+  const { from, live, batchBytesMax } = options
+  const over = new AbortController()
+  const signal = AbortSignal.any([options.signal, over.signal])
   const request = create(ReadRequestSchema, {
     topic: topic.name,
     topicId: BigInt(topic.id),
@@ -35,12 +54,51 @@ export async function openRemoteRead(
     throw new MillraceError('INTERNAL', 'a read of another node did not begin with subscribed')
   }
   const { startOffset, logStartOffset, highWatermark } = first.event.value
+  const isBehind = startOffset < highWatermark
+  if (!isBehind) hold?.release()
   return {
     partition,
     startOffset: Number(startOffset),
     logStartOffset: Number(logStartOffset),
     highWatermark: Number(highWatermark),
-    events: events(responses, Number(startOffset), signal),
+    events: counted(events(responses, Number(startOffset), signal), options, isBehind ? hold : undefined, over),
+  }
+}
+
+/** A read that has to be opened again, since a batch came for which there was no room. */
+export class NoRoomError extends Error {}
+
+/**
+ * A read keeps its room until it has caught up, since the other node has the next batch under way.
+ *
+ * @param over ends the call to the other node
+ * @throws NoRoomError
+ */
+async function* counted(
+  events: AsyncGenerator<ReadEvent>,
+  { room, batchBytesMax }: ReadOptions,
+  first: Hold | undefined,
+  over: AbortController,
+): AsyncGenerator<ReadEvent> {
+  let hold = first
+  let isEnded = false
+  try {
+    for await (const event of events) {
+      const isBehind = event.type === 'frames' && event.nextOffset < event.highWatermark
+      if (event.type === 'frames' && room !== undefined) {
+        hold ??= room.holdFrames(event.frames)
+        if (hold === undefined) throw new NoRoomError()
+        hold.resize(room.bytesOf(event.frames) + (isBehind ? batchBytesMax : 0))
+      }
+      yield event
+      if (isBehind) continue
+      hold?.release()
+      hold = undefined
+    }
+    isEnded = true
+  } finally {
+    hold?.release()
+    if (!isEnded) over.abort()
   }
 }
 

@@ -22,6 +22,7 @@ import { connectHandler, SERVICE_PREFIX } from '../services/connect-handler.ts'
 import { directStreams } from '../services/direct-streams.ts'
 import type { CallerLog } from '../support/caller-log.ts'
 import { header, hostOf, type NodeRequest, type NodeResponse } from '../support/node-http.ts'
+import { OpenCalls } from './open-calls.ts'
 import { PortEntrance } from './port-entrance.ts'
 import { refuseCall } from './refused-call.ts'
 
@@ -39,6 +40,7 @@ export function clientPortHandler(
   const connect = connectHandler(context, roundRobin)
   const routes = routeHandler(context, roundRobin)
   const entrance = new PortEntrance(control, strangers)
+  const calls = new OpenCalls(context.settings.readIdleMs)
   return (request, response) => {
     if (!admit(context, control.log, rules, request, response) || !checkExpected(request, response)) {
       entrance.dismiss(request, response)
@@ -46,6 +48,10 @@ export function clientPortHandler(
     }
     const { path } = splitUrl(request.url ?? '/')
     entrance.enter(request, response, (access, isKept) => {
+      const { holds } = access
+      calls.add(request, response, holds)
+      // Calls whose small answers are not taken add up, too.
+      if (!holds.hasSpareRoom('request', 0)) access.refuse(holds.refusal())
       if (isKept && expectsContinue(request) && 'writeContinue' in response && isHttp1(request))
         response.writeContinue()
       const isCall = path.startsWith(SERVICE_PREFIX)

@@ -15,10 +15,12 @@ import {
 } from '@connectrpc/connect'
 import type { Compression, UniversalServerResponse } from '@connectrpc/connect/protocol'
 import { universalRequestFromNodeRequest, universalResponseToNodeResponse } from '@connectrpc/connect-node'
+import { PIECE_BYTES } from '@millrace/connect-stream'
 import { ClusterService, ConsoleService, GroupService, LogService } from '@millrace/proto'
 import { LIMITS } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { CallAccess } from '../access/call-access.ts'
+import type { CallHolds } from '../access/call-holds.ts'
 import type { RoundRobin } from '../append/plain-append.ts'
 import { CALLS } from '../calls/call-table.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
@@ -27,13 +29,15 @@ import { consumeStream } from '../consumers/consume-stream.ts'
 import { backUpGroup } from '../members/backup-stream.ts'
 import { JSON_OPTIONS } from '../pieces/encode-in-pieces.ts'
 import { readPartitions } from '../read/read-partitions.ts'
-import { handlerError } from '../support/connect-error.ts'
-import { type NodeRequest, type NodeResponse, piecesOf, whenLost } from '../support/node-http.ts'
+import { handlerError, toConnectError } from '../support/connect-error.ts'
+import { header, type NodeRequest, type NodeResponse, piecesOf, whenLost } from '../support/node-http.ts'
 import { dropLongLimits } from './call-limit.ts'
 import { accessOf, CALL_ACCESS, checkCaller, checkPermissions } from './call-permissions.ts'
+import { IncomingBody } from './incoming-body.ts'
 import { LARGE_MESSAGES, LargeMessages, realMessages } from './large-messages.ts'
 import { append, appendStream, isForwarded, read } from './log-service.ts'
 import { recordsAnswer } from './records-answer.ts'
+import { checkedAnswer } from './unary-answer.ts'
 import { withErrorDetail } from './unary-error.ts'
 
 const CALL_RESPONSE = createContextKey<NodeResponse | undefined>(undefined)
@@ -73,14 +77,19 @@ export function connectHandler(context: BrokerContext, roundRobin: RoundRobin): 
     // Otherwise nginx would delay the messages of a stream until its buffer is full.
     if (handler.method.methodKind !== 'unary') response.setHeader('x-accel-buffering', 'no')
     const values = createContextValues().set(CALL_ACCESS, access).set(CALL_RESPONSE, response)
-    const call = universalRequestFromNodeRequest(request, response, undefined, values)
+    const body = new IncomingBody(request, access.holds, {
+      bytesMax: MESSAGE_BYTES_MAX,
+      isEnveloped: /^application\/(grpc|connect\+)/i.test(header(request, 'content-type') ?? ''),
+      isStream: handler.method.methodKind !== 'unary',
+    })
+    const call = { ...universalRequestFromNodeRequest(request, response, undefined, values), body: forConnect(body) }
     dropLongLimits(call.header)
     const large = new LargeMessages(handler.method, call.header.get('content-type') ?? '', access, response)
     values.set(LARGE_MESSAGES, large)
     handler(large.forConnect(call, MESSAGE_BYTES_MAX))
       .then(withErrorDetail)
       .then(answer => large.forClient(answer))
-      .then(answer => universalResponseToNodeResponse(inPieces(answer), response))
+      .then(answer => universalResponseToNodeResponse(inPieces(answer, access, body), response))
       .catch((reason: unknown) => {
         const code = ConnectError.from(reason).code
         if (code === Code.Aborted || code === Code.Canceled) return
@@ -92,20 +101,50 @@ export function connectHandler(context: BrokerContext, roundRobin: RoundRobin): 
   }
 }
 
-/** Splits the body, since a connection holds whatever its streams were given and could not send. */
-function inPieces(answer: UniversalServerResponse): UniversalServerResponse {
-  const { body } = answer
-  return body === undefined ? answer : { ...answer, body: cut(body) }
+async function* forConnect(body: IncomingBody): AsyncGenerator<Uint8Array> {
+  try {
+    yield* body
+  } catch (error) {
+    throw toConnectError(error)
+  }
 }
 
-async function* cut(body: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  for await (const chunk of body) yield* piecesOf(chunk)
+/** Splits the body, since a connection holds whatever its streams were given and could not send. */
+function inPieces(
+  answer: UniversalServerResponse,
+  { holds }: CallAccess,
+  request: IncomingBody,
+): UniversalServerResponse {
+  const { body = [] } = answer
+  return { ...answer, body: cut(body, holds, request) }
+}
+
+async function* cut(
+  body: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
+  holds: CallHolds,
+  request: IncomingBody,
+): AsyncGenerator<Uint8Array> {
+  const unsent = holds.count('answer', 0)
+  let lastBytes = 0
+  for await (const chunk of body) {
+    unsent.resize(chunk.length)
+    holds.prepare(0)
+    yield* piecesOf(chunk)
+    unsent.resize(0)
+    lastBytes = Math.min(chunk.length, PIECE_BYTES)
+  }
+  request.discard()
+  // The response takes the last piece without waiting for the client.
+  holds.answered(lastBytes)
 }
 
 function addMethods(router: ConnectRouter, context: BrokerContext, roundRobin: RoundRobin): void {
   const { getRecords } = ConsoleService.method
   for (const method of CALLS.keys())
-    if (method !== getRecords) router.rpc(method, (request, call) => context.call(method, request, callOptions(call)))
+    if (method !== getRecords)
+      router.rpc(method, async (request, call) =>
+        checkedAnswer(accessOf(call), method, await context.call(method, request, callOptions(call))),
+      )
   router.rpc(getRecords, async (request, call) => {
     const large = call.values.get(LARGE_MESSAGES)!
     const options = { ...callOptions(call), access: accessOf(call), signal: large.closed, encoding: large.encoding }
@@ -118,8 +157,10 @@ function addMethods(router: ConnectRouter, context: BrokerContext, roundRobin: R
     .rpc(LogService.method.appendStream, (requests, call) =>
       appendStream(context, requests, until(call), accessOf(call)),
     )
-    .rpc(LogService.method.read, (request, call) => read(context, request, until(call)))
-    .rpc(LogService.method.readPartitions, (request, call) => readPartitions(context, request, until(call)))
+    .rpc(LogService.method.read, (request, call) => read(context, request, until(call), accessOf(call)))
+    .rpc(LogService.method.readPartitions, (request, call) =>
+      readPartitions(context, request, until(call), accessOf(call).held),
+    )
     .rpc(GroupService.method.consume, (requests, call) =>
       consumeStream(context, requests, until(call), { access: accessOf(call), forwarded: isForwarded(call) }),
     )

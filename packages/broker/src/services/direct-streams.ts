@@ -12,6 +12,7 @@ import {
   type Envelope,
   EnvelopeFlag,
   EnvelopeTooLongError,
+  type HeldMessages,
   IncompleteMessageError,
   MessageReader,
   MessageWriter,
@@ -28,7 +29,7 @@ import { consumeStream } from '../consumers/consume-stream.ts'
 import { batchBytesMax } from '../read/read-buffer.ts'
 import { readMessageParts, readStream } from '../read/read-stream.ts'
 import { handlerError } from '../support/connect-error.ts'
-import { queueOf } from '../support/http2-limits.ts'
+import { queueOf, STREAM_WINDOW_BYTES } from '../support/http2-limits.ts'
 import { header, type NodeRequest } from '../support/node-http.ts'
 import { COMPRESSED_UNDER_IDENTITY } from '../support/protocol-error.ts'
 import { whileAllowed } from './call-permissions.ts'
@@ -106,17 +107,24 @@ async function answer(
   stream.once('close', () => closed.abort())
   const limits = { messageBytesMax: MESSAGE_BYTES_MAX, aheadBytesMax: AHEAD_BYTES_MAX }
   const unsentBytesMax = batchBytesMax(context.settings.limits)
-  const writer = new MessageWriter(stream, unsentBytesMax, queueOf(stream.session))
+  const { holds } = access
+  const unsent = holds.count('answer', 0)
+  const writer = new MessageWriter(stream, unsentBytesMax, queueOf(stream.session), unsent.resize)
+  const onHeld = ({ bytes, isIncomplete, isPaused }: HeldMessages): void =>
+    holds.receive(bytes + (isPaused ? STREAM_WINDOW_BYTES : 0), isIncomplete)
   let error: ConnectError | undefined
   try {
     access.require(Permission.KNOWN)
-    const requests = new MessageReader(stream, { ...limits, room: FRAME_ROOM })
+    const requests = new MessageReader(stream, { ...limits, room: FRAME_ROOM, onHeld })
     for await (const parts of handle({ requests, signal: AbortSignal.any([closed.signal, context.stopping]) })) {
       await writer.send(0, parts)
     }
   } catch (reason) {
     error = handlerError(context.log, path, reason, closed.signal.aborted)
+    // Otherwise a call that was refused at once would keep what its client sends.
+    stream.resume()
   }
+  holds.answered(0)
   // Closing the stream tells the client to send no more requests.
   writer.finish(EnvelopeFlag.end, [endOfStream(error)], () => stream.close(constants.NGHTTP2_NO_ERROR))
 }
@@ -149,7 +157,8 @@ async function* consumes(
 async function* reads(context: BrokerContext, { requests, signal, access }: DirectCall): AsyncGenerator<MessageParts> {
   const request = await onlyMessage(messages(LogService.method.read, requests, access, signal))
   const bytesMax = batchBytesMax(context.settings.limits)
-  for await (const message of readStream(context, request, signal, bytesMax)) yield readMessageParts(message)
+  const call = { signal, held: access.held, batchBytesMax: bytesMax, sentAs: 'stored' } as const
+  for await (const message of readStream(context, request, call)) yield readMessageParts(message)
 }
 
 /** Like connect-es, waits until the client has ended its side after exactly one message. */

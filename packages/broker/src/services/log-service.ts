@@ -46,9 +46,10 @@ export async function* read(
   context: BrokerContext,
   request: ReadRequest,
   signal: AbortSignal,
+  { held }: CallAccess,
 ): AsyncGenerator<ReadResponse> {
-  const bytesMax = copiedBatchBytesMax(context.settings.limits)
-  for await (const message of readStream(context, request, signal, bytesMax)) yield readResponse(message)
+  const call = { signal, held, batchBytesMax: copiedBatchBytesMax(context.settings.limits), sentAs: 'copied' } as const
+  for await (const message of readStream(context, request, call)) yield readResponse(message)
 }
 
 /** Whether another node forwarded this call. */

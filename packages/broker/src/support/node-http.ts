@@ -28,6 +28,11 @@ export function announcedBytes(request: NodeRequest): number | undefined {
   return 'stream' in request || request.headers['transfer-encoding'] !== undefined ? undefined : 0
 }
 
+/** Bytes that were written and that the connection has not taken. */
+export function unsentBytes(response: NodeResponse): number {
+  return 'stream' in response ? response.stream.writableLength : response.writableLength
+}
+
 /** Ends a call without an answer, and frees what it has not sent. To the client it is a lost connection. */
 export function breakOff(request: NodeRequest): void {
   if ('stream' in request) request.stream.destroy(new Error('the node has ended the call'))

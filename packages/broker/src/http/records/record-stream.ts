@@ -10,6 +10,7 @@ import { type MergedEvent, mergeReads } from '../../read/merged-read.ts'
 import type { OpenRead, ReadEvent } from '../../read/partition-read.ts'
 import type { PositionVector } from '../../read/position-vector.ts'
 import { toMillraceError } from '../../support/connect-error.ts'
+import { giveWay } from '../../support/give-way.ts'
 import { renderRecord } from '../../text/record-line.ts'
 
 /** How records and errors are written in the body. */
@@ -69,6 +70,8 @@ async function sendBatches(
     if (event.type === 'idle') continue
     let records = 0
     for (const chunk of renderFrames(topic, partition, event, positions, left, format)) {
+      if (records > 0) await giveWay()
+      access.recheck()
       records += chunk.records
       if (!(await format.write(chunk.bytes))) return true
       await access.pace(chunk.bytes.length)

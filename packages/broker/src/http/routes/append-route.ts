@@ -29,6 +29,8 @@ export async function appendRoute({
   const topic = await findTopic(context, topicName, 0n, partition)
   if (partition !== undefined) checkPartition(topic, partition)
   const body = await readBody(request, LIMITS.recordSetBytesMax, 'recordSetBytesMax')
+  // The body may have taken long.
+  access.recheck()
   await access.pace(body.length)
   const key = parameters.key === undefined ? null : Buffer.from(parameters.key)
   const { records, many } = await inPieces(requestRecords(header(request, 'content-type'), body, key, Date.now()))

@@ -14,6 +14,7 @@ import type { MergedEvent } from '../../read/merged-read.ts'
 import { countReads } from '../../read/open-reads.ts'
 import { formatPositions, type PositionVector } from '../../read/position-vector.ts'
 import { batchBytesMax, shareBuffer } from '../../read/read-buffer.ts'
+import { ReadRoom } from '../../read/read-room.ts'
 import { closedSignal, header, type NodeRequest, type NodeResponse, writeAll } from '../../support/node-http.ts'
 import { errorBody } from '../http-error.ts'
 import { type ReadQuery, readQuery, requestedTopicId } from '../read-request.ts'
@@ -184,12 +185,14 @@ function begin(response: NodeResponse, headers: Readonly<Record<string, string>>
   if ('flushHeaders' in response) response.flushHeaders()
 }
 
-function opener({ context, topic, signal }: ReadCall, asked: ReadQuery): OpenPartition {
+function opener({ context, access, topic, signal }: ReadCall, asked: ReadQuery): OpenPartition {
   const { limits, readIdleMs } = context.settings
   const shared = shareBuffer(batchBytesMax(limits), asked.partitions.length)
+  const room = new ReadRoom({ held: access.held, sentAs: 'decoded', idleMs: readIdleMs, signal })
   return async (partition, from, ownSignal) => {
     const read = await openLeaderRead(context, topic, partition, {
       ...shared,
+      room,
       from,
       live: asked.live,
       anyReplica: false,

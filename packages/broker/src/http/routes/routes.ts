@@ -1,9 +1,20 @@
 /** Finds the plain route of a request, checks what it needs, and answers its errors. */
 import { Permission } from '@millrace/proto'
+import { LIMITS } from '@millrace/record'
 import type { CallAccess } from '../../access/call-access.ts'
 import type { RoundRobin } from '../../append/plain-append.ts'
 import type { BrokerContext } from '../../cluster/broker-context.ts'
-import { closedSignal, header, type NodeRequest, type NodeResponse, whenLost } from '../../support/node-http.ts'
+import { IncomingBody } from '../../services/incoming-body.ts'
+import { checkedAnswer } from '../../services/unary-answer.ts'
+import {
+  announcedBytes,
+  closedSignal,
+  header,
+  type NodeRequest,
+  type NodeResponse,
+  unsentBytes,
+  whenLost,
+} from '../../support/node-http.ts'
 import { RouteError } from '../http-error.ts'
 import { decodeSegment, splitUrl } from '../query.ts'
 import { accepts, answerError } from '../records/event-stream.ts'
@@ -14,22 +25,36 @@ export type RouteHandler = (request: NodeRequest, response: NodeResponse, access
 /** Answers every request, with an error if its route fails. Never rejects. */
 export function routeHandler(context: BrokerContext, roundRobin: RoundRobin): RouteHandler {
   return async (request, response, access) => {
+    const body = bodyOf(request, access)
     try {
       const { path, query } = splitUrl(request.url ?? '/')
       const { route, topic = '', group = '', id = '' } = findRoute(request, path)
-      const run: RouteCall['call'] = (method, message) =>
-        context.call(method, message, {
+      const run: RouteCall['call'] = async (method, message) => {
+        const answer = await context.call(method, message, {
           access,
           signal: closedSignal(response),
           whenLost: lost => whenLost(response, lost),
         })
+        // Other routes may read after they have had their effect.
+        return checkedAnswer(access, method, answer, route.method === 'GET')
+      }
       const call = { context, roundRobin, access, topic, group, id, query, request, response, call: run }
       await runRoute(route, call)
     } catch (error) {
       logDefect(context, error)
       answerError(request, response, error)
     }
+    body?.discard()
+    access.holds.answered(unsentBytes(response))
   }
+}
+
+/** Undefined for methods whose routes read none. */
+function bodyOf(request: NodeRequest, access: CallAccess): IncomingBody | undefined {
+  const isRead = request.method !== 'GET' && request.method !== 'HEAD'
+  if (isRead) return new IncomingBody(request, access.holds, { bytesMax: LIMITS.recordSetBytesMax })
+  if (announcedBytes(request) !== 0) request.resume()
+  return undefined
 }
 
 async function runRoute(route: Route, call: RouteCall): Promise<void> {

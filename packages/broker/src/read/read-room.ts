@@ -1,0 +1,120 @@
+/**
+ * The room of one read in its caller's share. The size of a batch is known only once it is read, so a read reserves room
+ * for the largest one and then gives back what it does not need. A read that waits for records holds nothing.
+ */
+import { type Frame, FrameCodec, framePayload, LIMITS, MillraceError, recordSetIndex } from '@millrace/record'
+import { type Allowance, type Hold, SMALL_BYTES_MAX } from '../access/allowance.ts'
+import { messageBytes } from '../support/message-bytes.ts'
+import { within } from '../support/timing.ts'
+
+/** Whether frames are sent by reference, copied into messages, or opened. */
+export type SentAs = 'stored' | 'copied' | 'decoded'
+
+/** In units of `readIdleMs`. Longer than it takes until the stalled calls that have the room are ended. */
+const WAIT_PERIODS = 5
+/** An opened frame, its records as a message or as text, and those as bytes. */
+const DECODED_COPIES = 3
+const KEPT_REQUEST_BYTES_MAX = 65_536
+
+export interface ReadRoomOptions {
+  readonly held: Allowance
+  readonly sentAs: SentAs
+  readonly idleMs: number
+  /** Ends the waits. */
+  readonly signal: AbortSignal
+  /** Whether it waits for room indefinitely. Default: no. */
+  readonly isPatient?: boolean
+}
+
+export class ReadRoom {
+  readonly #options: ReadRoomOptions
+  readonly #reservedBytes: number
+  /** Reads from other nodes that have room. */
+  #entered = 0
+  #entering: Promise<Hold> | undefined
+
+  constructor(options: ReadRoomOptions) {
+    this.#options = options
+    this.#reservedBytes = (options.sentAs === 'stored' ? 1 : 2) * LIMITS.recordSetBytesMax
+  }
+
+  /** What these frames take until they are sent. They are opened one at a time. */
+  bytesOf(frames: readonly Frame[]): number {
+    const { sentAs } = this.#options
+    const stored = frames.reduce((sum, frame) => sum + frame.bytes.length, 0)
+    if (sentAs !== 'decoded') return sentAs === 'stored' ? stored : 2 * stored
+    return stored + DECODED_COPIES * frames.reduce((largest, frame) => Math.max(largest, unpackedBytes(frame)), 0)
+  }
+
+  /** Room for the next batch, if there is some now. */
+  reserve(): Hold | undefined {
+    const { held } = this.#options
+    return held.hasRoom('answer', this.#reservedBytes) ? held.count('answer', this.#reservedBytes) : undefined
+  }
+
+  /** Room for frames that are in memory already, if there is some now. */
+  holdFrames(frames: readonly Frame[]): Hold | undefined {
+    const { held } = this.#options
+    const bytes = this.bytesOf(frames)
+    const hasRoom = bytes <= SMALL_BYTES_MAX ? held.hasSpareRoom('answer', bytes) : held.hasRoom('answer', bytes)
+    return hasRoom ? held.count('answer', bytes) : undefined
+  }
+
+  /**
+   * Waits for room for the next batch. Yields signs of life meanwhile, since clients give up a silent node.
+   *
+   * @returns undefined if the signal has fired
+   * @throws MillraceError THROTTLED
+   */
+  async *wait<T>(signOfLife: () => T): AsyncGenerator<T, Hold | undefined> {
+    const waiting = this.#waitToHold()
+    const ended = Promise.allSettled([waiting])
+    while (!(await within(this.#options.idleMs, ended))) yield signOfLife()
+    try {
+      return await waiting
+    } catch (error) {
+      if (error instanceof MillraceError && error.code === 'CANCELLED') return undefined
+      throw error
+    }
+  }
+
+  /**
+   * Room for a read from another node, which sends without being asked. Of several partitions only the first waits: all are
+   * opened before any is sent.
+   *
+   * @param batchBytes what is counted for the others
+   * @throws MillraceError THROTTLED, CANCELLED
+   */
+  async enter(batchBytes: number): Promise<Hold> {
+    const isFirst = this.#entered === 0 && this.#entering === undefined
+    if (isFirst) this.#entering = this.#waitToHold().finally(() => (this.#entering = undefined))
+    const reserved = await this.#entering
+    const hold = isFirst && reserved !== undefined ? reserved : this.#options.held.count('answer', batchBytes)
+    let isReleased = false
+    this.#entered++
+    return {
+      resize: bytes => hold.resize(bytes),
+      release: () => {
+        if (!isReleased) this.#entered--
+        isReleased = true
+        hold.release()
+      },
+    }
+  }
+
+  #waitToHold(): Promise<Hold> {
+    const { held, idleMs, signal, isPatient } = this.#options
+    return held.waitToHold('answer', this.#reservedBytes, { signal, ...(!isPatient && { ms: WAIT_PERIODS * idleMs }) })
+  }
+}
+
+/** Counts the request that a stream keeps for as long as it runs, if it is large. */
+export function keptRequest(held: Allowance, request: object): Disposable | undefined {
+  const bytes = messageBytes(request)
+  return bytes > KEPT_REQUEST_BYTES_MAX ? { [Symbol.dispose]: held.count('request', bytes).release } : undefined
+}
+
+function unpackedBytes(frame: Frame): number {
+  if (frame.header.codec === FrameCodec.none) return frame.bytes.length
+  return frame.bytes.length + recordSetIndex(framePayload(frame)).blockLength
+}
