@@ -1,18 +1,18 @@
 /** What one caller can make a coordinator keep, and what long lists of names cost. */
 import { APIS, KafkaError } from '@millrace/kafka'
 import type { ProtocolClient } from '@millrace/kafka/testing'
-import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { commit, JOIN_AT_ONCE, joinAlone, joinRequest, KafkaTeams, subscription } from '../../testing/kafka-teams.ts'
 
 const { NONE, INVALID_REQUEST, COORDINATOR_NOT_AVAILABLE, MEMBER_ID_REQUIRED } = KafkaError
 const MIB = 1_048_576
+/** A caller gets a quarter, and may keep half of that. */
+const SETTINGS = { 'limits.heldBytesMax': 16 * MIB }
 
 let teams: KafkaTeams
 let admin: ProtocolClient
 beforeAll(async () => {
-  // A caller may keep an eighth of it.
-  const settings = { 'limits.heldBytesMax': 16 * MIB }
-  teams = await KafkaTeams.start({ settings, topics: { orders: { partitions: 1 } } })
+  teams = await KafkaTeams.start({ settings: SETTINGS, topics: { orders: { partitions: 1 } } })
   admin = await teams.connect()
 })
 afterAll(() => teams.close())
@@ -57,11 +57,23 @@ test('assignments count against the leader until the group is empty', async () =
 
 test('ids that are promised to new members count, and so do groups', async () => {
   const client = await teams.team('promises', 'consume:orders')
-  const asked = Array.from({ length: 600 }, (_, at) =>
-    client.ask(APIS.joinGroup, joinRequest(`g${at}`, subscription())),
-  )
+  await join(client, 'filler', 2 * MIB - 100_000)
+  const asked = Array.from({ length: 40 }, (_, at) => client.ask(APIS.joinGroup, joinRequest(`g${at}`, subscription())))
   const codes = (await Promise.all(asked)).map(({ errorCode }) => errorCode)
   expect(new Set(codes)).toEqual(new Set([MEMBER_ID_REQUIRED, COORDINATOR_NOT_AVAILABLE]))
+})
+
+test("groups that do not fit into their caller's share have to be asked for again", async () => {
+  const teams = await KafkaTeams.start({ settings: SETTINGS })
+  onTestFinished(() => teams.close())
+  const admin = await teams.connect()
+  const groups = ['h', 'i', 'j']
+  for (const group of groups) {
+    const client = await teams.team(group, 'consume:orders')
+    await join(client, group, 1.5 * MIB)
+  }
+  const answer = await admin.ask(APIS.describeGroups, { groups })
+  expect(answer.groups.map(({ errorCode }) => errorCode)).toEqual([NONE, NONE, KafkaError.COORDINATOR_LOAD_IN_PROGRESS])
 })
 
 test('a group, topic or partition that is named again is answered once', async () => {

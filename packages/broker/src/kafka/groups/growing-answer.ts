@@ -1,30 +1,27 @@
 /** Counts an answer about groups while it is put together. It may be far larger than its request. */
-import { nextTurn } from '@millrace/record/real-timers'
-import type { Allowance, Hold } from '../../access/allowance.ts'
-
-/** Smaller answers pass whatever the caller's readers hold: a member must not lose its place for them. */
-const PASSING_BYTES = 262_144
+import type { KafkaCall } from '../kafka-call.ts'
+import { SMALL_ANSWER_BYTES } from '../request-room.ts'
 
 export class GrowingAnswer {
-  readonly #held: Allowance
-  readonly #hold: Hold
+  readonly #call: KafkaCall
   #bytes = 0
+  #countedBytes = 0
 
-  constructor(held: Allowance) {
-    this.#held = held
-    this.#hold = held.count('answer', 0)
+  constructor(call: KafkaCall) {
+    this.#call = call
   }
 
   /** @returns false if there is no room: the client has to ask for this part again */
-  add(bytes: number): boolean {
-    if (this.#bytes + bytes > PASSING_BYTES && !this.#held.hasRoom('answer', bytes)) return false
-    this.#bytes += bytes
-    this.#hold.resize(this.#bytes)
+  add(moreBytes: number): boolean {
+    const { access, room } = this.#call
+    const bytes = this.#bytes + moreBytes
+    if (bytes > SMALL_ANSWER_BYTES) {
+      if (!access.held.hasRoom('answer', bytes - this.#countedBytes)) return false
+      room?.acceptAnswer()
+      room?.countAnswer(bytes)
+      this.#countedBytes = bytes
+    }
+    this.#bytes = bytes
     return true
-  }
-
-  /** The bytes count until the answer is encoded, and its connection counts it. */
-  end(): void {
-    void nextTurn().then(() => this.#hold.release())
   }
 }

@@ -18,7 +18,7 @@ function isStored(call: KafkaCall, group: string): boolean {
 }
 
 export const describeGroups: HandlerOf<typeof APIS.describeGroups> = async (call, { groups }) => {
-  const size = new GrowingAnswer(call.access.held)
+  const size = new GrowingAnswer(call)
   const describe = (groupId: string) => {
     try {
       call.access.require(KNOW_TOPIC, ANY, groupId)
@@ -33,11 +33,7 @@ export const describeGroups: HandlerOf<typeof APIS.describeGroups> = async (call
     const fits = size.add(group.members.reduce((sum, member) => sum + sizeOf(member), 0))
     return { groupId, ...(fits ? group : { errorCode: KafkaError.COORDINATOR_LOAD_IN_PROGRESS }) }
   }
-  try {
-    return { groups: await inPieces(call, [...new Set(groups)], 1, describe) }
-  } finally {
-    size.end()
-  }
+  return { groups: await inPieces(call, [...new Set(groups)], 1, describe) }
 }
 
 function described({ state, protocolType, protocol, members }: ClassicGroup) {

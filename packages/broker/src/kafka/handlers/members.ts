@@ -6,7 +6,6 @@ import { performance } from '@millrace/record/real-timers'
 import { claimOfJoin, claimOfSync } from '../groups/claims.ts'
 import { GROUP_LIMITS } from '../groups/group-limits.ts'
 import { refusalOf, requireGroup, visibleGroup } from '../groups/group-rights.ts'
-import { GrowingAnswer } from '../groups/growing-answer.ts'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { coordinatorError, KafkaRefusal } from '../kafka-error.ts'
 import { inPieces } from './in-pieces.ts'
@@ -53,18 +52,11 @@ export const joinGroup: HandlerOf<typeof APIS.joinGroup> = async (call, request)
 async function join(call: KafkaCall, name: string, request: JoinRequest): Promise<JoinAnswer | KafkaError> {
   const { access, node } = call
   const claim = await claimOfJoin(access, request)
-  const answer = await askGroup<JoinAnswer>(call, name, tell => {
+  return await askGroup<JoinAnswer>(call, name, tell => {
     const group = node.coordinator.open(name)
     requireGroup(call, Permission.CONSUME, group)
     group.join(request, claim, performance.now(), tell)
   })
-  if (typeof answer === 'number') return answer
-  const size = new GrowingAnswer(access.held)
-  const fits = size.add(
-    answer.members.reduce((sum, member) => sum + member.memberId.length + member.metadata.length, 0),
-  )
-  size.end()
-  return fits ? answer : KafkaError.COORDINATOR_NOT_AVAILABLE
 }
 
 export const syncGroup: HandlerOf<typeof APIS.syncGroup> = async (call, request) => {

@@ -41,19 +41,15 @@ interface Lookup {
 }
 
 export const offsetFetch: HandlerOf<typeof APIS.offsetFetch> = async (call, { groupId, topics, groups }) => {
-  const size = new GrowingAnswer(call.access.held)
-  try {
-    if (call.version < GROUPS_VERSION) return await positionsOf(call, groupId, topics, size)
-    // A group that is named again is answered once.
-    const byName = [...Map.groupBy(groups, group => group.groupId)]
-    const found = await inPieces(call, byName, 1, async ([name, entries]) => {
-      const asked = entries.some(entry => entry.topics === null) ? null : entries.flatMap(entry => entry.topics ?? [])
-      return { groupId: name, ...(await positionsOf(call, name, asked, size)) }
-    })
-    return { errorCode: KafkaError.NONE, groups: found }
-  } finally {
-    size.end()
-  }
+  const size = new GrowingAnswer(call)
+  if (call.version < GROUPS_VERSION) return await positionsOf(call, groupId, topics, size)
+  // A group that is named again is answered once.
+  const byName = [...Map.groupBy(groups, group => group.groupId)]
+  const found = await inPieces(call, byName, 1, async ([name, entries]) => {
+    const asked = entries.some(entry => entry.topics === null) ? null : entries.flatMap(entry => entry.topics ?? [])
+    return { groupId: name, ...(await positionsOf(call, name, asked, size)) }
+  })
+  return { errorCode: KafkaError.NONE, groups: found }
 }
 
 /** @param topics null: all in which the group has a position, and that the caller may consume */
