@@ -56,3 +56,11 @@ test('a unary call that only reads gets no answer after the revocation', async (
   const path = `/${LogService.typeName}/ListOffsets`
   expect(await textOf(begin('leaver', 'POST', path).end('{"topic":"demo","time":"5"}'))).toContain('unauthenticated')
 })
+
+test('later calls of a revoked token take nothing of the budget', async () => {
+  await revoke()
+  const stream = begin('leaver', 'POST', RECORDS, 'text/plain')
+  stream.write('late')
+  await once(stream, 'response')
+  expect(node.access.held.bytes).toBe(0)
+})

@@ -3,13 +3,14 @@ import { Permission } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import type { AccessControl } from '../access/access-control.ts'
 import type { CallAccess } from '../access/call-access.ts'
+import { releaseOn } from '../access/release-on.ts'
 import type { StrangerConnections } from '../access/strangers.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { RouteError, sendError } from '../http/http-error.ts'
 import type { OriginRules } from '../http/origin-guard.ts'
 import { splitUrl } from '../http/query.ts'
 import { livezRoute, readyzRoute } from '../http/routes/health.ts'
-import type { NodeRequest, NodeResponse } from '../support/node-http.ts'
+import { closedSignal, type NodeRequest, type NodeResponse } from '../support/node-http.ts'
 import { admit } from './client-port.ts'
 import { type Listener, type ListenerOptions, listenHttp } from './http-listener.ts'
 import type { Metrics } from './metrics.ts'
@@ -42,7 +43,7 @@ export function adminPortHandler(
       return
     }
     entrance.enter(request, response, access => {
-      answer(context, access, metrics, request, response).catch((error: unknown) => {
+      answer(context, control, access, metrics, request, response).catch((error: unknown) => {
         if (!(error instanceof MillraceError)) context.log.error({ err: error }, 'a route of the admin port failed')
         sendError(response, error)
       })
@@ -52,6 +53,7 @@ export function adminPortHandler(
 
 async function answer(
   context: BrokerContext,
+  control: AccessControl,
   access: CallAccess,
   metrics: Metrics,
   request: NodeRequest,
@@ -62,6 +64,9 @@ async function answer(
     case '/metrics': {
       access.require(Permission.MONITOR)
       const text = await metrics.render()
+      // A share of its own, so that a caller who is short of room at the client port can still see that.
+      const held = control.held.of(`${access.identity || access.address} at the admin port`)
+      releaseOn(closedSignal(response), held.hold('answer', text.length))
       response.writeHead(200, { 'content-type': metrics.contentType })
       response.end(text)
       return

@@ -49,7 +49,9 @@ export function clientPortHandler(
     const { path } = splitUrl(request.url ?? '/')
     entrance.enter(request, response, (access, isKept) => {
       const { holds } = access
-      calls.add(request, response, holds)
+      // The calls of strangers have limits of their own, and must not take room from known callers.
+      if (isKept) calls.add(request, response, holds)
+      else holds.end()
       // Calls whose small answers are not taken add up, too.
       if (!holds.hasSpareRoom('request', 0)) access.refuse(holds.refusal())
       if (isKept && expectsContinue(request) && 'writeContinue' in response && isHttp1(request))

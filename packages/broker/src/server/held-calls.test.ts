@@ -16,6 +16,8 @@ import {
 import { crc32, encodeRecordSet } from '@millrace/record'
 import { afterEach, expect, test } from 'vitest'
 import { type MemoryNode, startMemoryNodes } from '../testing/memory-nodes.ts'
+import { adminPortHandler, listenAdmin } from './admin-port.ts'
+import type { Metrics } from './metrics.ts'
 
 const MIB = 1_048_576
 const SHARE = 8 * MIB
@@ -212,4 +214,18 @@ test('reads that wait behind another one on a connection of HTTP/1.1 end with it
   await expect.poll(() => nodes[0]!.context.counters.readStreams, POLL).toBe(3)
   socket.destroy()
   await expect.poll(() => [held(), nodes[0]!.context.counters.readStreams], POLL).toEqual([0, 0])
+})
+
+test('metrics that are not taken stay within a share', async () => {
+  await start()
+  const { context, access } = nodes[0]!
+  const metrics = { contentType: 'text/plain', render: async () => 'x'.repeat(MIB) } as Metrics
+  const handle = adminPortHandler(context, access, metrics, { loopback: true, allowedHosts: [], allowedOrigins: [] })
+  const admin = await listenAdmin({ address: { host: '127.0.0.1', port: 0 }, tls: undefined, handle, log: context.log })
+  session.destroy()
+  session = connect(`http://127.0.0.1:${admin.address.port}`)
+  const streams = Array.from({ length: 10 }, () => get('/metrics'))
+  await expect.poll(limited, POLL).toBe(2)
+  await expectAllReleased(streams)
+  await admin.close(0)
 })

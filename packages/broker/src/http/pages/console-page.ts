@@ -50,6 +50,15 @@ async function consoleFiles(): ReturnType<typeof import('@millrace/console').con
   return (await import('@millrace/console')).consoleFiles()
 }
 
+const UNPACKED = new WeakMap<Uint8Array, Uint8Array>()
+
+/** Once for all calls: anybody may ask for these files, and need not take them. */
+function unpacked(gzip: Uint8Array): Uint8Array {
+  const bytes = UNPACKED.get(gzip) ?? gunzipSync(gzip)
+  UNPACKED.set(gzip, bytes)
+  return bytes
+}
+
 function send(
   request: NodeRequest,
   response: NodeResponse,
@@ -57,7 +66,7 @@ function send(
   headers: Readonly<Record<string, string>>,
 ): void {
   const takesGzip = /\bgzip\b/.test(header(request, 'accept-encoding') ?? '')
-  const body = takesGzip ? gzip : gunzipSync(gzip)
+  const body = takesGzip ? gzip : unpacked(gzip)
   response.writeHead(200, {
     'content-type': type,
     'content-length': String(body.length),

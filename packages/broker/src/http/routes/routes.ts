@@ -26,9 +26,11 @@ export type RouteHandler = (request: NodeRequest, response: NodeResponse, access
 export function routeHandler(context: BrokerContext, roundRobin: RoundRobin): RouteHandler {
   return async (request, response, access) => {
     const body = bodyOf(request, access)
+    let isPublic = false
     try {
       const { path, query } = splitUrl(request.url ?? '/')
       const { route, topic = '', group = '', id = '' } = findRoute(request, path)
+      isPublic = route.needs === undefined
       const run: RouteCall['call'] = async (method, message) => {
         const answer = await context.call(method, message, {
           access,
@@ -45,7 +47,8 @@ export function routeHandler(context: BrokerContext, roundRobin: RoundRobin): Ro
       answerError(request, response, error)
     }
     body?.discard()
-    access.holds.answered(unsentBytes(response))
+    // All calls for a file of the console share its bytes.
+    access.holds.answered(isPublic ? 0 : unsentBytes(response))
   }
 }
 
