@@ -16,13 +16,13 @@ export function watchEnd(request: IncomingMessage, response: ServerResponse): vo
   })
 }
 
-/** Node emits no `close` for a response that never had its turn, so its handler would keep what it holds. */
+/** Not every release of Node emits `close` for a response that never had its turn. Its handler would keep what it holds. */
 function closeWithSocket(socket: Socket, response: ServerResponse): void {
   const waiting = pipelined.get(socket) ?? new Set()
   if (!pipelined.has(socket)) {
     pipelined.set(socket, waiting)
     socket.once('close', () => {
-      for (const each of waiting) each.destroy().emit('close')
+      for (const each of waiting) if (!each.destroyed) each.destroy().emit('close')
     })
   }
   waiting.add(response)
