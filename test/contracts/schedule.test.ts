@@ -38,6 +38,27 @@ async function firstOf(topic: Topic<string>, count: number): Promise<ReceivedRec
 }
 
 describe('schedule', () => {
+  test('takes more different cron expressions at once than a batch may have', { tags: ['slow'] }, async () => {
+    await client.topics.create('crons', { partitions: 1 })
+    const crons = client.topic('crons', { value: text })
+    const cronOf = (i: number): string => `${i % 60} ${Math.floor(i / 60)} 1 1 *`
+    await Promise.all(Array.from({ length: 1_100 }, (_, i) => crons.schedule({ value: 'a', cron: cronOf(i) })))
+  })
+
+  test('a page of waiting records ends early where their keys are long', async () => {
+    await client.topics.create('keys', { partitions: 1 })
+    const keys = client.topic('keys', { value: text })
+    for (let i = 0; i < 24; i++) await keys.schedule({ key: `${i}`.padEnd(60_000), value: 'a', delayMs: 3_600_000 })
+    const page = async (query: string) =>
+      (await (await fetch(`${broker.url}/v1/topics/keys/schedules${query}`)).json()) as {
+        readonly schedules: readonly object[]
+        readonly next?: string
+      }
+    const first = await page('')
+    expect(first.schedules.length).toBeLessThan(24)
+    expect((await page(`?after=${first.next}`)).schedules).toHaveLength(24 - first.schedules.length)
+  })
+
   test('appends a record after its delay, which says when it was due', async () => {
     const jobs = client.topic('jobs', { value: text })
     const began = Date.now()

@@ -1,7 +1,7 @@
 /** A member asks for no more records while it expects some. So room that brings none has to be there again. */
 import { PassThrough } from 'node:stream'
 import { create, type MessageInitShape } from '@bufbuild/protobuf'
-import { ConsumeRequestSchema, type ConsumeResponse } from '@millrace/proto'
+import { ConsumeRequestSchema, type ConsumeResponse, SettledAs } from '@millrace/proto'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { HeldBytes } from '../access/held-bytes.ts'
 import { type MemoryNode, startMemoryNodes } from '../testing/memory-nodes.ts'
@@ -78,4 +78,16 @@ test('room comes back that was used for records which retention removed before t
   await replica.startLogAt(1)
   await hearEvent('handedOut')
   expect(await unusedRoom()).toBe(1)
+})
+
+test('a member that does not read the answers to its settlements is not listened to until it does', async () => {
+  const { topics } = nodes[0]!
+  const settlement = { fence: 7n, offsets: { runs: [16_384] }, outcome: SettledAs.DONE }
+  using settle = vi.spyOn(topics.consumers.host(topics.partition('jobs', 0)!), 'settle')
+  say({ settlements: Array(40).fill(settlement), ping: 1n })
+  await until(() => settle.mock.calls.length > 0)
+  await new Promise(resolve => setTimeout(resolve, 200))
+  expect(settle.mock.calls.length).toBeLessThan(20)
+  await hear(({ pong }) => pong === 1n)
+  expect(settle).toHaveBeenCalledTimes(40)
 })

@@ -2,8 +2,16 @@
  * Encodes large messages as protobuf-es does, but in pieces. Protobuf-es encodes a message at once, and builds base64 one
  * character at a time, which takes a hundred times the memory of the bytes.
  */
-import { type DescField, type DescMessage, type Message, ScalarType, toBinary, toJson } from '@bufbuild/protobuf'
-import { type ReflectMessage, reflect } from '@bufbuild/protobuf/reflect'
+import {
+  create,
+  type DescField,
+  type DescMessage,
+  type Message,
+  ScalarType,
+  toBinary,
+  toJson,
+} from '@bufbuild/protobuf'
+import { type ReflectMap, type ReflectMessage, reflect } from '@bufbuild/protobuf/reflect'
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import { inPieces, type Steps } from './in-pieces.ts'
 
@@ -27,8 +35,8 @@ function roomAfter(value: unknown, room: number): number {
   if (typeof value === 'string' || value instanceof Uint8Array) return room - FIELD_BYTES - value.length
   let left = room - FIELD_BYTES
   if (typeof value !== 'object' || value === null) return left
-  const parts: readonly unknown[] = Array.isArray(value) ? value : Object.values(value)
-  for (let at = 0; at < parts.length && left >= 0; at++) left = roomAfter(parts[at], left)
+  if (Array.isArray(value)) for (let at = 0; at < value.length && left >= 0; at++) left = roomAfter(value[at], left)
+  else for (const name in value) left = roomAfter((value as Readonly<Record<string, unknown>>)[name], left)
   return left
 }
 
@@ -77,30 +85,50 @@ function without({ desc, message }: ReflectMessage, fields: readonly DescField[]
 }
 
 type Bulk = ReflectMessage | Uint8Array | string
+type List = DescField & { readonly fieldKind: 'list' }
+
+/** Divides a list into its large items, and runs of small ones. A run is a message with nothing else. */
+function* partsOf(message: ReflectMessage, list: List): Generator<{ readonly run: Message } | { readonly item: Bulk }> {
+  const items = (message.message as unknown as Readonly<Record<string, readonly unknown[]>>)[list.localName]!
+  for (let start = 0; start < items.length; ) {
+    let end = start
+    for (let room = PIECE_BYTES; end < items.length; end++) {
+      room = roomAfter(items[end], room)
+      if (room < 0) break
+    }
+    if (end === start) yield { item: message.get(list).get(end++) as Bulk }
+    else yield { run: { ...create(message.desc), [list.localName]: items.slice(start, end) } }
+    start = end
+  }
+}
 
 function* writeBinary(message: ReflectMessage, chunks: Chunks): Steps<void> {
-  yield
-  if (!isLarge(message.message)) return chunks.add(toBinary(message.desc, message.message))
-  const bulky = message.fields.filter(field => isBulky(field) && field.fieldKind !== 'map' && message.isSet(field))
-  chunks.add(toBinary(message.desc, without(message, bulky)))
+  const { desc, fields } = message
+  if (!isLarge(message.message)) return chunks.add(toBinary(desc, message.message))
+  const bulky = fields.filter(field => isBulky(field) && field.fieldKind !== 'map' && message.isSet(field))
+  chunks.add(toBinary(desc, without(message, bulky)))
   for (const field of bulky) {
-    const values = field.fieldKind === 'list' ? message.get(field) : [message.get(field)]
-    for (const value of values as Iterable<Bulk>) {
-      const content = new Chunks()
-      if (typeof value === 'string' || value instanceof Uint8Array) content.add(value)
-      else yield* writeBinary(value, content)
-      chunks.add(new BinaryWriter().tag(field.number, WireType.LengthDelimited).uint32(content.bytes).finish())
-      for (const chunk of content.all()) chunks.add(chunk)
+    for (const part of field.fieldKind === 'list' ? partsOf(message, field) : [{ item: message.get(field) as Bulk }]) {
+      if ('run' in part) chunks.add(toBinary(desc, part.run))
+      else yield* writeBinaryValue(field, part.item, chunks)
+      if (field.fieldKind === 'list') yield
     }
   }
 }
 
+function* writeBinaryValue({ number }: DescField, value: Bulk, chunks: Chunks): Steps<void> {
+  const content = new Chunks()
+  if (typeof value === 'string' || value instanceof Uint8Array) content.add(value)
+  else yield* writeBinary(value, content)
+  chunks.add(new BinaryWriter().tag(number, WireType.LengthDelimited).uint32(content.bytes).finish())
+  for (const chunk of content.all()) chunks.add(chunk)
+}
+
 function* writeJson(message: ReflectMessage, chunks: Chunks): Steps<void> {
-  yield
   const { desc, sortedFields } = message
-  if (!isLarge(message.message)) return chunks.add(JSON.stringify(toJson(desc, message.message, JSON_OPTIONS)))
+  if (!isLarge(message.message)) return chunks.add(JSON.stringify(treeOf(desc, message.message)))
   const bulky = sortedFields.filter(field => isBulky(field) && message.isSet(field))
-  const rest = toJson(desc, without(message, bulky), JSON_OPTIONS) as Readonly<Record<string, unknown>>
+  const rest = treeOf(desc, without(message, bulky))
   const shown = sortedFields.filter(field => bulky.includes(field) || rest[field.jsonName] !== undefined)
   chunks.add('{')
   for (const [at, field] of shown.entries()) {
@@ -112,17 +140,37 @@ function* writeJson(message: ReflectMessage, chunks: Chunks): Steps<void> {
 }
 
 function* writeJsonField(message: ReflectMessage, field: DescField, chunks: Chunks): Steps<void> {
-  if (field.fieldKind !== 'list' && field.fieldKind !== 'map')
-    return yield* writeJsonValue(message.get(field) as Bulk, chunks)
-  const isMap = field.fieldKind === 'map'
-  let separator = ''
-  chunks.add(isMap ? '{' : '[')
-  for (const [key, value] of message.get(field).entries()) {
-    chunks.add(isMap ? `${separator}${JSON.stringify(String(key))}:` : separator)
-    separator = ','
+  if (field.fieldKind === 'list') yield* writeJsonList(message, field, chunks)
+  else if (field.fieldKind === 'map') yield* writeJsonMap(message.get(field), chunks)
+  else yield* writeJsonValue(message.get(field) as Bulk, chunks)
+}
+
+/** @param list not empty */
+function* writeJsonList(message: ReflectMessage, list: List, chunks: Chunks): Steps<void> {
+  let before = '['
+  for (const part of partsOf(message, list)) {
+    chunks.add(before)
+    before = ','
+    if ('run' in part) chunks.add(JSON.stringify(treeOf(message.desc, part.run)[list.jsonName]).slice(1, -1))
+    else yield* writeJsonValue(part.item, chunks)
+    yield
+  }
+  chunks.add(']')
+}
+
+/** @param map not empty */
+function* writeJsonMap(map: ReflectMap, chunks: Chunks): Steps<void> {
+  let before = '{'
+  for (const [key, value] of map) {
+    chunks.add(`${before}${JSON.stringify(String(key))}:`)
+    before = ','
     yield* writeJsonValue(value as Bulk, chunks)
   }
-  chunks.add(isMap ? '}' : ']')
+  chunks.add('}')
+}
+
+function treeOf(type: DescMessage, message: Message): Readonly<Record<string, unknown>> {
+  return toJson(type, message, JSON_OPTIONS) as Readonly<Record<string, unknown>>
 }
 
 function* writeJsonValue(value: Bulk, chunks: Chunks): Steps<void> {
