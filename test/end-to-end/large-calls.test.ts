@@ -8,7 +8,13 @@ import { once } from 'node:events'
 import { type ClientHttp2Session, connect } from 'node:http2'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { ROUTES } from '../../packages/broker/src/http/routes/route-table.ts'
-import { LARGE, type LargeRequest, largeRequests, METHODS } from '../../packages/broker/src/testing/large-requests.ts'
+import {
+  emptyRecords,
+  LARGE,
+  type LargeRequest,
+  largeRequests,
+  METHODS,
+} from '../../packages/broker/src/testing/large-requests.ts'
 import { largeBodies, largeRouteCalls, type RouteCall } from './large-route-calls.ts'
 import { appendOne, createTopic } from './testkit.ts'
 import { startWatchedNode, type WatchedNode } from './watched-node.ts'
@@ -16,6 +22,7 @@ import { startWatchedNode, type WatchedNode } from './watched-node.ts'
 /** No error repeats a large request. */
 const ERROR_BYTES_MAX = 24_000
 const RECORDS = 100
+const AT_ONCE = 60
 const JSON_TYPE = { 'content-type': 'application/json' }
 
 let node: WatchedNode
@@ -120,6 +127,22 @@ async function expectAnswer({ name, path, ...options }: RouteCall): Promise<numb
 
 it('an append over HTTP takes as many lines as a batch may have', async () => {
   for (const { status, ...sent } of largeBodies('lines')) expect.soft(await expectAnswer(sent), sent.name).toBe(status)
+})
+
+it('many small requests that become many objects are answered, or told to wait', async () => {
+  const post = (path: string, type: string, body: string | Uint8Array) => () =>
+    node.cluster.fetch(path, { method: 'POST', headers: { 'content-type': type }, body })
+  const append = methodNamed('Append')
+  const calls = {
+    lines: post('/v1/topics/lines/records', 'text/plain', '\n'.repeat(65_537)),
+    records: post(`/${append.parent.typeName}/Append`, 'application/proto', emptyRecords('unknown')),
+  }
+  for (const [name, send] of Object.entries(calls)) {
+    const answers = await node.watch(`${AT_ONCE} calls with ${name}`, () =>
+      Promise.all(Array.from({ length: AT_ONCE }, send)),
+    )
+    for (const { status } of answers) expect([404, 413, 429]).toContain(status)
+  }
 })
 
 /** What deletes comes last, and the topic after its group. */

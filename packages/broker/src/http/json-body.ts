@@ -13,15 +13,23 @@ import {
   type ValueOf,
 } from '@millrace/record'
 import * as v from 'valibot'
+import type { CallRights } from '../access/call-rights.ts'
 import { itemsMaxOf, tooManyItems } from '../access/request-limits.ts'
+import { FEW_VALUES, roomForValues } from '../access/room-for-values.ts'
 import { nearestName } from '../config/nearest-name.ts'
 import { inPieces } from '../pieces/in-pieces.ts'
 import { countJsonValues, parseJsonInPieces } from '../pieces/json-pieces.ts'
-import type { NodeRequest } from '../support/node-http.ts'
+import { closedSignal, type NodeRequest, type NodeResponse } from '../support/node-http.ts'
 import { readBody } from './request-body.ts'
 
 /** More than any body with its lists at their limits has. */
 const BODY_VALUES_MAX = 70_000
+
+interface BodyCall {
+  readonly request: NodeRequest
+  readonly response: NodeResponse
+  readonly access: Pick<CallRights, 'held'>
+}
 
 /** A number in the range of this name. */
 export function numberOf(name: NumberName): v.GenericSchema<number> {
@@ -54,12 +62,12 @@ function memberOf(name: string, field: Field): v.GenericSchema<unknown> {
  * @throws MillraceError INVALID_ARGUMENT naming the member and the rule
  */
 export async function readObject<const Entries extends v.ObjectEntries>(
-  request: NodeRequest,
+  call: BodyCall,
   schema: v.ObjectSchema<Entries, undefined>,
   example: string,
   list?: DescField,
 ): Promise<v.InferOutput<typeof schema>> {
-  const tree = await parseObject(await readBody(request, LIMITS.recordSetBytesMax, 'recordSetBytesMax'), example, list)
+  const tree = await parseObject(call, example, list)
   const names = Object.keys(schema.entries)
   for (const name of Object.keys(tree)) {
     if (names.includes(name)) continue
@@ -88,12 +96,21 @@ function tooManyValues(list: DescField | undefined): MillraceError {
   return new MillraceError('INVALID_ARGUMENT', `body: has more than ${BODY_VALUES_MAX} members and items${limit}`)
 }
 
-async function parseObject(body: Uint8Array, example: string, list: DescField | undefined): Promise<object> {
+async function parseObject(
+  { request, response, access }: BodyCall,
+  example: string,
+  list: DescField | undefined,
+): Promise<object> {
+  const body = await readBody(request, LIMITS.recordSetBytesMax, 'recordSetBytesMax')
+  const signal = closedSignal(response)
   let tree: unknown
   try {
     const text = new TextDecoder('utf-8', { fatal: true }).decode(body)
-    if ((await inPieces(countJsonValues(text))) > BODY_VALUES_MAX) throw tooManyValues(list)
-    tree = await inPieces(parseJsonInPieces(text))
+    const values = await inPieces(countJsonValues(text), signal)
+    if (values > BODY_VALUES_MAX) throw tooManyValues(list)
+    // Each becomes several objects on its way to the method.
+    if (values > FEW_VALUES) await roomForValues(access.held, 3 * values, signal)
+    tree = await inPieces(parseJsonInPieces(text), signal)
   } catch (error) {
     if (error instanceof MillraceError) throw error
     throw new MillraceError('INVALID_ARGUMENT', `body: is not JSON; send ${example}`, { cause: error })

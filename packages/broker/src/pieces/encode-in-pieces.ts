@@ -67,9 +67,14 @@ export class Chunks {
   }
 }
 
-export async function encodeInPieces(type: DescMessage, message: Message, encoding: Encoding): Promise<Chunks> {
+export async function encodeInPieces(
+  type: DescMessage,
+  message: Message,
+  encoding: Encoding,
+  signal?: AbortSignal,
+): Promise<Chunks> {
   const chunks = new Chunks()
-  await inPieces((encoding === 'json' ? writeJson : writeBinary)(reflect(type, message, false), chunks))
+  await inPieces((encoding === 'json' ? writeJson : writeBinary)(reflect(type, message, false), chunks), signal)
   return chunks
 }
 

@@ -1,15 +1,22 @@
 /** Runs long work that is written as a generator: it yields wherever other calls may get their turn. */
+import { MillraceError } from '@millrace/record'
 import { giveWay } from '../support/give-way.ts'
 
 export type Steps<T> = Generator<undefined, T, undefined>
 
-/** Work that never yields costs no more than a call. */
-export async function inPieces<T>(steps: Steps<T>): Promise<T> {
+/**
+ * Work that never yields costs no more than a call.
+ *
+ * @param signal fires when nobody needs the result any more
+ * @throws MillraceError CANCELLED
+ */
+export async function inPieces<T>(steps: Steps<T>, signal?: AbortSignal): Promise<T> {
   for (;;) {
     const step = steps.next()
     if (step.done) return step.value
     const turn = giveWay()
     if (turn !== undefined) await turn
+    if (signal?.aborted) throw new MillraceError('CANCELLED', 'the call was cancelled', { outcome: 'not_stored' })
   }
 }
 

@@ -6,15 +6,15 @@ import { create, type DescMessage, type DescMethod, type Message } from '@bufbui
 import { type ContextKey, createContextKey, type Interceptor } from '@connectrpc/connect'
 import type { UniversalServerRequest, UniversalServerResponse } from '@connectrpc/connect/protocol'
 import type { CallRights } from '../access/call-rights.ts'
-import { releaseOn } from '../access/release-on.ts'
+import { FEW_VALUES } from '../access/room-for-values.ts'
 import { type Encoding, encodeInPieces, isLarge } from '../pieces/encode-in-pieces.ts'
 import { giveWay } from '../support/give-way.ts'
 import { closedSignal, type NodeResponse } from '../support/node-http.ts'
 import { RequestDecoder } from './request-decoder.ts'
 import { envelopeHead, replaceEnveloped, replaceWhole } from './request-messages.ts'
 
-/** Requests up to this size are left to connect-es. */
-const SMALL_BYTES = 2_048
+/** Requests up to this size are left to connect-es. A value has two bytes at least. */
+const SMALL_BYTES = 2 * FEW_VALUES
 /** Small messages of a stream between two chances for other calls. */
 const SMALL_MESSAGES_AT_ONCE = 16
 
@@ -111,9 +111,9 @@ export class LargeMessages {
   }
 
   async #encode(message: Message): Promise<Message> {
-    const chunks = await encodeInPieces(this.#method.output, message, this.encoding)
-    // A stream counts its messages where it makes them.
-    if (this.#method.methodKind === 'unary') releaseOn(this.closed, this.#access.held.count('answer', chunks.bytes))
+    const chunks = await encodeInPieces(this.#method.output, message, this.encoding, this.closed)
+    // Until the call ends. A stream counts its messages where it makes them.
+    if (this.#method.methodKind === 'unary') this.#access.held.count('answer', chunks.bytes)
     this.answerWith({ bytes: chunks.bytes, chunks: chunks.all() })
     return create(this.#method.output)
   }

@@ -7,7 +7,6 @@ import { ConsoleService, FoundRecordSchema, type GetRecordsRequest, type RecordA
 import { LIMITS, MillraceError } from '@millrace/record'
 import type { CallRights } from '../access/call-rights.ts'
 import { checkRequest } from '../access/check-request.ts'
-import { releaseOn } from '../access/release-on.ts'
 import { findTopic } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { CallOptions } from '../cluster/node-call.ts'
@@ -41,7 +40,8 @@ export async function recordsAnswer(
   access.countRequest()
   const { id } = await findTopic(context, given.topic, given.topicId)
   const request = { ...given, topicId: BigInt(id) }
-  const hold = releaseOn(signal, await access.held.waitToHold('answer', HELD_BYTES, { ms: ROOM_MS, signal }))
+  // It ends with the call.
+  const hold = await access.held.waitToHold('answer', HELD_BYTES, { ms: ROOM_MS, signal })
 
   const encode = async (address: RecordAddress, call: CallOptions): Promise<Chunks> => {
     if (signal.aborted) throw new MillraceError('CANCELLED', 'the call was cancelled')

@@ -35,17 +35,17 @@ const APPEND = create(AppendRequestSchema, {
 })
 
 test.each(['binary', 'json'] as const)(
-  '%s: a large request is decoded whole, and counts until the end',
+  '%s: a large request is decoded whole, and counts until it is released',
   async encoding => {
-    const [budget, over] = [new HeldBytes(100_000_000), new AbortController()]
-    const decoder = new RequestDecoder(AppendRequestSchema, { held: budget.of('shop') }, over.signal)
+    const budget = new HeldBytes(100_000_000)
+    const decoder = new RequestDecoder(AppendRequestSchema, { held: budget.of('shop') }, new AbortController().signal)
     const bytes =
       encoding === 'json'
         ? Buffer.from(toJsonString(AppendRequestSchema, APPEND))
         : toBinary(AppendRequestSchema, APPEND)
     expect(equals(AppendRequestSchema, await decoder[encoding](bytes), APPEND)).toBe(true)
     expect(budget.bytes).toBeGreaterThan(10 * bytes.length)
-    over.abort()
+    decoder.release()
     expect(budget.bytes).toBe(0)
   },
 )

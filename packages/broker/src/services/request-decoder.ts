@@ -17,8 +17,8 @@ import { Code, ConnectError } from '@connectrpc/connect'
 import { MillraceError } from '@millrace/record'
 import type { Hold } from '../access/allowance.ts'
 import type { CallRights } from '../access/call-rights.ts'
-import { releaseOn } from '../access/release-on.ts'
 import { isList, itemsMaxOf, tooManyItems, tooManyValues, valuesMaxOf } from '../access/request-limits.ts'
+import { FEW_VALUES, roomForValues, VALUE_BYTES } from '../access/room-for-values.ts'
 import { isLarge } from '../pieces/encode-in-pieces.ts'
 import { inPieces, type Steps } from '../pieces/in-pieces.ts'
 import { countJsonValues, parseJsonInPieces } from '../pieces/json-pieces.ts'
@@ -28,9 +28,6 @@ import { giveWay } from '../support/give-way.ts'
 /** Values that are decoded at once. */
 const PIECE_VALUES = 4_096
 const PIECE_BYTES = 2 * PIECE_VALUES
-/** About what a decoded value takes in memory. */
-const VALUE_BYTES = 256
-const ROOM_MS = 10_000
 
 const NONE: readonly JsonValue[] = []
 const utf8 = new TextDecoder()
@@ -62,6 +59,7 @@ export class RequestDecoder<Desc extends DescMessage> {
       if (!counter.count(PIECE_VALUES - this.#values) || counter.values > PIECE_VALUES)
         return this.#largeBinary(bytes, counter)
       this.#values += counter.values + 1
+      this.#count(counter.values)
       return fromBinary(this.#type, bytes)
     } catch (error) {
       throw undecodable('parse binary: ', error)
@@ -72,11 +70,11 @@ export class RequestDecoder<Desc extends DescMessage> {
   async json(bytes: Uint8Array): Promise<MessageShape<Desc>> {
     this.release()
     try {
-      await giveWay()
+      if (bytes.length > PIECE_BYTES) await giveWay()
       const text = utf8.decode(bytes)
-      await this.#makeRoom(await inPieces(countJsonValues(text)))
-      const tree = await inPieces(parseJsonInPieces(text))
-      return (await inPieces(fromTree(this.#type, tree as JsonValue))) as MessageShape<Desc>
+      await this.#makeRoom(await inPieces(countJsonValues(text), this.#signal))
+      const tree = await inPieces(parseJsonInPieces(text), this.#signal)
+      return (await inPieces(fromTree(this.#type, tree as JsonValue), this.#signal)) as MessageShape<Desc>
     } catch (error) {
       throw undecodable('', error)
     }
@@ -94,18 +92,21 @@ export class RequestDecoder<Desc extends DescMessage> {
       do await giveWay()
       while (!counter.count(PIECE_VALUES) && counter.values <= valuesMaxOf(this.#type))
       await this.#makeRoom(counter.values)
-      return (await inPieces(fromBytes(this.#type, bytes))) as MessageShape<Desc>
+      return (await inPieces(fromBytes(this.#type, bytes), this.#signal)) as MessageShape<Desc>
     } catch (error) {
       throw undecodable('parse binary: ', error)
     }
   }
 
   async #makeRoom(values: number): Promise<void> {
-    if (values <= PIECE_VALUES) return
+    if (values <= PIECE_VALUES) return this.#count(values)
     if (values > valuesMaxOf(this.#type)) throw tooManyValues(this.#type)
-    const signal = this.#signal
-    const hold = await this.#access.held.waitToHold('unpacked', values * VALUE_BYTES, { ms: ROOM_MS, signal })
-    this.#hold = releaseOn(signal, hold)
+    this.#hold = await roomForValues(this.#access.held, values, this.#signal)
+  }
+
+  /** Such a message does not wait. Later requests of its caller do, or are refused. */
+  #count(values: number): void {
+    if (values > FEW_VALUES) this.#hold = this.#access.held.count('unpacked', values * VALUE_BYTES)
   }
 }
 
@@ -156,13 +157,15 @@ function putChild(parent: ReflectMessage, field: DescField, message: Message): M
 
 /** Decodes a large message without the messages in it, and then each of those. */
 function* fromTree(type: DescMessage, tree: JsonValue): Steps<Message> {
-  yield
   if (!isObject(tree) || !isLarge(tree)) return fromJson(type, tree)
   const own = { ...tree }
   const children = type.fields.map(field => takeMessages(own, field))
   const message = fromJson(type, own)
   for (const [at, field] of type.fields.entries())
-    for (const value of children[at]!) putChild(reflect(type, message), field, yield* fromTree(field.message!, value))
+    for (const value of children[at]!) {
+      yield
+      putChild(reflect(type, message), field, yield* fromTree(field.message!, value))
+    }
   return message
 }
 

@@ -11,6 +11,7 @@ import {
 } from '@bufbuild/protobuf'
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import { AccessService, ClusterService, ConsoleService, GroupService, LogService, TopicService } from '@millrace/proto'
+import { LIMITS } from '@millrace/record'
 import { isList, itemsMaxOf } from '../access/request-limits.ts'
 
 export const METHODS: readonly DescMethod[] = [
@@ -44,6 +45,13 @@ export function largeRequests({ input }: DescMethod): readonly LargeRequest[] {
     { name: 'a long unknown field', encoding: 'json', body: () => Buffer.from(`{${unknown}}`) },
     ...pathsIn(input).flatMap(path => [...withLongList(input, path), ...withLargeText(input, path)]),
   ]
+}
+
+/** An AppendRequest of 131 KB with as many records as it may have. */
+export function emptyRecords(topic: string): Uint8Array {
+  const { input } = LogService.method.append
+  const records = Array.from({ length: LIMITS.recordsPerSetMax }, () => ({}))
+  return toBinary(input, fromJson(input, { topic, records: { records } }))
 }
 
 /** The fields that lead from a request to one of them. */

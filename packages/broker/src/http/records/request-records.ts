@@ -23,6 +23,13 @@ export interface RequestRecords {
   readonly many: boolean
 }
 
+const LINE_TYPES: ReadonlySet<string> = new Set([
+  'application/x-ndjson',
+  'application/ndjson',
+  'application/jsonl',
+  'text/plain',
+])
+
 const LF = 0x0a
 const CR = 0x0d
 /** Text that is split in one step. */
@@ -38,7 +45,7 @@ export function* requestRecords(
   key: Uint8Array | null,
   createTime: number,
 ): Steps<RequestRecords> {
-  const type = (contentType ?? '').split(';', 1)[0]!.trim().toLowerCase()
+  const type = mediaType(contentType)
   const record = (value: Uint8Array, stored: string): RecordInput => ({ key, value, contentType: stored, createTime })
   switch (type) {
     case 'application/json':
@@ -64,6 +71,15 @@ export function* requestRecords(
     default:
       return { records: [record(body, type)], many: false }
   }
+}
+
+/** How many records a body may have, before it is split. */
+export function recordsAtMost(contentType: string | undefined, body: Uint8Array): number {
+  return LINE_TYPES.has(mediaType(contentType)) ? Math.min(body.length, LIMITS.recordsPerSetMax) : 1
+}
+
+function mediaType(contentType: string | undefined): string {
+  return (contentType ?? '').split(';', 1)[0]!.trim().toLowerCase()
 }
 
 function jsonBody(body: Uint8Array, contentType: string | undefined): Uint8Array {

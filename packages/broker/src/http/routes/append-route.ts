@@ -1,6 +1,7 @@
 /** POST /v1/topics/{topic}/records: one request is one batch in one partition, stored as a whole or not at all. */
 import { LIMITS, MillraceError, storedPlaces } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
+import { FEW_VALUES, roomForValues, VALUE_BYTES } from '../../access/room-for-values.ts'
 import { appendPlain } from '../../append/plain-append.ts'
 import { schedulePlain } from '../../append/plain-schedule.ts'
 import { checkPartition, findTopic } from '../../catalogue/topic-lookup.ts'
@@ -9,7 +10,7 @@ import { inPieces } from '../../pieces/in-pieces.ts'
 import { closedSignal, header } from '../../support/node-http.ts'
 import { sendJson } from '../http-error.ts'
 import { numberParameter, parseQuery } from '../query.ts'
-import { requestRecords } from '../records/request-records.ts'
+import { recordsAtMost, requestRecords } from '../records/request-records.ts'
 import { ID_PARAMETERS, identified, SCHEDULE_PARAMETERS, scheduled } from '../records/scheduled-append.ts'
 import { readBody } from '../request-body.ts'
 import type { RouteCall } from './route-table.ts'
@@ -33,13 +34,17 @@ export async function appendRoute({
   access.recheck()
   await access.pace(body.length)
   const key = parameters.key === undefined ? null : Buffer.from(parameters.key)
-  const { records, many } = await inPieces(requestRecords(header(request, 'content-type'), body, key, Date.now()))
+  const [type, signal] = [header(request, 'content-type'), closedSignal(response)]
+  const atMost = recordsAtMost(type, body)
+  const hold = atMost > FEW_VALUES ? await roomForValues(access.held, atMost, signal) : undefined
+  const { records, many } = await inPieces(requestRecords(type, body, key, Date.now()), signal)
+  hold?.resize(records.length * VALUE_BYTES)
   const call = {
     forwarded: header(request, FORWARDED_HEADER) !== undefined,
     deadline: performance.now() + context.settings.appendTimeoutMs,
-    signal: closedSignal(response),
+    signal,
   }
-  const later = await inPieces(scheduled(parameters, records))
+  const later = await inPieces(scheduled(parameters, records), signal)
   if (later !== undefined) {
     const waiting = await schedulePlain(context, topic, later, call)
     sendJson(response, 200, many ? { records: waiting } : waiting[0]!)

@@ -72,10 +72,11 @@ const settleSchema = v.object({
 /** Given back without a delay, a record would come again at once. */
 const LATER_MS = 1_000
 
-export async function settleRoute({ call, topic, query, request, response, group }: RouteCall): Promise<void> {
+export async function settleRoute(route: RouteCall): Promise<void> {
+  const { call, topic, query, response, group } = route
   parseQuery(query, [])
   const { ack, nack, park, release, extend } = await readObject(
-    request,
+    route,
     settleSchema,
     '{"ack":["RECEIPT"],"nack":["RECEIPT"]}',
     groups.settleRecords.input.field.settlements,
@@ -113,9 +114,10 @@ const createSchema = v.object({
 })
 
 /** 201 if the group was created, 200 if it exists: then it stays as it is. */
-export async function createGroupRoute({ call, topic, query, request, response }: RouteCall): Promise<void> {
+export async function createGroupRoute(route: RouteCall): Promise<void> {
+  const { call, topic, query, response } = route
   parseQuery(query, [])
-  const body = await readObject(request, createSchema, '{"group":"billing","start":"latest"}')
+  const body = await readObject(route, createSchema, '{"group":"billing","start":"latest"}')
   const groupName = body.group ?? body.name
   if (groupName === undefined) throw new MillraceError('INVALID_ARGUMENT', 'group: is missing in the request body')
   const options = {
@@ -159,9 +161,10 @@ export async function openRecordsRoute({ call, topic, query, response, group }: 
 
 const alterSchema = v.object({ paused, ...settings })
 
-export async function alterGroupRoute({ call, topic, query, request, response, group }: RouteCall): Promise<void> {
+export async function alterGroupRoute(route: RouteCall): Promise<void> {
+  const { call, topic, query, response, group } = route
   parseQuery(query, [])
-  const body = await readObject(request, alterSchema, '{"paused":true}')
+  const body = await readObject(route, alterSchema, '{"paused":true}')
   const altered = await call(groups.alterGroup, { topic, group, settings: definedOnly(body) })
   sendJson(response, 200, groupJson(altered.group!))
 }
@@ -178,10 +181,11 @@ const seekSchema = v.object({
   dryRun: v.optional(v.boolean('must be true or false'), false),
 })
 
-export async function seekRoute({ call, topic, query, request, response, group }: RouteCall): Promise<void> {
+export async function seekRoute(route: RouteCall): Promise<void> {
+  const { call, topic, query, response, group } = route
   parseQuery(query, [])
   const { to, partitions, dryRun } = await readObject(
-    request,
+    route,
     seekSchema,
     '{"to":"earliest"}',
     groups.seekGroup.input.field.partitions,
@@ -216,14 +220,14 @@ const eitherSchema = v.object({ ...parked, drop: v.optional(v.boolean('must be t
 
 /** The older route for both. */
 export async function releaseRoute(route: RouteCall, drop?: boolean): Promise<void> {
-  const { call, topic, query, request, response, group } = route
+  const { call, topic, query, response, group } = route
   parseQuery(query, [])
   const example = '{"partition":0,"offsets":[42]}'
   const list = groups.releaseParked.input.field.offsets
   const { offsets, reason, parkedBefore, max, ...release } =
     drop === undefined
-      ? await readObject(request, eitherSchema, example, list)
-      : { ...(await readObject(request, parkedSchema, example, list)), drop }
+      ? await readObject(route, eitherSchema, example, list)
+      : { ...(await readObject(route, parkedSchema, example, list)), drop }
   if (reason === undefined && parkedBefore === undefined && max === undefined) {
     const { released } = await call(groups.releaseParked, { topic, group, offsets: offsets.map(BigInt), ...release })
     sendJson(response, 200, { released })
@@ -242,9 +246,10 @@ export async function releaseRoute(route: RouteCall, drop?: boolean): Promise<vo
 const takeBackSchema = v.object({ ...some, member: v.optional(numberOf('member'), 0) })
 
 /** Takes records from members that have them for too long. */
-export async function takeBackRoute({ call, topic, query, request, response, group }: RouteCall): Promise<void> {
+export async function takeBackRoute(route: RouteCall): Promise<void> {
+  const { call, topic, query, response, group } = route
   parseQuery(query, [])
-  const body = await readObject(request, takeBackSchema, '{"member":4242}', groups.takeBack.input.field.offsets)
+  const body = await readObject(route, takeBackSchema, '{"member":4242}', groups.takeBack.input.field.offsets)
   const wanted = { ...body, offsets: body.offsets.map(BigInt), member: BigInt(body.member) }
   const { taken } = await call(groups.takeBack, { topic, group, ...wanted })
   sendJson(response, 200, { taken })
@@ -253,9 +258,10 @@ export async function takeBackRoute({ call, topic, query, request, response, gro
 const recordSchema = v.object({ partition: numberOf('partition'), offset: numberOf('offset') })
 
 /** Ends a record for the group, wherever it is. */
-export async function cancelRoute({ call, topic, query, request, response, group }: RouteCall): Promise<void> {
+export async function cancelRoute(route: RouteCall): Promise<void> {
+  const { call, topic, query, response, group } = route
   parseQuery(query, [])
-  const { partition, offset } = await readObject(request, recordSchema, '{"partition":0,"offset":42}')
+  const { partition, offset } = await readObject(route, recordSchema, '{"partition":0,"offset":42}')
   const { cancelled } = await call(groups.cancelRecord, { topic, group, partition, offset: BigInt(offset) })
   sendJson(response, 200, { partition, offset, cancelled })
 }

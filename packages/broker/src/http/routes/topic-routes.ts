@@ -30,18 +30,20 @@ export async function describeRoute({ call, topic: name, query, response }: Rout
 }
 
 /** 201 if the topic was created, 200 if it exists and `ifNotExists` is set. */
-export async function createRoute({ call, query, request, response }: RouteCall): Promise<void> {
+export async function createRoute(route: RouteCall): Promise<void> {
+  const { call, query, response } = route
   parseQuery(query, [])
-  const body = await readObject(request, createSchema, '{"name":"orders","partitions":3}')
+  const body = await readObject(route, createSchema, '{"name":"orders","partitions":3}')
   const { name, ifNotExists, ...config } = body
   const { topic, created } = await call(createTopic, { name, ifNotExists, config: configOf(config) })
   sendJson(response, created ? 201 : 200, { created, ...topicJson(topic!) })
 }
 
 /** Changes what the body names. */
-export async function alterRoute({ call, topic: name, query, request, response }: RouteCall): Promise<void> {
+export async function alterRoute(route: RouteCall): Promise<void> {
+  const { call, topic: name, query, response } = route
   parseQuery(query, [])
-  const config = configOf(await readObject(request, v.object(settings), '{"retentionMs":86400000}'))
+  const config = configOf(await readObject(route, v.object(settings), '{"retentionMs":86400000}'))
   const { topic } = await call(alterTopic, { name, config })
   sendJson(response, 200, topicJson(topic!))
 }
