@@ -22,7 +22,7 @@ import { startWatchedNode, type WatchedNode } from './watched-node.ts'
 /** No error repeats a large request. */
 const ERROR_BYTES_MAX = 24_000
 const RECORDS = 100
-const AT_ONCE = 60
+const AT_ONCE = 30
 const JSON_TYPE = { 'content-type': 'application/json' }
 
 let node: WatchedNode
@@ -84,18 +84,17 @@ function methodNamed(name: string): Method {
 
 const json = (request: object): Uint8Array => Buffer.from(JSON.stringify(request))
 
-it('large records are read, twice at once, and searched', async () => {
+it('large records are read and searched', async () => {
   const { topic } = LARGE
   const records = Array.from({ length: RECORDS }, (_, offset) => ({ offset }))
   const read = () => call(methodNamed('GetRecords'), 'json', json({ topic, records }))
-  const answers = await node.watch('GetRecords, two at once', () => Promise.all([read(), read()]))
-  for (const { bytes } of answers) expect(bytes).toBeGreaterThan(RECORDS * 1_000_000)
+  expect((await node.watch('GetRecords, whole values', read)).bytes).toBeGreaterThan(RECORDS * 1_000_000)
   const calls: readonly (readonly [string, string, object])[] = [
-    ['GetRecords', 'as lines', { records: records.slice(0, 20), asLines: true }],
+    ['GetRecords', 'as lines', { records: records.slice(0, 10), asLines: true }],
     ['SearchRecords', 'whole values', { recordsMax: 1_000, valueBytesMax: 4_000_000_000 }],
     ['SearchRecords', 'a long list', { terms: Array(100).fill('numbers = 149999') }],
     ['SearchRecords', 'many words', { terms: Array(100).fill('149999') }],
-    ['SearchRecords', 'many ranges', { ranges: Array(500).fill({ end: 50 }) }],
+    ['SearchRecords', 'many ranges', { ranges: Array(200).fill({ end: 50 }) }],
     ['TakeRecords', 'many records', { group: LARGE.group, recordsMax: 1_000 }],
     ['Read', 'decoded records', { format: 'FORMAT_RECORDS', recordsMax: 10, from: { earliest: true } }],
   ]

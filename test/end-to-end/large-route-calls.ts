@@ -101,7 +101,7 @@ export function largeBodies(topic: string): readonly (RouteCall & { readonly sta
     ['one long line of JSON', 413, lines, `[${'{},'.repeat(BODY_BYTES / 3)}{}]\n`],
     ['a record of small values', 200, 'application/json', `[${'{},'.repeat(340_000)}{}]`],
     ['16,384 lines for later', 200, text, 'a\n'.repeat(16_384), 'delayMs=1h'],
-    ['16,385 lines for later', 400, text, 'a\n'.repeat(16_385), 'delayMs=1h'],
+    ['lines for later with a long key', 400, text, 'a\n'.repeat(65_536), `delayMs=1h&key=${long}`],
     ['a long cron expression', 400, text, 'a\n'.repeat(16_384), `cron=${'1,'.repeat(HEAD_BYTES / 2)}1+*+*+*+*`],
   ]
   return bodies.map(([name, status, type, body, query = '']) => ({

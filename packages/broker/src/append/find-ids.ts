@@ -5,9 +5,11 @@ import type { IdAnswer, IdQuestion } from '@millrace/topics'
 import { checkPartition, findTopic } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { PartitionMethod } from '../cluster/node-call.ts'
+import { giveWay } from '../support/give-way.ts'
 import { knownMessage, knownOf } from './appended-message.ts'
 
 const ANSWER_TIMEOUT_MS = 2_000
+const IDS_AT_ONCE = 4_096
 
 /** @throws MillraceError */
 export async function askIds(context: BrokerContext, topic: string, question: IdQuestion): Promise<IdAnswer> {
@@ -27,10 +29,14 @@ export const findIds: PartitionMethod<typeof LogService.method.findIds> = {
   handle: async (context, local, question) => {
     // From now on this node, too, has to know that keys have moved to the partition that asks.
     await findTopic(context, question.topic, 0n, question.from)
-    const places = await local.findIds(question)
-    return {
-      known: places.flatMap((place, record) => (place === undefined ? [] : [knownMessage({ record, ...place })])),
+    const known = []
+    for (let start = 0; start === 0 || start < question.hashes.length; start += IDS_AT_ONCE) {
+      if (start > 0) await giveWay()
+      const places = await local.findIds({ ...question, hashes: question.hashes.slice(start, start + IDS_AT_ONCE) })
+      for (const [at, place] of places.entries())
+        if (place !== undefined) known.push(knownMessage({ record: start + at, ...place }))
     }
+    return { known }
   },
   join: ([answer]) => answer!,
 }

@@ -1,11 +1,12 @@
 /** Schedules plain records, for callers without an encoder. Each waits in the partition of its key, or of its id. */
 import { create, type MessageInitShape } from '@bufbuild/protobuf'
 import { PartitionCommandSchema, ScheduleSchema } from '@millrace/proto'
-import { type RecordInput, schedulePartitionOf } from '@millrace/record'
+import { MillraceError, type RecordInput, schedulePartitionOf } from '@millrace/record'
 import type { AppendBatch, TopicInfo } from '@millrace/topics'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { encodeInPieces } from '../pieces/encode-in-pieces.ts'
 import { inPieces, mapped } from '../pieces/in-pieces.ts'
+import { toMillraceError } from '../support/connect-error.ts'
 import type { AppendCall } from './append-router.ts'
 import { checkBatch } from './partition-append.ts'
 import { appendBatches, encodeRecords } from './plain-append.ts'
@@ -13,6 +14,14 @@ import { appendBatches, encodeRecords } from './plain-append.ts'
 export interface PlainSchedule {
   readonly record: RecordInput
   readonly schedule: MessageInitShape<typeof ScheduleSchema> & { readonly id: string }
+}
+
+/** A leader takes in a batch in one turn, so more records go to it in several rounds. */
+const RECORDS_AT_ONCE = 2_048
+
+interface Round {
+  readonly byPartition: ReadonlyMap<number, readonly PlainSchedule[]>
+  readonly batches: ReadonlyMap<number, AppendBatch>
 }
 
 export interface Scheduled {
@@ -37,13 +46,29 @@ export async function schedulePlain(
   const places = await inPieces(
     mapped(scheduled, ({ record, schedule }) => schedulePartitionOf(schedule.id, record.key ?? null, partitions)),
   )
-  const byPartition = Map.groupBy(scheduled, (_, at) => places[at]!)
-  const batches = new Map<number, AppendBatch>()
-  for (const [partition, own] of byPartition) batches.set(partition, checkBatch({ payload: await commandOf(own) }))
+  // All are encoded first: a record that is too large refuses the whole call.
+  const rounds: Round[] = []
+  for (let start = 0; start < scheduled.length; start += RECORDS_AT_ONCE) {
+    const some = scheduled.slice(start, start + RECORDS_AT_ONCE)
+    const byPartition = Map.groupBy(some, (_, at) => places[start + at]!)
+    const batches = new Map<number, AppendBatch>()
+    for (const [partition, own] of byPartition) batches.set(partition, checkBatch({ payload: await commandOf(own) }))
+    rounds.push({ byPartition, batches })
+  }
   const due = new Map<PlainSchedule, number>()
-  for (const { partition, dueTimes = [] } of await appendBatches(context, topic, batches, call))
-    for (const [i, one] of byPartition.get(partition)!.entries()) due.set(one, dueTimes[i]!)
-  return scheduled.map(one => ({ id: one.schedule.id, due: due.get(one)! }))
+  for (const { byPartition, batches } of rounds) {
+    const appended = await appendBatches(context, topic, batches, call).catch((error: unknown) => {
+      throw due.size === 0 ? error : partlyScheduled(toMillraceError(error), due.size)
+    })
+    for (const { partition, dueTimes = [] } of appended)
+      for (const [i, one] of byPartition.get(partition)!.entries()) due.set(one, dueTimes[i]!)
+  }
+  return inPieces(mapped(scheduled, one => ({ id: one.schedule.id, due: due.get(one)! })))
+}
+
+function partlyScheduled(error: MillraceError, records: number): MillraceError {
+  const message = `${error.message} (the first ${records} records are scheduled)`
+  return new MillraceError(error.code, message, { cause: error, outcome: 'unknown', details: error.details })
 }
 
 async function commandOf(scheduled: readonly PlainSchedule[]): Promise<Uint8Array> {

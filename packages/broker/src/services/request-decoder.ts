@@ -10,6 +10,7 @@ import {
   type Message,
   type MessageShape,
   mergeFromBinary,
+  mergeFromJson,
 } from '@bufbuild/protobuf'
 import { type ReflectMessage, reflect } from '@bufbuild/protobuf/reflect'
 import { BinaryReader, WireType } from '@bufbuild/protobuf/wire'
@@ -28,6 +29,7 @@ import { giveWay } from '../support/give-way.ts'
 /** Values that are decoded at once. */
 const PIECE_VALUES = 4_096
 const PIECE_BYTES = 2 * PIECE_VALUES
+const ITEMS_AT_ONCE = 64
 
 const NONE: readonly JsonValue[] = []
 const utf8 = new TextDecoder()
@@ -155,29 +157,40 @@ function putChild(parent: ReflectMessage, field: DescField, message: Message): M
   return message
 }
 
-/** Decodes a large message without the messages in it, and then each of those. */
+/** Decodes a large message without its lists and the messages in it, and then each of those. */
 function* fromTree(type: DescMessage, tree: JsonValue): Steps<Message> {
   if (!isObject(tree) || !isLarge(tree)) return fromJson(type, tree)
   const own = { ...tree }
-  const children = type.fields.map(field => takeMessages(own, field))
+  const children = type.fields.map(field => takeValues(own, field))
   const message = fromJson(type, own)
-  for (const [at, field] of type.fields.entries())
-    for (const value of children[at]!) {
-      yield
-      putChild(reflect(type, message), field, yield* fromTree(field.message!, value))
-    }
+  for (const [at, field] of type.fields.entries()) yield* addValues(type, message, field, children[at]!)
   return message
 }
 
-/** Empties a field that has messages, and returns them. Checks the length of a list before its items are decoded. */
-function takeMessages(tree: JsonObject, field: DescField): readonly JsonValue[] {
+function* addValues(type: DescMessage, message: Message, field: DescField, values: readonly JsonValue[]): Steps<void> {
+  for (let at = 0; at < values.length; at += ITEMS_AT_ONCE) {
+    const some = values.slice(at, at + ITEMS_AT_ONCE)
+    yield
+    if (field.message === undefined || (field.fieldKind === 'list' && !isLarge(some))) {
+      mergeFromJson(type, message, { [field.jsonName]: some })
+      continue
+    }
+    for (const value of some) {
+      yield
+      putChild(reflect(type, message), field, yield* fromTree(field.message, value))
+    }
+  }
+}
+
+/** Empties a field that is a list or a message, and returns what it had. Checks the length of a list before it is decoded. */
+function takeValues(tree: JsonObject, field: DescField): readonly JsonValue[] {
   if (field.message === undefined && !isList(field)) return NONE
   const name = Object.hasOwn(tree, field.jsonName) ? field.jsonName : field.name
   const value = tree[name]
   if (typeof value !== 'object' || value === null) return NONE
   const size = Array.isArray(value) ? value.length : Object.keys(value).length
   if (isList(field) && size > itemsMaxOf(field)) throw tooManyItems(field, size)
-  if (field.message === undefined || Array.isArray(value) !== (field.fieldKind === 'list')) return NONE
+  if (field.fieldKind === 'map' || Array.isArray(value) !== (field.fieldKind === 'list')) return NONE
   tree[name] = Array.isArray(value) ? [] : {}
   return Array.isArray(value) ? value : [value]
 }

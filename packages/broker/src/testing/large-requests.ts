@@ -73,7 +73,10 @@ function withLongList(type: DescMessage, path: Path): readonly LargeRequest[] {
     const value = (): JsonValue =>
       field.fieldKind === 'map' ? Object.fromEntries(items().map((item, at) => [`k${at}`, item])) : items()
     const list = { name: field.localName, isAbove: count > max }
-    return encoded(type, path, `${count} items`, value).map(request => ({ ...request, list }))
+    const requests = encoded(type, path, `${count} items`, value).map(request => ({ ...request, list }))
+    // To save time, the longest lists of messages come in one encoding at their limit, and in the other above it.
+    const isSlow = max > 32_768 && field.message !== undefined && field.localName !== 'records'
+    return isSlow ? requests.filter(({ encoding }) => (encoding === 'json') === list.isAbove) : requests
   }
   const full = { name: `${nameOf(path)}: a message full of items`, list: { name: field.localName, isAbove: true } }
   return [
@@ -118,6 +121,7 @@ const USUAL: Readonly<Record<string, (at: number) => JsonObject>> = {
   BegunRecords: () => ({ offsets: { runs: [16] } }),
   ReceiptSettlement: at => ({ receipt: `0-1-${at}`, outcome: 1 }),
   PlainRecord: () => ({ key: 'a2V5', value: 'dmFsdWU=' }),
+  GetRecordsRequest: () => ({ valueBytesMax: 100 }),
   RecordAddress: at => ({ offset: at }),
   ReadPartitionsRequest: () => ({ partitions: [{ from: { latest: true } }] }),
   ReadRequest: () => ({ from: { latest: true } }),

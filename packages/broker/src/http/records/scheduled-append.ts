@@ -2,15 +2,15 @@
 import { randomUUID } from 'node:crypto'
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import type { ScheduleSchema } from '@millrace/proto'
-import { checkNumber, ID_WINDOW_MS, MillraceError, type RecordInput } from '@millrace/record'
+import { checkNumber, ID_WINDOW_MS, LIMITS, MillraceError, type RecordInput } from '@millrace/record'
 import { checkCronLength } from '@millrace/topics'
 import type { PlainSchedule } from '../../append/plain-schedule.ts'
 import { mapped, type Steps } from '../../pieces/in-pieces.ts'
 import { parseTime } from '../../text/time.ts'
 import { numberParameter, type Query, withPlus } from '../query.ts'
 
-/** A leader takes in all that are for its partition in one turn. */
-const RECORDS_MAX = 16_384
+/** Four batches. */
+const REPEATED_BYTES_MAX = 4 * LIMITS.recordSetBytesMax
 
 const WHEN = ['delayMs', 'at', 'cron', 'everyMs'] as const
 export const ID_PARAMETERS = ['id', 'idWindowMs'] as const
@@ -28,10 +28,13 @@ export function* scheduled(query: Query, records: readonly RecordInput[]): Steps
   if (query.idWindowMs !== undefined) throw invalid('parameter idWindowMs: what is scheduled under an id replaces it')
   const { id } = query
   if (id !== undefined) checkSingle(records)
-  if (records.length > RECORDS_MAX)
-    throw invalid(`lines: ${records.length} is above the limit of ${RECORDS_MAX} scheduled records in one call`)
-  checkCronLength({ cron: query.cron ?? '', timeZone: query.timeZone ?? '' })
-  const when = { ...whenOf(query, name), timeZone: query.timeZone ?? '' }
+  const [cron, timeZone] = [query.cron ?? '', query.timeZone ?? '']
+  checkCronLength({ cron, timeZone })
+  // Each record is stored with them.
+  const bytes = records.reduce((sum, { key }) => sum + (key?.length ?? 0) + cron.length + timeZone.length, 0)
+  if (bytes > REPEATED_BYTES_MAX)
+    throw invalid(`parameters key and cron: ${bytes} bytes for all lines are above the limit of ${REPEATED_BYTES_MAX}`)
+  const when = { ...whenOf(query, name), timeZone }
   return yield* mapped(records, record => ({ record, schedule: { id: id ?? randomUUID(), ...when } }))
 }
 

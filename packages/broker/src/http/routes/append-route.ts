@@ -6,9 +6,9 @@ import { appendPlain } from '../../append/plain-append.ts'
 import { schedulePlain } from '../../append/plain-schedule.ts'
 import { checkPartition, findTopic } from '../../catalogue/topic-lookup.ts'
 import { FORWARDED_HEADER } from '../../cluster/node-directory.ts'
-import { inPieces } from '../../pieces/in-pieces.ts'
-import { closedSignal, header } from '../../support/node-http.ts'
-import { sendJson } from '../http-error.ts'
+import { inPieces, mapped } from '../../pieces/in-pieces.ts'
+import { closedSignal, header, type NodeResponse } from '../../support/node-http.ts'
+import { sendJson, sendJsonText } from '../http-error.ts'
 import { numberParameter, parseQuery } from '../query.ts'
 import { recordsAtMost, requestRecords } from '../records/request-records.ts'
 import { ID_PARAMETERS, identified, SCHEDULE_PARAMETERS, scheduled } from '../records/scheduled-append.ts'
@@ -47,14 +47,25 @@ export async function appendRoute({
   const later = await inPieces(scheduled(parameters, records), signal)
   if (later !== undefined) {
     const waiting = await schedulePlain(context, topic, later, call)
-    sendJson(response, 200, many ? { records: waiting } : waiting[0]!)
-    return
+    return sendAnswer(response, waiting, many, result => result)
   }
   const plain = { records: identified(parameters, records), partition }
   const [appended] = await appendPlain(context, roundRobin, topic, plain, call)
   if (appended === undefined) throw new MillraceError('INTERNAL', 'an append gave no result')
-  const places = storedPlaces(appended, records.length).map(place => ({ partition: appended.partition, ...place }))
-  sendJson(response, 200, many ? { records: places } : places[0]!)
+  const { partition: chosen } = appended
+  await sendAnswer(response, storedPlaces(appended, records.length), many, place => ({ partition: chosen, ...place }))
+}
+
+/** @param many the answer is a list, and not its one item */
+async function sendAnswer<T>(
+  response: NodeResponse,
+  results: readonly T[],
+  many: boolean,
+  shown: (result: T) => object,
+): Promise<void> {
+  if (!many) return sendJson(response, 200, shown(results[0]!))
+  const items = await inPieces(mapped(results, result => JSON.stringify(shown(result))))
+  sendJsonText(response, 200, `{"records":[${items.join(',')}]}`)
 }
 
 /** Bodies are stored as they are, so readers would get compressed bytes. */
