@@ -83,6 +83,14 @@ test('a group of the same name that is made in another topic does not shut out a
   await joinAlone(shop, 'billing', 'orders')
 })
 
+test('a group of the same name that is made in another topic does not open one whose members are away', async () => {
+  await commit(shop, { groupId: 'resting' }, 'orders')
+  await teams.groups.createGroup({ topic: 'news', group: 'resting' })
+  const { errorCode } = await reader.ask(APIS.joinGroup, joinRequest('resting', subscription('news')), JOIN_AT_ONCE)
+  expect(errorCode).toBe(GROUP_AUTHORIZATION_FAILED)
+  await joinAlone(shop, 'resting', 'orders')
+})
+
 test('a group with positions in a closed topic is not deleted in part', async () => {
   for (const topic of ['news', 'orders']) await commit(admin, { groupId: 'half' }, topic)
   const { results } = await reader.ask(APIS.deleteGroups, { groupsNames: ['half'] })

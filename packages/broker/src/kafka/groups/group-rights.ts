@@ -2,9 +2,9 @@
  * Who may see and use a group. Permissions are for the groups of a topic, and a Kafka group has only a name. So it needs the
  * permission for the topics that its members name, and for those in which it has positions.
  *
- * Whoever may consume a topic can make a group of any name there, with the SDK. That must not shut out the team that uses the
- * name for other topics. Therefore a position counts only in a topic that a member may consume, and without members the
- * permission for one of the topics with positions is enough.
+ * Whoever may consume a topic can make a group of any name there, with the SDK. That must neither shut out the team that uses
+ * the name for other topics, nor open its group. Therefore a position counts only in a topic that a member may consume, and
+ * without members in the topic where the group was made first.
  */
 import { KafkaError } from '@millrace/kafka'
 import { Permission } from '@millrace/proto'
@@ -39,14 +39,24 @@ export function storedTopics({ node }: KafkaCall, group: string): readonly Topic
   return topics.list().filter(({ id }) => topics.consumers.find(id, group) !== undefined)
 }
 
+/** The name of the one in which it was made first. */
+function firstTopic(call: KafkaCall, group: string): string | undefined {
+  const { consumers } = call.node.context.topics
+  const ageIn = ({ id }: TopicInfo): number => consumers.find(id, group)!.id
+  return storedTopics(call, group).toSorted((a, b) => ageIn(a) - ageIn(b))[0]?.name
+}
+
 /** A topic for which the caller lacks what it needs for this group; undefined: there is none. Not for answers. */
 export function closedTopic(call: KafkaCall, need: Permission, group: CoordinatedGroup): string | undefined {
   const { access } = call
   if (need !== Permission.MANAGE && group.hasMemberOf(access)) return undefined
   const isClosed = (topic: string): boolean => !access.may(need, topic, group.name)
   if (!isClosed(ALL_TOPICS)) return undefined
+  if (group.classic.isEmpty) {
+    const first = firstTopic(call, group.name)
+    return first !== undefined && isClosed(first) ? first : undefined
+  }
   const stored = storedTopics(call, group.name).map(({ name }) => name)
-  if (group.classic.isEmpty) return stored.every(isClosed) ? stored[0] : undefined
   const topics = [...group.topics, ...stored.filter(topic => group.mayConsume(topic))]
   // Members that name no topic may read any.
   return topics.length === 0 ? ALL_TOPICS : topics.find(isClosed)
