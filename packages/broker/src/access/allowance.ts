@@ -5,10 +5,11 @@ import type { MillraceError } from '@millrace/record'
 export const SMALL_BYTES_MAX = 16_384
 
 /**
- * What is held: as it was received, unpacked or decoded, or prepared and not yet sent. A call asks for them in this order.
+ * What is held: as it was received, decoded, unpacked, or prepared and not yet sent. A call asks for them in this order.
+ * No batch needs room for `decoded`, so a call may hold that while it waits for long.
  * What is `kept` outlasts its call, as a member of a Kafka group does. Nobody should wait for room for it.
  */
-export type Stage = 'request' | 'unpacked' | 'answer' | 'kept'
+export type Stage = 'request' | 'decoded' | 'unpacked' | 'answer' | 'kept'
 
 /** Bytes that count until they are released. Whoever gets one must release it on every path. */
 export interface Hold {

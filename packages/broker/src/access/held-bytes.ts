@@ -32,7 +32,7 @@ class Waiting {
 
 class Account {
   bytes = 0
-  readonly byStage: Record<Stage, number> = { request: 0, unpacked: 0, answer: 0, kept: 0 }
+  readonly byStage: Record<Stage, number> = { request: 0, decoded: 0, unpacked: 0, answer: 0, kept: 0 }
 
   add(stage: Stage, bytes: number): void {
     this.bytes += bytes

@@ -18,7 +18,7 @@ import { TIME_LIMITS } from './connection/time-limits.ts'
 import { Effort, ITEM_COST_BYTES } from './effort.ts'
 import { ConnectionEnd, type KafkaCall, type KafkaNode } from './kafka-call.ts'
 import type { Login } from './login.ts'
-import { RequestRoom } from './request-room.ts'
+import { RequestRoom, SMALL_ANSWER_BYTES } from './request-room.ts'
 import { answerOf, limitAnswer, newerVersionsAnswer, servedApi } from './router.ts'
 import { Turns } from './turns.ts'
 
@@ -29,7 +29,7 @@ const STRANGER_REQUESTS_MAX = 10
 const BATCH_BYTES = 4 * 1_048_576
 const REQUEST_COST_BYTES = 4 * ITEM_COST_BYTES
 
-/** Requests that begin while earlier ones are not answered. Their answers are small, or made of what the node has anyway. */
+/** Requests that begin while earlier ones are not answered. Their answers are small, repeat them, or ask for room. */
 const PIPELINED: ReadonlySet<number> = new Set(
   [APIS.produce, APIS.joinGroup, APIS.syncGroup, APIS.heartbeat, APIS.leaveGroup, APIS.offsetCommit].map(
     ({ key }) => key,
@@ -158,7 +158,11 @@ export class KafkaConnection {
     if (login.isPlain) return this.#answerAtOnce(await login.authenticatePlain(message))
     const received = { message, room, ...readHead(message) }
     const { head, reader } = received
-    if (!PIPELINED.has(head.apiKey)) await answers.untilEmpty()
+    if (!PIPELINED.has(head.apiKey)) {
+      // It is the one small request of its connection now, and the wait may be long.
+      if (message.length <= SMALL_BYTES_MAX) room.releaseReceived()
+      await answers.untilEmpty()
+    }
     if (answers.isEnding) return false
     if (head.apiKey === APIS.saslHandshake.key)
       return this.#answerAtOnce(login.handshake(head, readBody(APIS.saslHandshake, head, reader).mechanism))
@@ -227,7 +231,8 @@ export class KafkaConnection {
     const bytes = answerBytes + (api === APIS.produce ? 0 : requestBytes)
     if (NOT_HELD_BACK.has(api.key)) access.count(bytes, 1)
     else await access.pace(bytes, 1)
-    room.releaseRequest()
+    // An answer may repeat its request without having asked for room. Those that are not taken must hold up further ones.
+    if (answerBytes <= SMALL_ANSWER_BYTES) room.releaseRequest()
     return parts
   }
 

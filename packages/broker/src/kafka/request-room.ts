@@ -1,5 +1,5 @@
 /** What one Kafka request holds of its caller's share of memory, from its first bytes until its answer has left. */
-import { Condition, MillraceError } from '@millrace/record'
+import { MillraceError } from '@millrace/record'
 import type { Allowance, Hold } from '../access/allowance.ts'
 
 /** An answer of this size needs no room, so that small requests are answered whatever else the caller holds. */
@@ -15,8 +15,6 @@ export class RequestRoom {
   #answer: Hold | undefined
   /** Up to this size the answer is not refused. */
   #answerBytesMax = SMALL_ANSWER_BYTES
-  #batches = 0
-  #batchEnded: Condition | undefined
 
   constructor(held: Allowance) {
     this.#held = held
@@ -41,15 +39,20 @@ export class RequestRoom {
 
   /** For the items of its lists, and what the handler makes of them. @returns whether there was room */
   tryLists(bytes: number): boolean {
-    if (!this.#held.hasRoom('unpacked', bytes)) return false
-    this.#lists = this.#held.count('unpacked', bytes)
+    if (!this.#held.hasRoom('decoded', bytes)) return false
+    this.#lists = this.#held.count('decoded', bytes)
     return true
   }
 
   /** @throws MillraceError CANCELLED */
   async forLists(bytes: number, signal: AbortSignal): Promise<Hold> {
-    this.#lists = await this.#held.waitToHold('unpacked', bytes, { signal })
+    this.#lists = await this.#held.waitToHold('decoded', bytes, { signal })
     return this.#lists
+  }
+
+  /** The bytes as they were received count with the lists from now on, or need no room. */
+  releaseReceived(): void {
+    this.#request?.release()
   }
 
   /**
@@ -59,27 +62,7 @@ export class RequestRoom {
    */
   forBatch(bytes: number, limits: Limits): Hold | Promise<Hold> {
     const held = this.#held
-    if (this.#lists !== undefined) return this.#forBatchOfLongRequest(bytes, limits)
     return held.hasRoom('unpacked', bytes) ? held.count('unpacked', bytes) : held.waitToHold('unpacked', bytes, limits)
-  }
-
-  /** Its lists are of the same stage, so it would wait for itself. Instead it may always have one batch. */
-  async #forBatchOfLongRequest(bytes: number, limits: Limits): Promise<Hold> {
-    const ended = this.#batchEnded ?? new Condition()
-    this.#batchEnded = ended
-    const mayGoOn = (): boolean => this.#batches === 0 || this.#held.hasRoom('unpacked', bytes)
-    if (!mayGoOn() && !(await ended.until(mayGoOn, limits)))
-      throw new MillraceError('THROTTLED', 'the batches before this one are not stored yet (limits.heldBytesMax)')
-    const hold = this.#held.count('unpacked', bytes)
-    this.#batches++
-    let isReleased = false
-    const release = (): void => {
-      hold.release()
-      if (!isReleased) this.#batches--
-      isReleased = true
-      ended.notify()
-    }
-    return { resize: hold.resize, release }
   }
 
   /**
@@ -130,7 +113,7 @@ export class RequestRoom {
 
   /** Only the answer is left. */
   releaseRequest(): void {
-    this.#request?.release()
+    this.releaseReceived()
     this.#lists?.release()
   }
 

@@ -9,6 +9,7 @@ import {
   readBodyInSteps,
   readHead,
 } from '@millrace/kafka'
+import { SMALL_BYTES_MAX } from '../../access/allowance.ts'
 import { giveWay } from '../../support/give-way.ts'
 import type { RequestRoom } from '../request-room.ts'
 
@@ -18,6 +19,8 @@ const ITEM_BYTES = 200
 const FREE_ITEMS = 128
 /** About as many as the limits allow in one request. */
 const ITEMS_MAX = 140_000
+/** Above a fetch of all partitions that a cluster can have. */
+const MOVED_BYTES_MAX = 4 * 1_048_576
 
 export interface Received {
   readonly message: Uint8Array
@@ -34,11 +37,16 @@ export interface Received {
 export function decodeShort(api: Api, { message, head, reader, room }: Received): object | undefined {
   const step = readBodyInSteps(api, head, reader).next()
   if (step.done !== true) return undefined
-  if (reader.items <= FREE_ITEMS) return step.value
   const bytes = decodedBytes(reader.items, reader.textBytes)
-  if (api !== APIS.produce) return room.tryLists(bytes) ? step.value : undefined
-  // Its batches could not wait for room if it held some for its lists.
-  room.countRequest(message.length + bytes)
+  if (api === APIS.produce) {
+    // A batch must not wait for the lists of other requests.
+    if (reader.items > FREE_ITEMS) room.countRequest(message.length + bytes)
+    return step.value
+  }
+  if (reader.items <= FREE_ITEMS && message.length <= SMALL_BYTES_MAX) return step.value
+  const moved = movedBytes(api, message)
+  if (!room.tryLists(moved + bytes)) return undefined
+  if (moved > 0) room.releaseReceived()
   return step.value
 }
 
@@ -50,12 +58,19 @@ export function decodeShort(api: Api, { message, head, reader, room }: Received)
 export async function decodeLong(api: Api, { message, room }: Received, signal: AbortSignal): Promise<object> {
   const { length } = message
   const bytesMax = decodedBytes(Math.min(length, ITEMS_MAX), Math.min(length, REQUEST_LIMITS.textsBytesMax))
-  const hold = await room.forLists(bytesMax, signal)
+  const moved = movedBytes(api, message)
+  const hold = await room.forLists(moved + bytesMax, signal)
+  if (moved > 0) room.releaseReceived()
   await giveWay()
   const { head, reader } = readHead(message)
   const request = await inSteps(readBodyInSteps(api, head, reader), giveWay)
-  hold.resize(decodedBytes(reader.items, reader.textBytes))
+  hold.resize(moved + decodedBytes(reader.items, reader.textBytes))
   return request
+}
+
+/** What counts with the lists instead of as received: a fetch or a join may wait for long, and batches would wait with it. */
+function movedBytes(api: Api, { length }: Uint8Array): number {
+  return api === APIS.produce || length > MOVED_BYTES_MAX ? 0 : length
 }
 
 /** A byte of text may become a character of two bytes. */

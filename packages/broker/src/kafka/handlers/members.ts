@@ -8,6 +8,7 @@ import { GROUP_LIMITS } from '../groups/group-limits.ts'
 import { refusalOf, requireGroup, visibleGroup } from '../groups/group-rights.ts'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { coordinatorError, KafkaRefusal } from '../kafka-error.ts'
+import { SMALL_ANSWER_BYTES } from '../request-room.ts'
 import { inPieces } from './in-pieces.ts'
 
 /** Since when a new member is told its id before it joins. */
@@ -38,6 +39,8 @@ export const joinGroup: HandlerOf<typeof APIS.joinGroup> = async (call, request)
   }).catch((error: unknown) => codeOf(call, groupId, error))
   if (typeof answer === 'number') return refused(answer)
   const { error, generation, protocolType, protocol, leader, members } = answer
+  const sizes = members.map(({ memberId: id, instanceId, metadata }) => id.length + (instanceId?.length ?? 0) + metadata.length)
+  if (!takesRoom(call, sizes.reduce((sum, size) => sum + size, 0))) return refused(KafkaError.COORDINATOR_NOT_AVAILABLE)
   return {
     errorCode: error,
     generationId: generation,
@@ -74,10 +77,19 @@ export const syncGroup: HandlerOf<typeof APIS.syncGroup> = async (call, request)
     )
     if (typeof answer === 'number') return { errorCode: answer }
     const { error, assignment } = answer
+    if (!takesRoom(call, assignment.length)) return { errorCode: KafkaError.COORDINATOR_NOT_AVAILABLE }
     return { errorCode: error, protocolType: answer.protocolType, protocolName: answer.protocol, assignment }
   } catch (error) {
     return { errorCode: codeOf(call, groupId, error) }
   }
+}
+
+/** For an answer that a small request can ask for again and again. Spare room, so that fetches cannot keep a group from forming. */
+function takesRoom({ access, room }: KafkaCall, bytes: number): boolean {
+  if (bytes <= SMALL_ANSWER_BYTES) return true
+  if (!access.held.hasSpareRoom('answer', bytes)) return false
+  room?.countAnswer(bytes)
+  return true
 }
 
 /** Waits for an answer of the group. The identity may be revoked meanwhile, or another node may coordinate. */
