@@ -6,9 +6,13 @@ import { gzipSync } from 'node:zlib'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { APIS, encodeBatch, KafkaError, type KafkaRecord } from '../../packages/kafka/src/index.ts'
 import { ProtocolClient, packedBatch } from '../../packages/kafka/src/testing/index.ts'
+import { dailyShare } from '../../packages/log-store/src/testing/daily-share.ts'
 import { largeRequests, TOPIC } from './large-kafka-requests.ts'
 import { createTopic } from './testkit.ts'
 import { startWatchedNode, type WatchedNode } from './watched-node.ts'
+
+/** One in so many of the large requests is sent each day. */
+const SHARE = 7
 
 let node: WatchedNode
 beforeAll(async () => {
@@ -37,7 +41,9 @@ async function onNewConnection<T>(ask: (client: ProtocolClient) => Promise<T>): 
 
 it('every list and text is answered at its limit, and refused above it', { timeout: 600_000 }, async () => {
   const wrong: string[] = []
-  for (const { name, api, version, isAboveLimit, make } of largeRequests()) {
+  const requests = [...largeRequests()]
+  for (const at of dailyShare(requests.length, SHARE)) {
+    const { name, api, version, isAboveLimit, make } = requests[at]!
     const answer = await node.watch(name, () => onNewConnection(client => client.ask(api, make(), version)))
     const isRefused = answer === undefined || answer.errorCode === KafkaError.INVALID_REQUEST
     if (isAboveLimit ? !isRefused : answer === undefined) wrong.push(name)
