@@ -1,5 +1,6 @@
 /** What a Kafka client gets while its share of the node's memory is used up. */
 import { APIS, type DraftOf, encodeBatch, KafkaError } from '@millrace/kafka'
+import { Permission } from '@millrace/proto'
 import { sleep } from '@millrace/record/real-timers'
 import { expect, test, vi } from 'vitest'
 import { type KafkaPort, startKafkaPort } from '../../testing/kafka-port.ts'
@@ -63,4 +64,16 @@ test('a member that does not take its large assignment cannot have it sent again
   expect((await client.ask(APIS.syncGroup, member)).errorCode).toBe(KafkaError.COORDINATOR_NOT_AVAILABLE)
   deaf.socket.destroy()
   await vi.waitUntil(async () => (await client.ask(APIS.syncGroup, member)).errorCode === KafkaError.NONE, POLL)
+})
+
+test('a list of all topics needs no room for those that the caller may not see', { tags: ['slow'] }, async () => {
+  const settings = { 'auth.enabled': true, 'limits.heldBytesMax': 262_144 }
+  const port = await startKafkaPort({ settings, topics: { t: { partitions: 1 }, closed: { partitions: 450 } } })
+  const token = await port.grant('team', Permission.READ, 't')
+  const [admin, consumer, { client }] = await Promise.all([port.connect(port.broker.adminToken), port.connect(token), port.connect(token)])
+  const records = encodeBatch(0, [{ timestamp: 5, key: null, value: Buffer.alloc(1_000), headers: [] }])
+  await admin.client.ask(APIS.produce, { acks: -1, topicData: [{ name: 't', partitionData: [{ index: 0, records }] }] })
+  consumer.client.tell(APIS.fetch, waitingFetch(1), 12)
+  await vi.waitUntil(() => port.heldBytes() >= 1_000, POLL)
+  expect((await client.ask(APIS.metadata, { topics: null })).topics).toMatchObject([{ name: 't' }])
 })

@@ -71,7 +71,8 @@ export function brokersOf({ node: { context, addresses } }: KafkaCall): readonly
 
 async function describeAll(call: KafkaCall): Promise<TopicAnswer[]> {
   const { context } = call.node
-  await makeRoom(call, context.topics.list())
+  const known = context.topics.list().filter(({ name }) => call.access.may(Permission.KNOW_TOPIC, name))
+  await makeRoom(call, known)
   const { topics } = await context.call(TopicService.method.listTopics, {}, { access: call.access })
   return await inPieces(call, topics, 1, topic => described(call, topic))
 }
