@@ -70,7 +70,11 @@ test('a list of all topics needs no room for those that the caller may not see',
   const settings = { 'auth.enabled': true, 'limits.heldBytesMax': 262_144 }
   const port = await startKafkaPort({ settings, topics: { t: { partitions: 1 }, closed: { partitions: 450 } } })
   const token = await port.grant('team', Permission.READ, 't')
-  const [admin, consumer, { client }] = await Promise.all([port.connect(port.broker.adminToken), port.connect(token), port.connect(token)])
+  const [admin, consumer, { client }] = await Promise.all([
+    port.connect(port.broker.adminToken),
+    port.connect(token),
+    port.connect(token),
+  ])
   const records = encodeBatch(0, [{ timestamp: 5, key: null, value: Buffer.alloc(1_000), headers: [] }])
   await admin.client.ask(APIS.produce, { acks: -1, topicData: [{ name: 't', partitionData: [{ index: 0, records }] }] })
   consumer.client.tell(APIS.fetch, waitingFetch(1), 12)

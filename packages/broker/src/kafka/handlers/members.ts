@@ -39,8 +39,16 @@ export const joinGroup: HandlerOf<typeof APIS.joinGroup> = async (call, request)
   }).catch((error: unknown) => codeOf(call, groupId, error))
   if (typeof answer === 'number') return refused(answer)
   const { error, generation, protocolType, protocol, leader, members } = answer
-  const sizes = members.map(({ memberId: id, instanceId, metadata }) => id.length + (instanceId?.length ?? 0) + metadata.length)
-  if (!takesRoom(call, sizes.reduce((sum, size) => sum + size, 0))) return refused(KafkaError.COORDINATOR_NOT_AVAILABLE)
+  const sizes = members.map(
+    ({ memberId: id, instanceId, metadata }) => id.length + (instanceId?.length ?? 0) + metadata.length,
+  )
+  if (
+    !takesRoom(
+      call,
+      sizes.reduce((sum, size) => sum + size, 0),
+    )
+  )
+    return refused(KafkaError.COORDINATOR_NOT_AVAILABLE)
   return {
     errorCode: error,
     generationId: generation,
