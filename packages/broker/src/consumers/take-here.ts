@@ -15,6 +15,7 @@ import type { Allowance } from '../access/allowance.ts'
 import { topicReplaced } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { isLeaderMoved } from '../cluster/not-leader.ts'
+import { messageBytes } from '../support/message-bytes.ts'
 import type { GroupInTopic } from './group-admin.ts'
 import { handedOutRecords } from './handed-out.ts'
 import { formatReceipt } from './receipts.ts'
@@ -35,8 +36,8 @@ export interface TakeHere {
 export const LOOK_MS = 1_000
 /** An answer with so many bytes of records is full: many clients of gRPC take 4 MiB. */
 const ANSWER_BYTES = 2_097_152
-/** The leases run while a call waits for room for its answer. */
-const ROOM_MS = 1_000
+/** The leases run while a call waits for room for its answer. Hundreds of calls may get records at the same moment. */
+const ROOM_MS = 5_000
 
 export function randomMember(): number {
   return 1 + Math.floor(Math.random() * (Number.MAX_SAFE_INTEGER - 1))
@@ -190,12 +191,14 @@ class LocalTake {
     throw new MillraceError('LEADERSHIP_LOST', `${what}: a partition got another leader while it handed out records`)
   }
 
-  /** The room is kept until the port has counted the answer. @throws MillraceError THROTTLED */
+  /** What the answer needs of the room is kept until the port has counted it. @throws MillraceError THROTTLED */
   async #recordsWithRoom(): Promise<readonly TakenRecord[]> {
     const limits = { ms: Math.min(ROOM_MS, this.#request.leaseMs / 2), signal: new AbortController().signal }
     const hold = await this.#request.held?.waitToHold('answer', 2 * ANSWER_BYTES, limits)
     try {
-      return await this.#records()
+      const records = await this.#records()
+      hold?.resize(2 * messageBytes({ records }))
+      return records
     } finally {
       if (hold !== undefined) void nextTurn().then(hold.release)
     }

@@ -14,6 +14,7 @@ import {
   ReadRequestSchema,
 } from '@millrace/proto'
 import { crc32, encodeRecordSet } from '@millrace/record'
+import { nextTurn, sleep } from '@millrace/record/real-timers'
 import { afterEach, expect, test } from 'vitest'
 import { type MemoryNode, startMemoryNodes } from '../testing/memory-nodes.ts'
 import { adminPortHandler, listenAdmin } from './admin-port.ts'
@@ -182,6 +183,21 @@ test('stalled calls end when their caller is short of room, and not before', { t
   unfinished.push(...Array.from({ length: 4 }, UNFINISHED['with a length']!))
   await expect.poll(held, POLL).toBeLessThanOrEqual(SHARE / 2)
   await expectAllReleased(unfinished)
+})
+
+test('many calls that take small records wait for room, and keep little of it', { tags: ['slow'] }, async () => {
+  await start()
+  await append(10, 20)
+  const share = nodes[0]!.access.held.of('address 127.0.0.1').count('answer', SHARE)
+  const url = `${nodes[0]!.url}/v1/topics/demo/groups/g/take`
+  const takes = Array.from({ length: 20 }, async () => (await fetch(url, { method: 'POST' })).status)
+  await expect.poll(limited, POLL).toBeGreaterThanOrEqual(20)
+  // As long as a busy node may take to serve those before them.
+  await sleep(1_200)
+  share.release()
+  await nextTurn()
+  expect(held()).toBeLessThan(MIB)
+  expect(await Promise.all(takes)).toEqual(takes.map(() => 200))
 })
 
 test('a batch that unpacks to much more is sent in several messages', async () => {
