@@ -40,18 +40,20 @@ export function clientPortHandler(
   const connect = connectHandler(context, roundRobin)
   const routes = routeHandler(context, roundRobin)
   const entrance = new PortEntrance(control, strangers)
-  const calls = new OpenCalls(context.settings.readIdleMs)
+  const calls = new OpenCalls(context.settings)
   return (request, response) => {
     if (!admit(context, control.log, rules, request, response) || !checkExpected(request, response)) {
       entrance.dismiss(request, response)
       return
     }
     const { path } = splitUrl(request.url ?? '/')
-    entrance.enter(request, response, (access, isKept) => {
+    entrance.enter(request, response, (access, hasBody) => {
       const { holds } = access
+      const isKept = hasBody && calls.add(request, response, access)
+      // A client can leave refused calls open, too: they are bounded as those of strangers are.
+      if (hasBody && !isKept) entrance.dismiss(request, response)
       // The calls of strangers have limits of their own, and must not take room from known callers.
-      if (isKept) calls.add(request, response, holds)
-      else holds.end()
+      if (!isKept) holds.end()
       // Calls whose small answers are not taken add up, too.
       if (!holds.hasSpareRoom('request', 0)) access.refuse(holds.refusal())
       if (isKept && expectsContinue(request) && 'writeContinue' in response && isHttp1(request))

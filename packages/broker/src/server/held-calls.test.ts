@@ -33,8 +33,8 @@ let nodes: readonly MemoryNode[]
 let session: ClientHttp2Session
 
 /** @param readIdleMs default: nothing counts as stalled during the test */
-async function start(readIdleMs = 60_000, count = 1): Promise<void> {
-  nodes = await startMemoryNodes(count, { 'limits.heldBytesMax': 4 * SHARE, readIdleMs })
+async function start(readIdleMs = 60_000, count = 1, flags = {}): Promise<void> {
+  nodes = await startMemoryNodes(count, { 'limits.heldBytesMax': 4 * SHARE, readIdleMs, ...flags })
   await nodes[0]!.topics.create({ name: 'demo', config: { partitions: 1 }, ifNotExists: false })
   if (count > 1) await nodes[0]!.cluster.lead('demo', 0, 2)
   session = connect(nodes[0]!.url, { maxSessionMemory: 1_000 }).on('error', () => undefined)
@@ -198,6 +198,20 @@ test('many calls that take small records wait for room, and keep little of it', 
   await nextTurn()
   expect(held()).toBeLessThan(MIB)
   expect(await Promise.all(takes)).toEqual(takes.map(() => 200))
+})
+
+test('idle calls are refused above a number, and others pass', async () => {
+  const limits = { 'limits.readStreamsMax': 10, 'limits.takesMax': 10 }
+  await start(60_000, 1, { ...limits, 'limits.heldBytesMax': 2 * MIB })
+  const answerTo = async (stream: ClientHttp2Stream): Promise<string> => String((await once(stream, 'data'))[0])
+  const streams = Array.from({ length: 40 }, () => post(`${LOG}/AppendStream`, DIRECT))
+  const answers = await Promise.all(streams.map(answerTo))
+  expect(answers.filter(answer => answer.includes('has 32 open calls'))).toHaveLength(8)
+  expect((await fetch(`${nodes[0]!.url}/livez`)).status).toBe(200)
+  expect((await fetch(`${nodes[0]!.url}${RECORDS}`, { method: 'POST', body: 'a' })).status).toBe(429)
+  await expectAllReleased(streams)
+  await expect.poll(() => nodes[0]!.context.counters.appendStreams, POLL).toBe(0)
+  await expectSmallCallsToPass()
 })
 
 test('a batch that unpacks to much more is sent in several messages', async () => {

@@ -1,16 +1,24 @@
 /**
  * The open calls of the client port. Releases what a call holds when it ends, and ends a call whose client has stalled while
- * its caller is short of room. A client may stall for as long as it likes while there is room.
+ * its caller is short of room. A client may stall for as long as it likes while there is room. Calls that
+ * hold no bytes take memory, too, so a caller may have only so many.
  */
-import { LIMITS } from '@millrace/record'
+import { LIMITS, MillraceError } from '@millrace/record'
 import { setTimeout } from '@millrace/record/real-timers'
+import type { CallAccess } from '../access/call-access.ts'
 import type { CallHolds } from '../access/call-holds.ts'
+import { networkOf } from '../access/failed-logins.ts'
+import type { BrokerContext } from '../cluster/broker-context.ts'
 import { breakOff, type NodeRequest, type NodeResponse, unsentBytes } from '../support/node-http.ts'
 
 /** Checks in a row without progress, after which a call has stalled. */
 const STALLED_CHECKS = 3
 /** What a read asks for before it knows its batch. */
 const WANTED_BYTES = 2 * LIMITS.recordSetBytesMax
+/** A caller may have one open call for so many bytes of its share. */
+const SHARE_BYTES_PER_CALL = 16_384
+/** Leaves room for other calls beside all the reads, or all the calls of `take`, that their own limits allow. */
+const OTHER_CALLS_FACTOR = 1.25
 
 interface OpenCall {
   readonly request: NodeRequest
@@ -23,21 +31,43 @@ interface OpenCall {
 export class OpenCalls {
   readonly #checkMs: number
   readonly #calls = new Set<OpenCall>()
+  /** Only callers that have some. */
+  readonly #countOf = new Map<string, number>()
+  /** What a caller may have however small its share is. */
+  readonly #callsMin: number
   #isCheckDue = false
 
-  /** @param checkMs `readIdleMs` */
-  constructor(checkMs: number) {
-    this.#checkMs = checkMs
+  constructor({ readIdleMs, limits }: BrokerContext['settings']) {
+    this.#checkMs = readIdleMs
+    this.#callsMin = Math.ceil(OTHER_CALLS_FACTOR * Math.max(limits.readStreamsMax, limits.takesMax))
   }
 
-  add(request: NodeRequest, response: NodeResponse, holds: CallHolds): void {
+  /** @returns false if the caller has too many. Then the call is not added, and its access refuses it */
+  add(request: NodeRequest, response: NodeResponse, access: CallAccess): boolean {
+    const { holds, identity, address } = access
+    const caller = identity === '' ? `address ${networkOf(address)}` : `identity ${identity}`
+    const max = Math.max(this.#callsMin, Math.floor(holds.bytesMax / SHARE_BYTES_PER_CALL))
+    if ((this.#countOf.get(caller) ?? 0) >= max && access.caller.type !== 'node') {
+      const message = `${caller} has ${max} open calls on this node, the limit (limits.heldBytesMax): close one first`
+      access.refuse(new MillraceError('THROTTLED', message, { details: { limit: 'openCallsMax', max } }))
+      return false
+    }
     const call = { request, response, holds }
     this.#calls.add(call)
+    this.#count(caller, 1)
     response.once('close', () => {
       this.#calls.delete(call)
+      this.#count(caller, -1)
       holds.end()
     })
     this.#checkLater()
+    return true
+  }
+
+  #count(caller: string, more: number): void {
+    const count = (this.#countOf.get(caller) ?? 0) + more
+    if (count === 0) this.#countOf.delete(caller)
+    else this.#countOf.set(caller, count)
   }
 
   #checkLater(): void {
