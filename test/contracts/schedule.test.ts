@@ -38,11 +38,11 @@ async function firstOf(topic: Topic<string>, count: number): Promise<ReceivedRec
 }
 
 describe('schedule', () => {
-  test('takes more different cron expressions at once than a batch may have', { tags: ['slow'] }, async () => {
+  test('takes more different cron expressions at once than it puts into a batch', { tags: ['slow'] }, async () => {
     await client.topics.create('crons', { partitions: 1 })
     const crons = client.topic('crons', { value: text })
     const cronOf = (i: number): string => `${i % 60} ${Math.floor(i / 60)} 1 1 *`
-    await Promise.all(Array.from({ length: 1_100 }, (_, i) => crons.schedule({ value: 'a', cron: cronOf(i) })))
+    await Promise.all(Array.from({ length: 150 }, (_, i) => crons.schedule({ value: 'a', cron: cronOf(i) })))
   })
 
   test('a page of waiting records ends early where their keys are long', async () => {

@@ -15,7 +15,7 @@ import { callLeader } from '../cluster/leader-call.ts'
 import { isLeaderMoved } from '../cluster/not-leader.ts'
 import { retry } from '../support/retry.ts'
 import { appendedOf } from './appended-message.ts'
-import { appendCounted, checkSupported } from './partition-append.ts'
+import { appendCounted, checkSupported, scheduleCounted } from './partition-append.ts'
 
 export interface AppendCall {
   /** Another node forwarded the call: it is not forwarded again. */
@@ -120,7 +120,8 @@ function appendLocally(
       settle()
       resolve(place)
     }
-    appendCounted(context, partition, batch, { stored, failed })
+    if (batch.isCommand === true) scheduleCounted(context, partition, batch, { stored, failed }).catch(failed)
+    else appendCounted(context, partition, batch, { stored, failed })
   })
 }
 

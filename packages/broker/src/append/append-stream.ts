@@ -25,7 +25,7 @@ import { serverHello } from '../cluster/hello.ts'
 import { notLeader } from '../cluster/not-leader.ts'
 import { errorDetail, toMillraceError } from '../support/connect-error.ts'
 import { appendedMessage } from './appended-message.ts'
-import { appendCounted, checkBatch, checkSupported } from './partition-append.ts'
+import { appendCounted, checkBatch, checkSupported, scheduleCounted } from './partition-append.ts'
 
 /** Counted for each batch in addition to its payload, so that many tiny batches are bounded, too. */
 const BATCH_OVERHEAD_BYTES = 512
@@ -180,7 +180,8 @@ export class AppendStream {
       })
       checkSupported(this.#context, batch)
       const partition = this.#partition(request) ?? (await this.#lookUp(request))
-      appendCounted(this.#context, partition, batch, slot)
+      if (batch.isCommand === true) await scheduleCounted(this.#context, partition, batch, slot)
+      else appendCounted(this.#context, partition, batch, slot)
     } catch (error) {
       slot.failed(error)
     }

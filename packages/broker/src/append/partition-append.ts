@@ -30,6 +30,7 @@ import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { NodeDirectory } from '../cluster/node-directory.ts'
 import { notLeader } from '../cluster/not-leader.ts'
 import { ValueCounter } from '../pieces/value-counter.ts'
+import { giveWay } from '../support/give-way.ts'
 
 export interface BatchParts {
   readonly payload: Uint8Array
@@ -175,8 +176,18 @@ export function appendCounted(
   batch: AppendBatch,
   done: AppendDone,
 ): void {
-  const taker = batch.isCommand === true ? context.topics.schedules.host(partition) : partition
-  taker.append(batch, new CountedAppend(context, partition, batch.payload.length, done))
+  partition.append(batch, new CountedAppend(context, partition, batch.payload.length, done))
+}
+
+/** As {@link appendCounted}, for a command that schedules records. Batches that must follow it wait for the promise. */
+export function scheduleCounted(
+  context: CountingContext,
+  partition: Partition,
+  batch: AppendBatch,
+  done: AppendDone,
+): Promise<void> {
+  const counted = new CountedAppend(context, partition, batch.payload.length, done)
+  return context.topics.schedules.host(partition).appendInPieces(batch, counted, giveWay)
 }
 
 class CountedAppend implements AppendDone {

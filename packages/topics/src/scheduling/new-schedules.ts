@@ -3,18 +3,17 @@ import type { PartitionCommand, Schedule } from '@millrace/proto'
 import { decodePartitionCommand } from '@millrace/proto'
 import { checkRecordId, FrameCodec, LIMITS, MillraceError, recordSetIndex } from '@millrace/record'
 import { recordHash } from '../schedules/record-hash.ts'
-import { nextOccurrence } from './recurrence.ts'
+import { BatchTimes } from './batch-times.ts'
 
 export interface NewSchedules {
   readonly schedules: readonly Schedule[]
   /** Of their ids and keys. */
   readonly hashes: readonly Uint8Array[]
+  readonly times: BatchTimes
 }
 
 /** Of an expression and its time zone together. One that lists every second, minute, hour and day has half as many. */
 const CRON_CHARACTERS_MAX = 1_024
-/** Different expressions in one batch. Each takes up to 0.4 ms, and a batch is checked in one turn. */
-const CRONS_MAX = 1_000
 
 const utf8 = new TextEncoder()
 
@@ -23,8 +22,13 @@ export function isSchedule(payload: Uint8Array): boolean {
   return payload[0] === 0xa2 && payload[1] === 0x01
 }
 
-/** @throws MillraceError CORRUPT_BATCH, INVALID_ARGUMENT */
-export function newSchedules(payload: Uint8Array): NewSchedules {
+/**
+ * Yields before each record: a batch has thousands, and a cron expression takes half a millisecond.
+ *
+ * @param timeMs time of day
+ * @throws MillraceError CORRUPT_BATCH, INVALID_ARGUMENT
+ */
+export function* newSchedules(payload: Uint8Array, timeMs: number): Generator<undefined, NewSchedules> {
   const { command, $unknown } = readCommand(payload)
   if (command.case !== 'schedule' || $unknown !== undefined)
     throw new MillraceError('CORRUPT_BATCH', 'the command schedules no records')
@@ -33,9 +37,16 @@ export function newSchedules(payload: Uint8Array): NewSchedules {
   if (set.count !== schedules.length)
     throw new MillraceError('CORRUPT_BATCH', `${set.count} records with ${schedules.length} times`)
   if (set.codec !== FrameCodec.none) throw new MillraceError('CORRUPT_BATCH', 'scheduled records cannot be compressed')
-  for (const { id } of schedules) checkRecordId(id)
-  checkExpressions(schedules)
-  return { schedules, hashes: schedules.map(({ id }, i) => recordHash(utf8.encode(id), set.key(i))) }
+  const times = new BatchTimes()
+  const hashes: Uint8Array[] = []
+  for (const [i, schedule] of schedules.entries()) {
+    yield
+    checkRecordId(schedule.id)
+    checkCronLength(schedule)
+    checkTime(schedule, timeMs, times)
+    hashes.push(recordHash(utf8.encode(schedule.id), set.key(i)))
+  }
+  return { schedules, hashes, times }
 }
 
 /** @throws MillraceError INVALID_ARGUMENT */
@@ -43,16 +54,6 @@ export function checkCronLength({ cron, timeZone }: Pick<Schedule, 'cron' | 'tim
   const length = cron.length + timeZone.length
   if (length > CRON_CHARACTERS_MAX)
     throw invalid(`cron and timeZone: ${length} is above the limit of ${CRON_CHARACTERS_MAX} characters`)
-}
-
-function checkExpressions(schedules: readonly Schedule[]): void {
-  const different = new Set<string>()
-  for (const schedule of schedules) {
-    checkCronLength(schedule)
-    if (schedule.cron !== '') different.add(`${schedule.timeZone} ${schedule.cron}`)
-  }
-  if (different.size > CRONS_MAX)
-    throw invalid(`cron: ${different.size} is above the limit of ${CRONS_MAX} different expressions in one batch`)
 }
 
 function readCommand(payload: Uint8Array): PartitionCommand {
@@ -67,15 +68,14 @@ function readCommand(payload: Uint8Array): PartitionCommand {
  * @param timeMs time of day, to refuse what would come in many years, or never
  * @throws MillraceError INVALID_ARGUMENT
  */
-export function checkTime(schedule: Schedule, timeMs: number): void {
+function checkTime(schedule: Schedule, timeMs: number, times: BatchTimes): void {
   const { atMs, delayMs, cron, timeZone, everyMs } = schedule
   const given = [atMs !== undefined, delayMs !== undefined, cron !== '', everyMs > 0n].filter(Boolean).length
   if (given !== 1) throw invalid('a scheduled record needs one of a time, a delay, a cron expression and an interval')
   if (timeZone !== '' && cron === '') throw invalid(`timeZone ${timeZone}: it belongs to a cron expression`)
   if (everyMs > 0n && everyMs < LIMITS.everyMsMin)
     throw invalid(`everyMs ${everyMs}: must be at least ${LIMITS.everyMsMin}`)
-  const dueMs =
-    cron === '' ? Number(atMs ?? BigInt(timeMs) + (delayMs ?? everyMs)) : nextOccurrence(schedule, timeMs, timeMs)
+  const dueMs = cron === '' ? Number(atMs ?? BigInt(timeMs) + (delayMs ?? everyMs)) : times.next(schedule, timeMs)
   if (cron !== '' && dueMs === 0) throw invalid(`cron ${JSON.stringify(cron)}: there is no such time`)
   if (dueMs < 0 || dueMs > timeMs + LIMITS.scheduleMsMax)
     throw invalid(

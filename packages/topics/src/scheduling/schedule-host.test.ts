@@ -109,6 +109,32 @@ beforeEach(async () => {
   })
 })
 
+describe('a batch that is checked in pieces', () => {
+  async function appendWith(duringPause: () => void): Promise<unknown> {
+    const note = vi.fn()
+    const batch = scheduled('a', 'one', { cron: '* * * * *' })
+    await host.appendInPieces(batch, { stored: note, failed: note }, () => Promise.resolve().then(duringPause))
+    await settle()
+    expect(note).toHaveBeenCalledOnce()
+    return note.mock.lastCall![0]
+  }
+
+  test('is due after it was stored, though a time has passed during the check', async () => {
+    let pauses = 0
+    const answer = await appendWith(() => {
+      if (pauses++ === 0) nowMs += 60_000
+    })
+    expect(answer).toMatchObject({ dueTimes: [1_080_000] })
+  })
+
+  test('is refused for what has changed during the check', async () => {
+    const answer = await appendWith(() => {
+      doClocksAgree = false
+    })
+    expect(answer).toMatchObject({ code: 'CLOCK_IN_DOUBT' })
+  })
+})
+
 describe('a record', () => {
   test('comes when its delay is over, once', async () => {
     expect(await append(scheduled('a', 'one', { delayMs: 5_000n }))).toMatchObject({ count: 0, dueTimes: [1_005_000] })

@@ -1,0 +1,18 @@
+/** The next times of the cron expressions in one batch, which may have more of them than `nextOccurrence` keeps. */
+import { nextOccurrence, type Repetition } from './recurrence.ts'
+
+export class BatchTimes {
+  /** Only times: a parsed expression has 80 KB. */
+  readonly #known = new Map<string, { readonly fromMs: number; readonly nextMs: number }>()
+
+  /** The first time after `timeMs`. @throws as `nextOccurrence` */
+  next(repetition: Repetition, timeMs: number): number {
+    if (repetition.everyMs > 0n) return nextOccurrence(repetition, timeMs, timeMs)
+    const key = `${repetition.timeZone} ${repetition.cron}`
+    const known = this.#known.get(key)
+    if (known !== undefined && known.fromMs <= timeMs && timeMs < known.nextMs) return known.nextMs
+    const nextMs = nextOccurrence(repetition, timeMs, timeMs)
+    this.#known.set(key, { fromMs: timeMs, nextMs })
+    return nextMs
+  }
+}
