@@ -43,3 +43,12 @@ test('what callers give up is stored exactly where they hear so, however far apa
     { numRuns: 500 },
   )
 })
+
+test('a batch of schedules is full at 2,048 records, however small they are', () => {
+  const builder = new BatchBuilder('none', 1_000_000)
+  const waiter = { stored: () => {}, failed: () => {} }
+  const add = (index: number): number =>
+    builder.add({ value: 'a', createTime: 1 }, waiter, index, { ...route, schedule: { id: `${index}`, atMs: 5n } }, 0)
+  while (add(builder.count) >= 0);
+  expect(builder.count).toBe(2_048)
+})

@@ -111,6 +111,7 @@ export class BatchBuilder {
       this.#builder = schedule === undefined ? this.#records : this.#scheduled!
     } else if ((schedule === undefined) !== (this.#builder === this.#records)) return -1
     if (schedule === undefined) return 0
+    if (this.count >= SCHEDULES_MAX) return -1
     if (this.count === 0) this.#crons.clear()
     if (schedule.cron && this.#crons.add(`${schedule.timeZone} ${schedule.cron}`).size > CRONS_MAX) return -1
     const bytes = SCHEDULE_BYTES + (schedule.id.length + (schedule.cron?.length ?? 0)) * 3
@@ -180,8 +181,10 @@ const TIME_STEP_MS_MAX = 0x7fff_ffff
 
 /** Of a schedule without its texts. */
 const SCHEDULE_BYTES = 80
-/** A leader works out the next times of all different expressions of a batch in one turn. */
+/** Each different expression takes a leader half a millisecond, and earlier versions do a batch in one turn. */
 const CRONS_MAX = 64
+/** Every replica applies a batch of schedules in one turn. */
+const SCHEDULES_MAX = 2_048
 
 /** Whether the records of a batch are to come later. */
 export function isScheduled({ routes }: AppendBatch): boolean {
