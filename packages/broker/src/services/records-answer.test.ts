@@ -1,7 +1,8 @@
 /** Large answers of GetRecords and SearchRecords, from three nodes with a small budget. */
 import { createClient, type Transport } from '@connectrpc/connect'
 import { createConnectTransport, createGrpcTransport, createGrpcWebTransport } from '@connectrpc/connect-node'
-import { ConsoleService, type OffsetRange, TopicService } from '@millrace/proto'
+import { ConsoleService, LogService, type OffsetRange, TopicService } from '@millrace/proto'
+import { encodeRecordSet, FrameCodec } from '@millrace/record'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { type MemoryNode, startMemoryNodes } from '../testing/memory-nodes.ts'
 
@@ -44,6 +45,20 @@ test.each(Object.keys(TRANSPORTS))('%s: the answer has all records that are ther
   expect(await consoleOf(transport).getRecords({ topic: 'scans' })).toMatchObject({ records: [], lines: [] })
   const wrong = consoleOf(transport).getRecords({ topic: 'scans', records: [...PLACES, { partition: 3 }] })
   await expect(wrong).rejects.toThrow('not 3')
+})
+
+test.each(['binary', 'JSON'])('%s: records of a compressed batch come whole', async transport => {
+  const topic = `packed-${transport}`
+  await nodes[0]!.topics.create({ name: topic, config: { partitions: 2 }, ifNotExists: false })
+  const values = Array.from({ length: 8 }, (_, n) => String(n).repeat(VALUE_BYTES))
+  const inputs = values.map(value => ({ value, createTime: 1 }))
+  const { bytes, codec } = encodeRecordSet(inputs, { codec: 'zstd' })
+  expect(codec).toBe(FrameCodec.zstd)
+  const log = createClient(LogService, TRANSPORTS.binary!(nodes[0]!.url))
+  await log.append({ topic, partition: 1, body: { case: 'recordSet', value: bytes } })
+  const places = values.map((_, offset) => ({ partition: 1, offset: BigInt(offset) }))
+  const { records } = await consoleOf(transport).getRecords({ topic, records: places })
+  expect(records.map(({ record }) => Buffer.from(record!.value!).toString())).toEqual(values)
 })
 
 test('more calls than the budget has room for take turns', async () => {
