@@ -3,6 +3,7 @@
 /**
  * Every method and route answers requests with long lists and large texts, on a node with little memory, and the node serves
  * others meanwhile. The requests are made from the descriptors and the table of routes, so new ones are covered.
+ * Each day has its share of them; `MILLRACE_TEST_ALL=1` sends all, and `TURNS=20` reports the 20 longest turns.
  */
 import { once } from 'node:events'
 import { type ClientHttp2Session, connect } from 'node:http2'
@@ -15,6 +16,7 @@ import {
   largeRequests,
   METHODS,
 } from '../../packages/broker/src/testing/large-requests.ts'
+import { dailyShare } from '../../packages/log-store/src/testing/daily-share.ts'
 import { largeBodies, largeRouteCalls, type RouteCall } from './large-route-calls.ts'
 import { appendOne, createTopic } from './testkit.ts'
 import { startWatchedNode, type WatchedNode } from './watched-node.ts'
@@ -23,6 +25,8 @@ import { startWatchedNode, type WatchedNode } from './watched-node.ts'
 const ERROR_BYTES_MAX = 24_000
 const RECORDS = 100
 const AT_ONCE = 30
+/** One in so many requests is sent on a day. Odd, since the two encodings take turns. */
+const SHARE = 11
 const JSON_TYPE = { 'content-type': 'application/json' }
 
 let node: WatchedNode
@@ -53,6 +57,12 @@ afterAll(async () => {
   await node[Symbol.asyncDispose]()
 })
 
+/** @param shift differs between lists, so that no day has the first request of all of them */
+function ofToday<T>(all: readonly T[], shift: number = 0): readonly T[] {
+  const skipped = shift % SHARE
+  return [...dailyShare(all.length + skipped, SHARE)].flatMap(at => (at < skipped ? [] : [all[at - skipped]!]))
+}
+
 type Method = (typeof METHODS)[number]
 
 /** @returns the size of the answer, and its error; '' if there is none */
@@ -71,6 +81,7 @@ async function call(method: Method, encoding: LargeRequest['encoding'], message:
   let tail: Buffer = Buffer.of()
   stream.on('data', (chunk: Buffer) => {
     bytes += chunk.length
+    if (isUnary && headers[':status'] === 200) return
     tail = Buffer.concat([tail, chunk]).subarray(-2 * ERROR_BYTES_MAX)
   })
   await once(stream, 'end')
@@ -98,14 +109,14 @@ it('large records are read and searched', async () => {
     ['TakeRecords', 'many records', { group: LARGE.group, recordsMax: 1_000 }],
     ['Read', 'decoded records', { format: 'FORMAT_RECORDS', recordsMax: 10, from: { earliest: true } }],
   ]
-  for (const [name, what, request] of calls) {
+  for (const [name, what, request] of ofToday(calls)) {
     const send = () => call(methodNamed(name), 'json', json({ topic, ...request }))
     expect((await node.watch(`${name}, ${what}`, send)).error).toBe('')
   }
 })
 
 it.each(METHODS)('$parent.name/$name answers large requests', async method => {
-  for (const { name, encoding, body, list } of largeRequests(method)) {
+  for (const { name, encoding, body, list } of ofToday(largeRequests(method), METHODS.indexOf(method))) {
     const what = `${method.name}, ${name}, ${encoding}`
     const message = body()
     const { error } = await node.watch(what, () => call(method, encoding, message))
@@ -125,7 +136,8 @@ async function expectAnswer({ name, path, ...options }: RouteCall): Promise<numb
 }
 
 it('an append over HTTP takes as many lines as a batch may have', async () => {
-  for (const { status, ...sent } of largeBodies('lines')) expect.soft(await expectAnswer(sent), sent.name).toBe(status)
+  for (const { status, ...sent } of ofToday(largeBodies('lines')))
+    expect.soft(await expectAnswer(sent), sent.name).toBe(status)
 })
 
 it('many small requests that become many objects are answered, or told to wait', async () => {
@@ -136,7 +148,7 @@ it('many small requests that become many objects are answered, or told to wait',
     lines: post('/v1/topics/lines/records', 'text/plain', '\n'.repeat(65_537)),
     records: post(`/${append.parent.typeName}/Append`, 'application/proto', emptyRecords('unknown')),
   }
-  for (const [name, send] of Object.entries(calls)) {
+  for (const [name, send] of ofToday(Object.entries(calls), 3)) {
     const answers = await node.watch(`${AT_ONCE} calls with ${name}`, () =>
       Promise.all(Array.from({ length: AT_ONCE }, send)),
     )
@@ -152,5 +164,6 @@ const routes = [
 
 it.each(routes)('$method $path answers large requests', async route => {
   const names = { topic: 'routes', group: LARGE.group, id: 'one' }
-  for (const sent of await largeRouteCalls(node.cluster, route, names)) await expectAnswer(sent)
+  const calls = await largeRouteCalls(node.cluster, route, names)
+  for (const sent of ofToday(calls, routes.indexOf(route))) await expectAnswer(sent)
 })

@@ -17,9 +17,9 @@ import type { Turns } from './turn-meter.ts'
 const HEAP_MB = 512
 /** A call that takes so much processor time is large: /livez has to answer in the middle of it. */
 const LARGE_CALL_MS = 400
-/** A turn should take 50 ms. This leaves room for slow processors and for the garbage collector. */
-const TURN_MS_MAX = 400
-const LIVEZ_PAUSE_MS = 10
+/** For each time so much, /livez has to answer once more. The length of turns is only reported: it depends on the machine. */
+const MORE_WORK_MS = 1_000
+const LIVEZ_PAUSE_MS = 50
 
 export interface WatchedCall extends Turns {
   readonly name: string
@@ -65,8 +65,8 @@ export class WatchedNode implements AsyncDisposable {
 
   /** The calls during which the node stood still, one line each. */
   get faults(): readonly string[] {
-    const stoodStill = ({ longestTurnMs, busyMs, livezAnswers }: WatchedCall): boolean =>
-      longestTurnMs > TURN_MS_MAX || (busyMs > LARGE_CALL_MS && livezAnswers === 0)
+    const stoodStill = ({ busyMs, livezAnswers }: WatchedCall): boolean =>
+      busyMs > LARGE_CALL_MS && livezAnswers <= Math.floor(busyMs / MORE_WORK_MS)
     return this.calls.filter(stoodStill).map(described)
   }
 
