@@ -11,7 +11,8 @@ import { callLeader } from '../cluster/leader-call.ts'
 import { servesReads } from '../cluster/serves-reads.ts'
 import { retry } from '../support/retry.ts'
 import { type OpenRead, openPartitionRead, type ReadEvent, type ReadOptions } from './partition-read.ts'
-import { NoRoomError, openRemoteRead } from './remote-read.ts'
+import { openRemoteRead, type RemoteReadOptions } from './remote-read.ts'
+import { NoRoomError } from './remote-room.ts'
 import type { StartPosition } from './start-position.ts'
 
 const RETRY_LIMIT_MS = 15_000
@@ -44,8 +45,8 @@ export async function openLeaderRead(
   options: ReadOptions,
 ): Promise<OpenRead> {
   const open = (from: StartPosition): Promise<OpenRead> =>
-    openWithRetries(context, topic, partition, { ...options, from })
-  const first = await open(options.from)
+    openWithRetries(context, topic, partition, { ...options, from, isAwaited: true })
+  const first = await openWithRetries(context, topic, partition, { ...options, isAwaited: false })
   return { ...first, events: follow(options, first, open) }
 }
 
@@ -56,18 +57,25 @@ async function* follow(
 ): AsyncGenerator<ReadEvent> {
   let offset = first.startOffset
   let current = first
+  const end = first.highWatermark
   for (;;) {
     try {
       for await (const event of current.events) {
         if (event.type === 'frames') offset = event.nextOffset
-        yield event
+        // A read that was opened again has a later end.
+        if (live || event.type !== 'frames' || offset <= end) yield event
+        else {
+          const frames = event.frames.filter(({ header }) => header.baseOffset < end)
+          if (frames.length > 0) yield { ...event, frames, nextOffset: end }
+          return
+        }
       }
       return
     } catch (error) {
       if (error instanceof NoRoomError && signal.aborted) return
       if (!(error instanceof NoRoomError || isTransient(error)) || signal.aborted) throw error
     }
-    if (!live && offset >= first.highWatermark) return
+    if (!live && offset >= end) return
     current = await open({ type: 'offset', offset })
   }
 }
@@ -77,7 +85,7 @@ function openWithRetries(
   context: BrokerContext,
   topic: TopicInfo,
   partition: number,
-  options: ReadOptions,
+  options: RemoteReadOptions,
 ): Promise<OpenRead> {
   const { signal } = options
   const deadline = performance.now() + RETRY_LIMIT_MS

@@ -2,7 +2,15 @@
  * The room of one read in its caller's share. The size of a batch is known only once it is read, so a read reserves room
  * for the largest one and then gives back what it does not need. A read that waits for records holds nothing.
  */
-import { type Frame, FrameCodec, framePayload, LIMITS, MillraceError, recordSetIndex } from '@millrace/record'
+import {
+  type Frame,
+  FrameCodec,
+  framePayload,
+  LIMITS,
+  MillraceError,
+  recordSetIndex,
+  Semaphore,
+} from '@millrace/record'
 import { type Allowance, type Hold, SMALL_BYTES_MAX } from '../access/allowance.ts'
 import { messageBytes } from '../support/message-bytes.ts'
 import { within } from '../support/timing.ts'
@@ -27,11 +35,11 @@ export interface ReadRoomOptions {
 }
 
 export class ReadRoom {
+  /** When the reader last took something that came from another node. */
+  takenAtMs = 0
   readonly #options: ReadRoomOptions
   readonly #reservedBytes: number
-  /** Reads from other nodes that have room. */
-  #entered = 0
-  #entering: Promise<Hold> | undefined
+  readonly #entering = new Semaphore(1)
 
   constructor(options: ReadRoomOptions) {
     this.#options = options
@@ -78,28 +86,29 @@ export class ReadRoom {
     }
   }
 
+  /** Whether there is room for so many more bytes. Default: for another batch of any size. */
+  hasRoom(bytes: number = this.#reservedBytes): boolean {
+    return this.#options.held.hasRoom('answer', bytes)
+  }
+
   /**
-   * Room for a read from another node, which sends without being asked. Of several partitions only the first waits: all are
-   * opened before any is sent.
+   * Room for a read from another node, which sends without being asked. Partitions wait one after the other, and for as long
+   * as the reader takes the records of others.
    *
-   * @param batchBytes what is counted for the others
    * @throws MillraceError THROTTLED, CANCELLED
    */
-  async enter(batchBytes: number): Promise<Hold> {
-    const isFirst = this.#entered === 0 && this.#entering === undefined
-    if (isFirst) this.#entering = this.#waitToHold().finally(() => (this.#entering = undefined))
-    const reserved = await this.#entering
-    const hold = isFirst && reserved !== undefined ? reserved : this.#options.held.count('answer', batchBytes)
-    let isReleased = false
-    this.#entered++
-    return {
-      resize: bytes => hold.resize(bytes),
-      release: () => {
-        if (!isReleased) this.#entered--
-        isReleased = true
-        hold.release()
-      },
-    }
+  enter(): Promise<Hold> {
+    return this.#entering.run(async () => {
+      for (;;) {
+        const { takenAtMs } = this
+        try {
+          return await this.#waitToHold()
+        } catch (error) {
+          const isThrottled = error instanceof MillraceError && error.code === 'THROTTLED'
+          if (!isThrottled || this.takenAtMs === takenAtMs) throw error
+        }
+      }
+    })
   }
 
   #waitToHold(): Promise<Hold> {

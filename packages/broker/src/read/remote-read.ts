@@ -12,16 +12,22 @@ import type { Hold } from '../access/allowance.ts'
 import type { PeerClients } from '../cluster/node-directory.ts'
 import { toMillraceError } from '../support/connect-error.ts'
 import type { OpenRead, ReadEvent, ReadOptions } from './partition-read.ts'
+import { whileThereIsRoom } from './remote-room.ts'
 import type { StartPosition } from './start-position.ts'
+
+export interface RemoteReadOptions extends ReadOptions {
+  /** The reader already waits for its records. Otherwise it may first open other partitions, which need room as well. */
+  readonly isAwaited: boolean
+}
 
 /** @throws MillraceError errors of the other node; UNREACHABLE, CONNECTION_LOST; THROTTLED */
 export async function openRemoteRead(
   clients: PeerClients,
   topic: TopicInfo,
   partition: number,
-  options: ReadOptions,
+  options: RemoteReadOptions,
 ): Promise<OpenRead> {
-  const hold = await options.room?.enter(options.batchBytesMax)
+  const hold = await options.room?.enter()
   try {
     return await subscribe(clients, topic, partition, options, hold)
   } catch (error) {
@@ -34,10 +40,10 @@ async function subscribe(
   clients: PeerClients,
   topic: TopicInfo,
   partition: number,
-  options: ReadOptions,
+  options: RemoteReadOptions,
   hold: Hold | undefined,
 ): Promise<OpenRead> {
-  const { from, live, batchBytesMax } = options
+  const { from, live, batchBytesMax, room, isAwaited } = options
   const over = new AbortController()
   const signal = AbortSignal.any([options.signal, over.signal])
   const request = create(ReadRequestSchema, {
@@ -55,50 +61,16 @@ async function subscribe(
   }
   const { startOffset, logStartOffset, highWatermark } = first.event.value
   const isBehind = startOffset < highWatermark
-  if (!isBehind) hold?.release()
+  const isPostponed = isBehind && !isAwaited && room?.hasRoom() === false
+  if (!isBehind || isPostponed) hold?.release()
+  if (isPostponed) over.abort()
+  const arriving = events(responses, Number(startOffset), signal)
   return {
     partition,
     startOffset: Number(startOffset),
     logStartOffset: Number(logStartOffset),
     highWatermark: Number(highWatermark),
-    events: counted(events(responses, Number(startOffset), signal), options, isBehind ? hold : undefined, over),
-  }
-}
-
-/** A read that has to be opened again, since a batch came for which there was no room. */
-export class NoRoomError extends Error {}
-
-/**
- * A read keeps its room until it has caught up, since the other node has the next batch under way.
- *
- * @param over ends the call to the other node
- * @throws NoRoomError
- */
-async function* counted(
-  events: AsyncGenerator<ReadEvent>,
-  { room, batchBytesMax }: ReadOptions,
-  first: Hold | undefined,
-  over: AbortController,
-): AsyncGenerator<ReadEvent> {
-  let hold = first
-  let isEnded = false
-  try {
-    for await (const event of events) {
-      const isBehind = event.type === 'frames' && event.nextOffset < event.highWatermark
-      if (event.type === 'frames' && room !== undefined) {
-        hold ??= room.holdFrames(event.frames)
-        if (hold === undefined) throw new NoRoomError()
-        hold.resize(room.bytesOf(event.frames) + (isBehind ? batchBytesMax : 0))
-      }
-      yield event
-      if (isBehind) continue
-      hold?.release()
-      hold = undefined
-    }
-    isEnded = true
-  } finally {
-    hold?.release()
-    if (!isEnded) over.abort()
+    events: room === undefined ? arriving : whileThereIsRoom(arriving, room, isBehind ? hold : undefined, over),
   }
 }
 

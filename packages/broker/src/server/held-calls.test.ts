@@ -169,6 +169,32 @@ test('stalled reads that are forwarded stay near the share on both nodes', { tag
   await expectAllReleased(streams)
 })
 
+test('a forwarded read of many partitions takes turns, and leaves the leader alone while it stalls', {
+  tags: ['slow'],
+}, async () => {
+  await start(60_000, 2)
+  const [node, leader] = [nodes[0]!, nodes[1]!]
+  await node.topics.create({ name: 'wide', config: { partitions: 32 }, ifNotExists: false })
+  const remote = Array.from({ length: 32 }, (_, at) => at).filter(at => node.topics.leaderOf('wide', at) === 2)
+  const add = (partition: number, body: string) =>
+    fetch(`${leader.url}/v1/topics/wide/records?partition=${partition}`, { method: 'POST', body })
+  for (const round of 'ab') for (const partition of remote) await add(partition, round.repeat(600_000))
+  const stream = get('/v1/topics/wide/records?from=earliest')
+  await once(stream, 'response')
+  await expect
+    .poll(() => [limited() > 0, leader.context.counters.readStreams, leader.access.held.bytes], POLL)
+    .toEqual([true, 0, 0])
+  expect(held()).toBeLessThanOrEqual(2 * SHARE)
+  await add(remote.at(-1)!, 'after the read began')
+  const lines = (await stream.setEncoding('utf8').toArray()).join('').trim().split('\n')
+  const records = lines.map(line => JSON.parse(line) as { partition: number; value: string })
+  const seen = remote.map(at =>
+    records.flatMap(({ partition, value }) => (partition === at ? [value[0]] : [])).join(''),
+  )
+  expect(seen).toEqual(Array.from({ length: 16 }, () => 'ab'))
+  await expectAllReleased([])
+})
+
 test('stalled calls end when their caller is short of room, and not before', { tags: ['slow'] }, async () => {
   await start(100)
   await append(900_000, 3)
