@@ -172,7 +172,12 @@ describe.runIf(hasChromium).each([
   })
 
   test('records appear as they come', async () => {
+    // The first answer decides which records are new, and the page does not wait for it.
+    const begun = page.waitForResponse(
+      response => response.url().endsWith('/SearchRecords') && response.request().postDataJSON().live === true,
+    )
     await seen.open('#/topics/orders?live=yes')
+    await begun
     await page.getByText('came since you look').waitFor()
     await client.topic('orders', { value: text }).append({ key: 'live', value: 'only now' })
     await page.getByText('only now').first().waitFor()
