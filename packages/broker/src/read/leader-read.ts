@@ -10,7 +10,7 @@ import type { BrokerContext } from '../cluster/broker-context.ts'
 import { callLeader } from '../cluster/leader-call.ts'
 import { servesReads } from '../cluster/serves-reads.ts'
 import { retry } from '../support/retry.ts'
-import { type OpenRead, openPartitionRead, type ReadEvent, type ReadOptions } from './partition-read.ts'
+import { cutAt, type OpenRead, openPartitionRead, type ReadEvent, type ReadOptions } from './partition-read.ts'
 import { openRemoteRead, type RemoteReadOptions } from './remote-read.ts'
 import { NoRoomError } from './remote-room.ts'
 import type { StartPosition } from './start-position.ts'
@@ -65,8 +65,8 @@ async function* follow(
         // A read that was opened again has a later end.
         if (live || event.type !== 'frames' || offset <= end) yield event
         else {
-          const frames = event.frames.filter(({ header }) => header.baseOffset < end)
-          if (frames.length > 0) yield { ...event, frames, nextOffset: end }
+          const last = cutAt(event, end)
+          if (last.frames.length > 0) yield last
           return
         }
       }

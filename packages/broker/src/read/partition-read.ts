@@ -42,6 +42,8 @@ export type ReadEvent =
     }
   | { readonly type: 'idle'; readonly highWatermark: number }
 
+export type FramesEvent = Extract<ReadEvent, { type: 'frames' }>
+
 /** A read whose position was checked. */
 export interface OpenRead {
   readonly partition: number
@@ -160,15 +162,20 @@ async function* batch(
       hold ??= room.holdFrames(frames)
       if (hold === undefined) return offset
     }
-    // `end` was a high watermark, so it is also the end of a frame.
-    const wanted = live ? frames : frames.filter(({ header }) => header.baseOffset < end)
-    if (wanted.length > 0)
-      yield { type: 'frames', frames: wanted, nextOffset: live ? nextOffset : Math.min(nextOffset, end), highWatermark }
+    const read: FramesEvent = { type: 'frames', frames, nextOffset, highWatermark }
+    const wanted = live ? read : cutAt(read, end)
+    if (wanted.frames.length > 0) yield wanted
     return nextOffset
   } finally {
     hold?.release()
     turns?.release()
   }
+}
+
+/** @param end was a high watermark, so it is also the end of a frame */
+export function cutAt(event: FramesEvent, end: number): FramesEvent {
+  const frames = event.frames.filter(({ header }) => header.baseOffset < end)
+  return { ...event, frames, nextOffset: Math.min(event.nextOffset, end) }
 }
 
 function idle({ highWatermark }: Partition): ReadEvent {

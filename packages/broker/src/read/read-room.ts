@@ -56,8 +56,7 @@ export class ReadRoom {
 
   /** Room for the next batch, if there is some now. */
   reserve(): Hold | undefined {
-    const { held } = this.#options
-    return held.hasRoom('answer', this.#reservedBytes) ? held.count('answer', this.#reservedBytes) : undefined
+    return this.hasRoom() ? this.#options.held.count('answer', this.#reservedBytes) : undefined
   }
 
   /** Room for frames that are in memory already, if there is some now. */

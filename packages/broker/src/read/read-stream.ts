@@ -24,7 +24,7 @@ import { notLeader } from '../cluster/not-leader.ts'
 import { giveWay } from '../support/give-way.ts'
 import { openRead } from './leader-read.ts'
 import { countReads } from './open-reads.ts'
-import { type OpenRead, openPartitionRead, type ReadEvent, type ReadOptions } from './partition-read.ts'
+import { type FramesEvent, type OpenRead, openPartitionRead, type ReadOptions } from './partition-read.ts'
 import { keptRequest, ReadRoom, type SentAs } from './read-room.ts'
 import { fromWirePosition } from './start-position.ts'
 
@@ -160,8 +160,6 @@ function idle(highWatermark: number): ReadMessage {
   })
   return { type: 'response', response }
 }
-
-type FramesEvent = Extract<ReadEvent, { type: 'frames' }>
 
 async function* decodedMessages(
   { frames, highWatermark }: FramesEvent,
