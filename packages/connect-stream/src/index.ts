@@ -1,4 +1,10 @@
 /** Streams of the Connect protocol on node:http2, for clients and servers. Only for Node. */
-export { type Envelope, EnvelopeFlag, EnvelopeReader, EnvelopeTooLongError } from './envelope-reader.ts'
+export {
+  ENVELOPE_HEADER_BYTES,
+  type Envelope,
+  EnvelopeFlag,
+  EnvelopeReader,
+  EnvelopeTooLongError,
+} from './envelope-reader.ts'
 export { type HeldMessages, IncompleteMessageError, MessageReader } from './message-reader.ts'
 export { ConnectionQueue, MessageWriter, PIECE_BYTES } from './message-writer.ts'

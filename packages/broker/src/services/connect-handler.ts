@@ -77,14 +77,14 @@ export function connectHandler(context: BrokerContext, roundRobin: RoundRobin): 
     // Otherwise nginx would delay the messages of a stream until its buffer is full.
     if (handler.method.methodKind !== 'unary') response.setHeader('x-accel-buffering', 'no')
     const values = createContextValues().set(CALL_ACCESS, access).set(CALL_RESPONSE, response)
+    const large = new LargeMessages(handler.method, header(request, 'content-type') ?? '', access, response)
     const body = new IncomingBody(request, access.holds, {
       bytesMax: MESSAGE_BYTES_MAX,
-      isEnveloped: /^application\/(grpc|connect\+)/i.test(header(request, 'content-type') ?? ''),
+      isEnveloped: large.isEnveloped,
       isStream: handler.method.methodKind !== 'unary',
     })
     const call = { ...universalRequestFromNodeRequest(request, response, undefined, values), body: forConnect(body) }
     dropLongLimits(call.header)
-    const large = new LargeMessages(handler.method, call.header.get('content-type') ?? '', access, response)
     values.set(LARGE_MESSAGES, large)
     handler(large.forConnect(call, MESSAGE_BYTES_MAX))
       .then(withErrorDetail)

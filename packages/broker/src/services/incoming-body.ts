@@ -2,6 +2,7 @@
  * Takes the body of a request as it arrives, and counts it from its first byte. A body that nobody reads is not cheaper: each
  * stream of HTTP/2 buffers as much as its window allows. So a body without room is discarded, and its reader gets THROTTLED.
  */
+import { ENVELOPE_HEADER_BYTES } from '@millrace/connect-stream'
 import { MillraceError } from '@millrace/record'
 import type { CallHolds } from '../access/call-holds.ts'
 import { STREAM_WINDOW_BYTES } from '../support/http2-limits.ts'
@@ -11,7 +12,6 @@ import { announcedBytes, type NodeRequest } from '../support/node-http.ts'
 const AHEAD_BYTES_MAX = 1_048_576
 /** Counted for each chunk that is smaller, so that many tiny ones are bounded, too. */
 const CHUNK_BYTES_MIN = 128
-const ENVELOPE_BYTES = 5
 
 export interface BodyForm {
   /** Of one message. Readers refuse a longer one, and do not keep it. */
@@ -112,7 +112,7 @@ export class IncomingBody implements AsyncIterable<Uint8Array> {
       const byte = bytes[at++]!
       // The first byte has the flags.
       if (envelope.bytes++ > 0) envelope.length = envelope.length * 256 + byte
-      if (envelope.bytes < ENVELOPE_BYTES) continue
+      if (envelope.bytes < ENVELOPE_HEADER_BYTES) continue
       at += envelope.length <= this.#form.bytesMax ? envelope.length : 0
       this.#announcedTo = start + at
       this.#envelope = { bytes: 0, length: 0 }

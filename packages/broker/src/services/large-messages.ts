@@ -28,10 +28,11 @@ export interface EncodedAnswer {
 
 export class LargeMessages {
   readonly encoding: Encoding
+  /** Whether each message has its length before it. */
+  readonly isEnveloped: boolean
   readonly #method: DescMethod
   readonly #access: CallRights
   readonly #response: NodeResponse
-  readonly #isEnveloped: boolean
   /** For each request that connect-es has not passed on yet: its bytes, if an empty one stands for it. */
   readonly #requests: (Uint8Array | undefined)[] = []
   #decoder: RequestDecoder<DescMessage> | undefined
@@ -41,7 +42,7 @@ export class LargeMessages {
 
   constructor(method: DescMethod, contentType: string, access: CallRights, response: NodeResponse) {
     this.encoding = /json/i.test(contentType.split(';', 1)[0]!) ? 'json' : 'binary'
-    this.#isEnveloped = /^application\/(grpc|connect\+)/i.test(contentType)
+    this.isEnveloped = /^application\/(grpc|connect\+)/i.test(contentType)
     this.#method = method
     this.#access = access
     this.#response = response
@@ -61,7 +62,7 @@ export class LargeMessages {
       this.#requests.push(isSmall ? undefined : message)
       return isSmall ? message : EMPTY[this.encoding]
     }
-    if (this.#isEnveloped) return { ...call, body: replaceEnveloped(body, bytesMax, replace) }
+    if (this.isEnveloped) return { ...call, body: replaceEnveloped(body, bytesMax, replace) }
     const announced = Number(call.header.get('content-length') ?? Number.NaN)
     if (announced <= SMALL_BYTES || announced > bytesMax) return call
     call.header.delete('content-length')
@@ -103,7 +104,7 @@ export class LargeMessages {
   forClient(response: UniversalServerResponse): UniversalServerResponse {
     const { body, header, status } = response
     if (body === undefined || status !== 200) return response
-    if (!this.#isEnveloped) {
+    if (!this.isEnveloped) {
       if (this.#answer === undefined) return response
       header?.set('content-length', String(this.#answer.bytes))
     }
@@ -128,7 +129,7 @@ export class LargeMessages {
         continue
       }
       try {
-        if (this.#isEnveloped) yield envelopeHead(0, answer.bytes)
+        if (this.isEnveloped) yield envelopeHead(0, answer.bytes)
         yield* answer.chunks
       } catch (error) {
         // No protocol can report an error in the middle of a message, and an orderly end might pass for a whole answer.

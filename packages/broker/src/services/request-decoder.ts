@@ -90,9 +90,10 @@ export class RequestDecoder<Desc extends DescMessage> {
 
   async #largeBinary(bytes: Uint8Array, counter: ValueCounter): Promise<MessageShape<Desc>> {
     this.#values = 0
+    const valuesMax = valuesMaxOf(this.#type)
     try {
       do await giveWay()
-      while (!counter.count(PIECE_VALUES) && counter.values <= valuesMaxOf(this.#type))
+      while (!counter.count(PIECE_VALUES) && counter.values <= valuesMax)
       await this.#makeRoom(counter.values)
       return (await inPieces(fromBytes(this.#type, bytes), this.#signal)) as MessageShape<Desc>
     } catch (error) {

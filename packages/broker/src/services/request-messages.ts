@@ -1,6 +1,5 @@
 /** Finds the messages in the body of a request, and lets its reader put others in their place. */
-
-export const ENVELOPE_BYTES = 5
+import { ENVELOPE_HEADER_BYTES } from '@millrace/connect-stream'
 
 type Body = AsyncIterable<Uint8Array>
 /** @returns what takes the place of the message */
@@ -8,7 +7,7 @@ type Replace = (message: Uint8Array) => Uint8Array
 
 /** The flags and the length that stand before a message in gRPC and in streams. */
 export function envelopeHead(flags: number, length: number): Uint8Array {
-  const head = Buffer.alloc(ENVELOPE_BYTES, flags)
+  const head = Buffer.alloc(ENVELOPE_HEADER_BYTES, flags)
   head.writeUInt32BE(length, 1)
   return head
 }
@@ -29,7 +28,7 @@ export async function* replaceWhole(body: Body, bytesMax: number, replace: Repla
 export async function* replaceEnveloped(body: Body, bytesMax: number, replace: Replace): AsyncGenerator<Uint8Array> {
   let chunks: Uint8Array[] = []
   let bytes = 0
-  let needed = ENVELOPE_BYTES
+  let needed = ENVELOPE_HEADER_BYTES
   let isTooLong = false
   for await (const chunk of body) {
     chunks.push(chunk)
@@ -39,12 +38,12 @@ export async function* replaceEnveloped(body: Body, bytesMax: number, replace: R
       chunks = [all]
       const length = new DataView(all.buffer, all.byteOffset).getUint32(1)
       isTooLong = length > bytesMax
-      needed = ENVELOPE_BYTES + length
+      needed = ENVELOPE_HEADER_BYTES + length
       if (isTooLong || bytes < needed) break
-      const message = replace(all.subarray(ENVELOPE_BYTES, needed))
+      const message = replace(all.subarray(ENVELOPE_HEADER_BYTES, needed))
       bytes -= needed
       chunks = bytes === 0 ? [] : [all.subarray(needed)]
-      needed = ENVELOPE_BYTES
+      needed = ENVELOPE_HEADER_BYTES
       yield Buffer.concat([envelopeHead(all[0]!, message.length), message])
     }
     if (isTooLong) yield* chunks.splice(0)
