@@ -1,18 +1,7 @@
 import { KafkaError } from '@millrace/kafka'
 import { expect, onTestFinished, test } from 'vitest'
+import { MEMBER } from '../testing/kafka-member.ts'
 import { GroupCoordinator } from './group-coordinator.ts'
-
-const MEMBER = {
-  memberId: '',
-  instanceId: null,
-  clientId: 'a',
-  address: '127.0.0.1',
-  sessionTimeoutMs: 10_000,
-  rebalanceTimeoutMs: 10_000,
-  protocolType: 'consumer',
-  protocols: [{ name: 'range', metadata: new Uint8Array(0) }],
-  needsId: false,
-}
 
 /** A coordinator whose term the test sets, and the generations that it begins. */
 function coordinatorAt(term: number) {

@@ -60,9 +60,8 @@ export class RequestRoom {
    *
    * @throws MillraceError THROTTLED, CANCELLED
    */
-  forBatch(bytes: number, limits: Limits): Hold | Promise<Hold> {
-    const held = this.#held
-    return held.hasRoom('unpacked', bytes) ? held.count('unpacked', bytes) : held.waitToHold('unpacked', bytes, limits)
+  forBatch(bytes: number, limits: Limits): Promise<Hold> {
+    return this.#held.waitToHold('unpacked', bytes, limits)
   }
 
   /**

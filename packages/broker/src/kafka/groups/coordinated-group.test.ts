@@ -2,6 +2,7 @@ import { type ErrorCode, MillraceError } from '@millrace/record'
 import { expect, test } from 'vitest'
 import type { CallRights } from '../../access/call-rights.ts'
 import { HeldBytes } from '../../access/held-bytes.ts'
+import { MEMBER } from '../../testing/kafka-member.ts'
 import { CoordinatedGroup } from './coordinated-group.ts'
 
 const OPTIONS = {
@@ -10,17 +11,6 @@ const OPTIONS = {
   isOwnId: () => true,
   nextGeneration: () => 1,
   firstGeneration: 0,
-}
-const MEMBER = {
-  memberId: '',
-  instanceId: null,
-  clientId: 'a',
-  address: '127.0.0.1',
-  sessionTimeoutMs: 10_000,
-  rebalanceTimeoutMs: 10_000,
-  protocolType: 'consumer',
-  protocols: [{ name: 'range', metadata: new Uint8Array(0) }],
-  needsId: false,
 }
 
 test('a member stays while the node cannot check its token, and leaves nothing behind when it is revoked', () => {

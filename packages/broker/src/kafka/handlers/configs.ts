@@ -4,7 +4,7 @@ import { Permission, TopicService } from '@millrace/proto'
 import { topicSettings } from '@millrace/record'
 import type { HandlerOf } from '../kafka-call.ts'
 import { errorAnswer, KafkaRefusal } from '../kafka-error.ts'
-import { inPieces, onceForEach } from './in-pieces.ts'
+import { mapInPieces, onceForEach } from './in-pieces.ts'
 import { changesOf, describedSettings } from './topic-settings.ts'
 
 const TOPIC = 2
@@ -30,7 +30,7 @@ export const describeConfigs: HandlerOf<typeof APIS.describeConfigs> = async (ca
       return { ...subject, ...errorAnswer(error) }
     }
   }
-  return { results: await inPieces(call, resources, AT_A_TIME, describe) }
+  return { results: await mapInPieces(call, resources, AT_A_TIME, describe) }
 }
 
 export const incrementalAlterConfigs: HandlerOf<typeof APIS.incrementalAlterConfigs> = async (
@@ -57,7 +57,7 @@ export const incrementalAlterConfigs: HandlerOf<typeof APIS.incrementalAlterConf
       return { ...subject, ...errorAnswer(error) }
     }
   }
-  return { responses: await inPieces(call, resources, AT_A_TIME, alter) }
+  return { responses: await mapInPieces(call, resources, AT_A_TIME, alter) }
 }
 
 /** @throws KafkaRefusal INVALID_REQUEST */

@@ -6,7 +6,7 @@ import { closedTopic, requireGroup, storedTopics, visibleGroup } from '../groups
 import { GrowingAnswer } from '../groups/growing-answer.ts'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { coordinatorError, errorAnswer } from '../kafka-error.ts'
-import { inPieces } from './in-pieces.ts'
+import { mapInPieces } from './in-pieces.ts'
 
 const { KNOW_TOPIC, MANAGE } = Permission
 /** Groups without members are of no other kind here. */
@@ -33,7 +33,7 @@ export const describeGroups: HandlerOf<typeof APIS.describeGroups> = async (call
     const fits = size.add(group.members.reduce((sum, member) => sum + sizeOf(member), 0))
     return { groupId, ...(fits ? group : { errorCode: KafkaError.COORDINATOR_LOAD_IN_PROGRESS }) }
   }
-  return { groups: await inPieces(call, [...new Set(groups)], 1, describe) }
+  return { groups: await mapInPieces(call, [...new Set(groups)], 1, describe) }
 }
 
 function described({ state, protocolType, protocol, members }: ClassicGroup) {
@@ -66,10 +66,10 @@ export const listGroups: HandlerOf<typeof APIS.listGroups> = async (call, { stat
   if (coordinator.term === 0 || !types(CLASSIC)) return { errorCode: KafkaError.NONE, groups: [] }
   const found = new Map<string, { readonly groupState: string; readonly protocolType: string }>()
   const topics = new Map(context.topics.list().map(({ id, name }) => [id, name]))
-  await inPieces(call, context.topics.consumers.list(), 1, ({ topicId, name }) => {
+  await mapInPieces(call, context.topics.consumers.list(), 1, ({ topicId, name }) => {
     if (!found.has(name) && access.may(KNOW_TOPIC, topics.get(topicId), name)) found.set(name, STORED)
   })
-  await inPieces(call, coordinator.list(), 1, group => {
+  await mapInPieces(call, coordinator.list(), 1, group => {
     const { isEmpty, state: groupState, protocolType } = group.classic
     if (!isEmpty && closedTopic(call, KNOW_TOPIC, group) === undefined)
       found.set(group.name, { groupState, protocolType })
@@ -90,7 +90,7 @@ const DELETIONS_AT_A_TIME = 16
 
 /** Deletes the positions of a group in all topics. */
 export const deleteGroups: HandlerOf<typeof APIS.deleteGroups> = async (call, { groupsNames }) => ({
-  results: await inPieces(call, [...new Set(groupsNames)], DELETIONS_AT_A_TIME, async groupId => {
+  results: await mapInPieces(call, [...new Set(groupsNames)], DELETIONS_AT_A_TIME, async groupId => {
     return { groupId, errorCode: await deleteGroup(call, groupId) }
   }),
 })

@@ -10,7 +10,7 @@ const UNATTENDED_ITEMS_MAX = 1_024
  * @returns the results in the order of the items
  * @throws ConnectionEnd; what `work` throws
  */
-export async function inPieces<T, R>(
+export async function mapInPieces<T, R>(
   { signal }: Pick<KafkaCall, 'signal'>,
   items: readonly T[],
   width: number,

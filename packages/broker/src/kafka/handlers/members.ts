@@ -9,7 +9,7 @@ import { refusalOf, requireGroup, visibleGroup } from '../groups/group-rights.ts
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { coordinatorError, KafkaRefusal } from '../kafka-error.ts'
 import { SMALL_ANSWER_BYTES } from '../request-room.ts'
-import { inPieces } from './in-pieces.ts'
+import { mapInPieces } from './in-pieces.ts'
 
 /** Since when a new member is told its id before it joins. */
 const ID_VERSION = 4
@@ -39,16 +39,11 @@ export const joinGroup: HandlerOf<typeof APIS.joinGroup> = async (call, request)
   }).catch((error: unknown) => codeOf(call, groupId, error))
   if (typeof answer === 'number') return refused(answer)
   const { error, generation, protocolType, protocol, leader, members } = answer
-  const sizes = members.map(
-    ({ memberId: id, instanceId, metadata }) => id.length + (instanceId?.length ?? 0) + metadata.length,
+  const bytes = members.reduce(
+    (sum, { memberId: id, instanceId, metadata }) => sum + id.length + (instanceId?.length ?? 0) + metadata.length,
+    0,
   )
-  if (
-    !takesRoom(
-      call,
-      sizes.reduce((sum, size) => sum + size, 0),
-    )
-  )
-    return refused(KafkaError.COORDINATOR_NOT_AVAILABLE)
+  if (!takesRoom(call, bytes)) return refused(KafkaError.COORDINATOR_NOT_AVAILABLE)
   return {
     errorCode: error,
     generationId: generation,
@@ -150,7 +145,7 @@ export const leaveGroup: HandlerOf<typeof APIS.leaveGroup> = async (call, { grou
   if (call.version < SEVERAL_VERSION) return { errorCode: leave(memberId, null) }
   return {
     errorCode: KafkaError.NONE,
-    members: await inPieces(call, members, 1, ({ memberId: id, groupInstanceId }) => {
+    members: await mapInPieces(call, members, 1, ({ memberId: id, groupInstanceId }) => {
       return { memberId: id, groupInstanceId, errorCode: refusalOf(call, groupId) ?? leave(id, groupInstanceId) }
     }),
   }

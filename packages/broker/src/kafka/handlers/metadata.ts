@@ -9,7 +9,7 @@ import { Effort, ITEM_COST_BYTES } from '../effort.ts'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { errorAnswer } from '../kafka-error.ts'
 import { SMALL_ANSWER_BYTES } from '../request-room.ts'
-import { inPieces } from './in-pieces.ts'
+import { mapInPieces } from './in-pieces.ts'
 import { NamedTopics } from './named-topics.ts'
 import { topicUuid } from './topic-ids.ts'
 
@@ -74,7 +74,7 @@ async function describeAll(call: KafkaCall): Promise<TopicAnswer[]> {
   const known = context.topics.list().filter(({ name }) => call.access.may(Permission.KNOW_TOPIC, name))
   await makeRoom(call, known)
   const { topics } = await context.call(TopicService.method.listTopics, {}, { access: call.access })
-  return await inPieces(call, topics, 1, topic => described(call, topic))
+  return await mapInPieces(call, topics, 1, topic => described(call, topic))
 }
 
 /** What is to be done for a name. */
@@ -89,7 +89,7 @@ async function describeNamed(call: KafkaCall, topics: readonly Asked[], mayCreat
     call,
     plans.flatMap(plan => (plan.type === 'describe' ? plan.topic : [])),
   )
-  return await inPieces(call, plans, AT_A_TIME, plan => carryOut(call, plan))
+  return await mapInPieces(call, plans, AT_A_TIME, plan => carryOut(call, plan))
 }
 
 /** As in Kafka, a topic that is named several times is answered once. */

@@ -13,7 +13,7 @@ import { closedTopic, refusalOf, visibleGroup } from '../groups/group-rights.ts'
 import { ByPlace, PIECE_POSITIONS, POSITIONS_LIMIT_MS, piecesOf } from '../groups/positions.ts'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { coordinatorError } from '../kafka-error.ts'
-import { inPieces } from './in-pieces.ts'
+import { mapInPieces } from './in-pieces.ts'
 
 type CommitRequest = MessageOf<typeof APIS.offsetCommit.request>
 type CommittedTopic = CommitRequest['topics'][number]
@@ -25,7 +25,7 @@ export const offsetCommit: HandlerOf<typeof APIS.offsetCommit> = async (call, re
   const refusal = refusalOf(call, request.groupId) ?? memberRefusal(call, request)
   const codes = refusal === undefined ? await keep(call, request) : undefined
   return {
-    topics: await inPieces(call, request.topics, 1, ({ name, partitions }) => ({
+    topics: await mapInPieces(call, request.topics, 1, ({ name, partitions }) => ({
       name,
       partitions: partitions.map(({ partitionIndex }) => {
         const errorCode = refusal ?? codes?.get(name, partitionIndex) ?? KafkaError.UNKNOWN_SERVER_ERROR
@@ -50,12 +50,12 @@ async function keep(call: KafkaCall, request: CommitRequest): Promise<ByPlace<Ka
   const turn = coordinator.commits.take(`${group}/${memberId}`)
   try {
     const codes = new ByPlace<KafkaError>()
-    const refusals = await inPieces(call, topics, TOPICS_AT_A_TIME, ({ name }) => prepare(call, name, group, closed))
+    const refusals = await mapInPieces(call, topics, TOPICS_AT_A_TIME, ({ name }) => prepare(call, name, group, closed))
     const positions = await positionsIn(topics, refusals, codes)
     await turn.before
     const commit = { group, term: BigInt(term), generation }
     const deadline = performance.now() + POSITIONS_LIMIT_MS
-    await inPieces(call, piecesOf(positions), 1, async piece => {
+    await mapInPieces(call, piecesOf(positions), 1, async piece => {
       for (const position of await keepPositions(context, commit, piece, deadline))
         codes.set(position.topic, position.partition, codeOf(position))
     })

@@ -9,7 +9,7 @@ import { GrowingAnswer } from '../groups/growing-answer.ts'
 import { POSITIONS_LIMIT_MS, piecesOf } from '../groups/positions.ts'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { coordinatorError } from '../kafka-error.ts'
-import { inPieces } from './in-pieces.ts'
+import { mapInPieces } from './in-pieces.ts'
 
 /** Since when one request may ask for several groups. */
 const GROUPS_VERSION = 8
@@ -45,7 +45,7 @@ export const offsetFetch: HandlerOf<typeof APIS.offsetFetch> = async (call, { gr
   if (call.version < GROUPS_VERSION) return await positionsOf(call, groupId, topics, size)
   // A group that is named again is answered once.
   const byName = [...Map.groupBy(groups, group => group.groupId)]
-  const found = await inPieces(call, byName, 1, async ([name, entries]) => {
+  const found = await mapInPieces(call, byName, 1, async ([name, entries]) => {
     const asked = entries.some(entry => entry.topics === null) ? null : entries.flatMap(entry => entry.topics ?? [])
     return { groupId: name, ...(await positionsOf(call, name, asked, size)) }
   })
@@ -57,7 +57,7 @@ async function positionsOf(call: KafkaCall, group: string, topics: readonly Aske
   const lookup: Lookup = { call, group, size, error: refusalOf(call, group) }
   const asked = topics === null ? await openTopics(lookup) : merged(topics)
   const deadline = performance.now() + POSITIONS_LIMIT_MS
-  const found = await inPieces(call, asked, TOPICS_AT_A_TIME, async topic => {
+  const found = await mapInPieces(call, asked, TOPICS_AT_A_TIME, async topic => {
     const partitions = await positionsIn(lookup, topic, deadline)
     return { name: topic.name, partitions: topics === null ? partitions.filter(saysSomething) : partitions }
   })
@@ -80,7 +80,7 @@ function merged(topics: readonly AskedTopic[]): readonly AskedTopic[] {
 
 async function openTopics({ call, group, error }: Lookup): Promise<readonly AskedTopic[]> {
   if (error !== undefined) return []
-  const found = await inPieces(call, storedTopics(call, group), 1, ({ name, partitions }) => {
+  const found = await mapInPieces(call, storedTopics(call, group), 1, ({ name, partitions }) => {
     if (!call.access.may(Permission.CONSUME, name, group)) return []
     return [{ name, partitionIndexes: partitions.map(({ partition }) => partition) }]
   })
@@ -91,7 +91,7 @@ async function positionsIn(lookup: Lookup, asked: AskedTopic, deadline: number):
   const { call, group, size } = lookup
   const { name: topic, partitionIndexes } = asked
   const refusal = lookup.error ?? (await topicRefusal(call, topic, group))
-  const pieces = await inPieces(call, piecesOf([...new Set(partitionIndexes)]), 1, async piece => {
+  const pieces = await mapInPieces(call, piecesOf([...new Set(partitionIndexes)]), 1, async piece => {
     const refused = (errorCode: KafkaError): readonly PositionAnswer[] =>
       piece.map(partitionIndex => ({ partitionIndex, committedOffset: NO_OFFSET, metadata: '', errorCode }))
     const known = refusal ?? lookup.error

@@ -21,7 +21,6 @@ type PartitionData = Request['topicData'][number]['partitionData'][number]
 const TIMEOUT_MS = 30_000
 /** Further errors of a request have their code only. */
 const MESSAGES_MAX = 100
-const MESSAGE_CHARACTERS_MAX = 1_000
 /** What an append takes while it waits for its commit, besides its records. */
 const APPEND_BYTES = 1_024
 /** A batch that is refused may have been unpacked first. */
@@ -169,7 +168,7 @@ class Appends {
   #refusal(index: number, error: unknown): PartitionAnswer {
     const answer = errorAnswer(error)
     this.firstError ??= answer
-    const errorMessage = ++this.#errors > MESSAGES_MAX ? null : answer.errorMessage.slice(0, MESSAGE_CHARACTERS_MAX)
+    const errorMessage = ++this.#errors > MESSAGES_MAX ? null : answer.errorMessage
     return { index, baseOffset: -1, errorCode: answer.errorCode, errorMessage }
   }
 }

@@ -4,7 +4,7 @@ import { Permission, TopicService } from '@millrace/proto'
 import { MillraceError, topicSettings } from '@millrace/record'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { type ErrorAnswer, errorAnswer, KafkaRefusal } from '../kafka-error.ts'
-import { inPieces, onceForEach } from './in-pieces.ts'
+import { mapInPieces, onceForEach } from './in-pieces.ts'
 import { topicUuid, topicWithUuid } from './topic-ids.ts'
 import { changesOf, describedSettings, type RetentionSettings } from './topic-settings.ts'
 
@@ -16,7 +16,7 @@ const DEFAULT = -1
 const AT_A_TIME = 32
 
 export const createTopics: HandlerOf<typeof APIS.createTopics> = async (call, { topics, validateOnly }) => ({
-  topics: await inPieces(
+  topics: await mapInPieces(
     call,
     topics,
     AT_A_TIME,
@@ -87,7 +87,7 @@ export const deleteTopics: HandlerOf<typeof APIS.deleteTopics> = async (call, { 
       return { ...subject, ...errorAnswer(error) }
     }
   }
-  return { responses: await inPieces(call, wanted, AT_A_TIME, remove) }
+  return { responses: await mapInPieces(call, wanted, AT_A_TIME, remove) }
 }
 
 export const createPartitions: HandlerOf<typeof APIS.createPartitions> = async (call, { topics, validateOnly }) => {
@@ -106,7 +106,7 @@ export const createPartitions: HandlerOf<typeof APIS.createPartitions> = async (
       return { name, errorCode: isCount ? KafkaError.INVALID_PARTITIONS : errorCode, errorMessage }
     }
   }
-  return { results: await inPieces(call, topics, AT_A_TIME, add) }
+  return { results: await mapInPieces(call, topics, AT_A_TIME, add) }
 }
 
 export const deleteRecords: HandlerOf<typeof APIS.deleteRecords> = async (call, { topics }) => {
@@ -129,7 +129,7 @@ export const deleteRecords: HandlerOf<typeof APIS.deleteRecords> = async (call, 
     }
   }
   const places = topics.flatMap(({ name, partitions }) => partitions.map(partition => ({ name, partition })))
-  const trimmed = (await inPieces(call, places, AT_A_TIME, ({ name, partition }) => trim(name, partition))).values()
+  const trimmed = (await mapInPieces(call, places, AT_A_TIME, ({ name, partition }) => trim(name, partition))).values()
   return {
     topics: topics.map(({ name, partitions }) => ({ name, partitions: partitions.map(() => trimmed.next().value!) })),
   }
