@@ -94,7 +94,7 @@ export class CallAccess implements CallRights {
     return this.#held
   }
 
-  /** For calls of the client port. From now on `held` counts here, and whoever asks first must end it. */
+  /** For calls of the client port. After the first use, `held` counts here too. The port must call `end` on it. */
   get holds(): CallHolds {
     this.#holds ??= new CallHolds(this.held)
     this.#held = this.#holds

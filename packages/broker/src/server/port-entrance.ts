@@ -52,7 +52,7 @@ export class PortEntrance {
     } else answer(found, this.#settle(request, response, found, true))
   }
 
-  /** For a request that is answered whoever has sent it. */
+  /** Discards the body of a request, and counts the call as that of a stranger. */
   dismiss(request: NodeRequest, response: NodeResponse): void {
     request.resume()
     this.#count(request, response)

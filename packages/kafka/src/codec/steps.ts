@@ -1,4 +1,4 @@
-/** Work that yields about every millisecond, so that whoever drives it can let others have a turn. */
+/** Work that yields about every millisecond, so that its caller can pause for other tasks. */
 export type Steps<T> = Generator<void, T, void>
 
 /** Does all the steps at once. */
