@@ -97,6 +97,7 @@ const FOLDERS: Readonly<Record<string, readonly string[]>> = {
     'calls',
     'services',
     'http',
+    'metrics',
     'server',
     'kafka',
     'storage',

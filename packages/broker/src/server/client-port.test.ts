@@ -3,9 +3,9 @@ import { once } from 'node:events'
 import { connect } from 'node:net'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { ROUTES } from '../http/routes/route-table.ts'
+import type { Metrics } from '../metrics/metrics.ts'
 import { type MemoryNode, startMemoryNodes } from '../testing/memory-nodes.ts'
 import { adminPortHandler, listenAdmin } from './admin-port.ts'
-import type { Metrics } from './metrics.ts'
 
 let node: MemoryNode
 beforeEach(async () => {

@@ -16,9 +16,9 @@ import {
 import { crc32, encodeRecordSet } from '@millrace/record'
 import { nextTurn, sleep } from '@millrace/record/real-timers'
 import { afterEach, expect, test } from 'vitest'
+import type { Metrics } from '../metrics/metrics.ts'
 import { type MemoryNode, startMemoryNodes } from '../testing/memory-nodes.ts'
 import { adminPortHandler, listenAdmin } from './admin-port.ts'
-import type { Metrics } from './metrics.ts'
 
 const MIB = 1_048_576
 const SHARE = 8 * MIB
