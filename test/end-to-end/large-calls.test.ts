@@ -99,7 +99,7 @@ it('large records are read and searched', async () => {
   const { topic } = LARGE
   const records = Array.from({ length: RECORDS }, (_, offset) => ({ offset }))
   const read = () => call(methodNamed('GetRecords'), 'json', json({ topic, records }))
-  expect((await node.watch('GetRecords, whole values', read)).bytes).toBeGreaterThan(RECORDS * 1_000_000)
+  expect((await node.watch('GetRecords, whole values', read, true)).bytes).toBeGreaterThan(RECORDS * 1_000_000)
   const calls: readonly (readonly [string, string, object])[] = [
     ['GetRecords', 'as lines', { records: records.slice(0, 10), asLines: true }],
     ['SearchRecords', 'whole values', { recordsMax: 1_000, valueBytesMax: 4_000_000_000 }],

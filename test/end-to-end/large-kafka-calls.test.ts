@@ -66,9 +66,8 @@ it.each<[name: string, connections: number, batches: number, records: () => Kafk
   const topicData = [{ name: topic, partitionData: new Array(batches).fill({ index: 0, records: batch }) }]
   const onEach = <T>(ask: (client: ProtocolClient) => Promise<T>) =>
     Promise.all(Array.from({ length: connections }, () => onNewConnection(ask)))
-  const stored = await node.watch(`Produce, ${name}`, () =>
-    onEach(client => client.ask(APIS.produce, { acks: -1, timeoutMs: 200_000, topicData })),
-  )
+  const produce = () => onEach(client => client.ask(APIS.produce, { acks: -1, timeoutMs: 200_000, topicData }))
+  const stored = await node.watch(`Produce, ${name}`, produce, true)
   const codes = stored.flatMap(answer => answer?.responses[0]?.partitionResponses.map(({ errorCode }) => errorCode))
   expect(new Set(codes)).toEqual(new Set([KafkaError.NONE]))
   const topics = [{ topic, partitions: [{ partition: 0, partitionMaxBytes: 2 ** 30 }] }]

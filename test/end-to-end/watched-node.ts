@@ -15,16 +15,15 @@ import { type ClusterOptions, startCluster, type TestCluster, temporaryFolder } 
 import type { Turns } from './turn-meter.ts'
 
 const HEAP_MB = 512
-/** A call that takes so much processor time is large: /livez has to answer in the middle of it. */
-const LARGE_CALL_MS = 400
-/** For each time so much, /livez has to answer once more. The length of turns is only reported: it depends on the machine. */
-const MORE_WORK_MS = 1_000
+/** A call that takes so much processor time is large, also on a slow machine. */
+const LARGE_CALL_MS = 800
 const LIVEZ_PAUSE_MS = 50
 
 export interface WatchedCall extends Turns {
   readonly name: string
   /** Answers of /livez that were asked for after the call began, and came before its answer. */
   readonly livezAnswers: number
+  readonly isLarge: boolean
 }
 
 export class WatchedNode implements AsyncDisposable {
@@ -44,9 +43,10 @@ export class WatchedNode implements AsyncDisposable {
    * Makes a call, and asks /livez meanwhile. One at a time; `send` may make several calls at once.
    *
    * @param send resolves with the answer, which may be a refusal
+   * @param isLarge that it is much work on every machine. Default: its processor time decides
    * @throws Error naming the call if the node has ended, or if `send` rejects
    */
-  async watch<T>(name: string, send: () => Promise<T>): Promise<T> {
+  async watch<T>(name: string, send: () => Promise<T>, isLarge: boolean = false): Promise<T> {
     const answered = new AbortController()
     try {
       await this.#turns()
@@ -54,7 +54,8 @@ export class WatchedNode implements AsyncDisposable {
         send().finally(() => answered.abort()),
         this.#askLivez(answered.signal),
       ])
-      this.calls.push({ name, livezAnswers, ...(await this.#turns()) })
+      const turns = await this.#turns()
+      this.calls.push({ name, livezAnswers, ...turns, isLarge: isLarge || turns.busyMs > LARGE_CALL_MS })
       return answer
     } catch (error) {
       const node = this.cluster.nodes[0]!
@@ -63,10 +64,13 @@ export class WatchedNode implements AsyncDisposable {
     }
   }
 
-  /** The calls during which the node stood still, one line each. */
+  /**
+   * The large calls during which the node stood still, one line each. /livez also answers while a request is on its way, so
+   * the share of the longest turn counts as well. Its length is only reported: that depends on the machine.
+   */
   get faults(): readonly string[] {
-    const stoodStill = ({ busyMs, livezAnswers }: WatchedCall): boolean =>
-      busyMs > LARGE_CALL_MS && livezAnswers <= Math.floor(busyMs / MORE_WORK_MS)
+    const stoodStill = ({ isLarge, longestTurnMs, busyMs, livezAnswers }: WatchedCall): boolean =>
+      isLarge && (livezAnswers === 0 || longestTurnMs > busyMs / 2)
     return this.calls.filter(stoodStill).map(described)
   }
 
