@@ -7,9 +7,10 @@
  * groups. 3: topics that change, racks, and nodes that are drained. 4: identities. 5: permissions for single consumer
  * groups, tokens that end, how many deaths a group allows, when a record was parked, and event ids with a limit. 6:
  * records that come later, and ids of records. 7: what Kafka's clients append and commit. 8: parts of a partition that
- * end where an entry contradicts them, and ids that are found after partitions were added.
+ * end where an entry contradicts them, and ids that are found after partitions were added. 9: the
+ * compression with which a batch of a Kafka client came.
  */
-export const FEATURE_LEVEL = 8
+export const FEATURE_LEVEL = 9
 
 /** The level of the first release: every version reads what it allows. */
 export const FIRST_FEATURE_LEVEL = 1
