@@ -89,6 +89,27 @@ test('settings that a group does not have are named in a warning', async () => {
   expect(await told).toContain('has attemptsMax 7, not 2.')
 })
 
+test('ensure names the settings that a group does not have', async () => {
+  await client.groups.ensure('jobs', 'ensured', { attemptsMax: 7 })
+  const told = warningOf('consumer group ensured')
+  await client.groups.ensure('jobs', 'ensured', { attemptsMax: 7, start: 'latest' })
+  expect(await client.groups.ensure('jobs', 'ensured', { attemptsMax: 7, order: 'none' })).toBe(false)
+  expect(await told).toContain('has order key, not none.')
+})
+
+test.for([
+  ['kept', {}, { partitions: 1, retentionMs: 0 }, 'retentionMs 604800000, not 0'],
+  ['queue', {}, { retention: 'consumed' }, 'retention none, not consumed'],
+  ['store', { retention: 'consumed' }, { retentionMs: 0 }, 'retention consumed'],
+  ['wide', {}, { partitions: 2, retentionBytes: 5 }, 'partitions 1, not 2; retentionBytes 0, not 5'],
+] as const)('ensure names the settings that the topic %s does not have', async ([name, first, second, others]) => {
+  const told = warningOf(`topic ${name}`)
+  const { topic } = await client.topics.ensure(name, { partitions: 1, ...first })
+  for (const same of [{}, first, { retentionMs: undefined }]) await client.topics.ensure(name, same)
+  expect(await client.topics.ensure(name, second)).toMatchObject({ created: false, topic: { config: topic.config } })
+  expect(await told).toContain(`topic ${name} has ${others}.`)
+})
+
 test('onFailure that throws is told, and the worker goes on', async () => {
   await jobs.appendMany([{ value: 'bad' }, { value: 'good' }])
   const told = warningOf('onFailure')

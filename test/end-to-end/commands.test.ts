@@ -38,7 +38,10 @@ describe('the commands against a cluster', () => {
       exitCode: 1,
       stderr: expect.stringMatching(ONE_LINE),
     })
-    expect(await millrace(['topics', 'create', 'books', '--if-not-exists'])).toMatchObject({ exitCode: 0 })
+    expect(await millrace(['topics', 'create', 'books', '--if-not-exists', '--retention', '0'])).toMatchObject({
+      exitCode: 0,
+      stderr: expect.stringMatching(/topic books has retentionMs \d+, not 0/),
+    })
     expect((await millrace(['topics', 'list'])).stdout).toMatch(/^books +2 +3 +7d +0$/m)
     const described = JSON.parse((await millrace(['topics', 'describe', 'books', '--json'])).stdout)
     expect(described).toMatchObject({ name: 'books', replication: 3, partitions: [{ partition: 0 }, { partition: 1 }] })

@@ -2,7 +2,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { Credentials } from '@millrace/credentials'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { clusterClient } from '../cluster/single-calls.ts'
 import { checkFreeSpace } from '../storage/free-space.ts'
 import { StartError } from '../support/start-error.ts'
@@ -31,6 +31,16 @@ const read = async (url: string) => {
 }
 
 describe('startBroker', () => {
+  test('warns of topics that its data folder has with other settings', async () => {
+    const dataDir = join(temporaryFolder(), 'data')
+    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+    onTestFinished(() => warn.mockRestore())
+    await (await startBroker({ dataDir, topics: { orders: { partitions: 1 } } })).close()
+    expect(warn).not.toHaveBeenCalled()
+    await (await startBroker({ dataDir, topics: { orders: { partitions: 1, retentionMs: 0 } } })).close()
+    expect(warn).toHaveBeenCalledWith(expect.stringContaining('retentionMs 604800000, not 0'), 'MillraceWarning')
+  })
+
   test('serves topics in memory until it is disposed', async () => {
     let url: string
     {

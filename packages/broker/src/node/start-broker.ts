@@ -4,7 +4,14 @@ import { hashToken, newToken } from '@millrace/credentials'
 import type { LogError } from '@millrace/log-store'
 import type { NodeTiming } from '@millrace/raft-node'
 import { createMemoryNetwork } from '@millrace/raft-node/memory'
-import { checkNumber, MillraceError, type TopicSettings, topicConfigJson } from '@millrace/record'
+import {
+  checkNumber,
+  MillraceError,
+  otherTopicSettings,
+  type TopicSettings,
+  topicConfigJson,
+  topicSettings,
+} from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { TopicConfig } from '@millrace/topics'
 import pino, { type Logger } from 'pino'
@@ -210,7 +217,9 @@ async function createTopics(context: BrokerContext, wanted: NonNullable<StartBro
   for (const [name, config] of Object.entries(wanted)) {
     await whileLeaderMoves(context, call, async () => {
       await levelHasRisen(context, signal)
-      await topics.create({ name, config: topicConfigJson(config), ifNotExists: true })
+      const { topic } = await topics.create({ name, config: topicConfigJson(config), ifNotExists: true })
+      const warning = otherTopicSettings(name, config, topicSettings(topic.config))
+      if (warning !== undefined) process.emitWarning(warning, 'MillraceWarning')
     })
   }
   await catchUp(context)

@@ -1,7 +1,7 @@
 /** `millrace topics`: create, list, describe, change, trim and delete topics. */
 import { formatSize } from '@millrace/broker/text'
 import { type Topic, TopicService } from '@millrace/proto'
-import { plainFields, TOPIC_FIELDS, TOPIC_MEANINGS, topicSettings } from '@millrace/record'
+import { otherTopicSettings, plainFields, TOPIC_FIELDS, TOPIC_MEANINGS, topicSettings } from '@millrace/record'
 import { Command } from 'commander'
 import { ask, change } from '../cluster/node-api.ts'
 import { alterTopic, createTopic, describeTopic } from '../cluster/topic-api.ts'
@@ -76,6 +76,8 @@ function createCommand(terminal: Terminal): Command {
       const { topic, created } = await createTopic(clusterOf(options), { name, ifNotExists, ...settings })
       if (options.json === true) terminal.print(JSON.stringify({ ...topicJson(topic), created }))
       else terminal.note(`topic ${name} ${created ? 'is created' : 'exists'}: ${configText(topic)}`)
+      const warning = otherTopicSettings(name, settings, topicSettings(topic.config!))
+      if (!created && warning !== undefined) terminal.note(warning)
     })
 }
 

@@ -1,7 +1,8 @@
 /** How a topic is consumed as a member of a group. */
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import { CONSUMER_ORDERS, type GroupOptionsSchema, type StartPosition } from '@millrace/proto'
-import { checkField, fieldsIn, GROUP_FIELDS, MillraceError, validateGroupName } from '@millrace/record'
+import { checkField, fieldsIn, GROUP_FIELDS, MillraceError, otherValues, validateGroupName } from '@millrace/record'
+import { warnOnce } from '../base/warning.ts'
 
 /** Where a group begins that does not exist yet. */
 export type GroupStart = 'earliest' | 'latest' | { readonly time: number | Date }
@@ -39,6 +40,17 @@ export function groupSettings(options: GroupSettings & { readonly paused?: boole
   const given = fieldsIn(fields, options)
   for (const [name, value] of Object.entries(given)) checkField(name, fields[name as keyof typeof fields], value)
   return given
+}
+
+/** A group keeps the settings with which it was created. Whoever names others would wonder why they have no effect. */
+export function warnOfOtherSettings(
+  found: Omit<NewGroupOptions, 'start'> & { readonly topic: string; readonly group: string },
+  options: NewGroupOptions,
+): void {
+  const others = otherValues(GROUP_FIELDS, options, found)
+  if (others === '') return
+  const advice = 'Settings count when it is created: groups.alter changes all but the order'
+  warnOnce(`consumer group ${found.group} of ${found.topic} has ${others}. ${advice}`)
 }
 
 const NAME_CHARACTERS_MAX = 256

@@ -16,6 +16,7 @@ import {
   groupSettings,
   type NewGroupOptions,
   startPosition,
+  warnOfOtherSettings,
 } from './consume-options.ts'
 import { type FoundRecord, foundRecord, type RecordName, wireName } from './found-record.ts'
 import {
@@ -130,12 +131,17 @@ export class GroupAdmin {
     this.#directory = directory
   }
 
-  /** Creates the group if it is not there; one that exists stays as it is. @returns whether it was created */
+  /**
+   * Creates the group if it is not there. One that exists stays as it is, and a warning names the settings that differ.
+   *
+   * @returns whether it was created
+   */
   async ensure(topic: string, group: string, options: NewGroupOptions & CallOptions = {}): Promise<boolean> {
     checkOptions('groups.ensure()', options, ['start', 'order', ...SETTINGS, 'signal'])
     const request = { topic, group: checkGroup(group), options: groupOptions(options) }
     const answer = await this.#directory.call(({ groups }, call) => groups.createGroup(request, call), options.signal)
     if (answer.created) checkKnown(options, answer.group)
+    else warnOfOtherSettings(described(present(answer.group)), options)
     return answer.created
   }
 

@@ -12,12 +12,14 @@ import {
   definedOnly,
   type Fields,
   MillraceError,
+  otherTopicSettings,
   TOPIC_FIELDS,
   topicConfigJson,
   topicSettings,
   validateTopicName,
 } from '@millrace/record'
 import { checkOptions } from '../base/known-options.ts'
+import { warnOnce } from '../base/warning.ts'
 import type { AnyCall, ClusterDirectory } from './cluster-directory.ts'
 
 /** Configuration of a topic; what is absent takes the broker's default. */
@@ -73,13 +75,21 @@ export class TopicAdmin {
     this.#directory = directory
   }
 
-  /** Creates the topic if it is not there. @returns whether it was created; its description */
+  /**
+   * Creates the topic if it is not there. One that exists stays as it is, and a warning names the settings that differ:
+   * `alter` changes them. Without `retentionMs` or `retention`, records are removed after 7 days.
+   *
+   * @returns whether it was created; its description
+   */
   async ensure(
     name: string,
     config: TopicConfig = {},
     options: CallOptions = {},
   ): Promise<{ readonly created: boolean; readonly topic: TopicDescription }> {
-    return await this.#create(name, config, true, options)
+    const ensured = await this.#create(name, config, true, options)
+    const warning = otherTopicSettings(name, config, ensured.topic.config)
+    if (!ensured.created && warning !== undefined) warnOnce(warning)
+    return ensured
   }
 
   /** @throws TOPIC_EXISTS where the name is taken */

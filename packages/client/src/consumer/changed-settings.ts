@@ -1,30 +1,18 @@
-/**
- * A group keeps the settings with which it was created. A program that names others is told so, or its author would wonder
- * why a change has no effect.
- */
-import { GROUP_FIELDS } from '@millrace/record'
-import { warnOnce } from '../base/warning.ts'
+/** Compares the options of a member with the settings of the group that it has joined. */
+import { fieldsIn, GROUP_FIELDS } from '@millrace/record'
 import type { ClusterDirectory } from '../cluster/cluster-directory.ts'
-import type { NewGroupOptions } from '../cluster/consume-options.ts'
+import { type NewGroupOptions, warnOfOtherSettings } from '../cluster/consume-options.ts'
 import { GroupAdmin } from '../cluster/group-admin.ts'
 
-/** Without `start`, which says nothing about a group that exists. */
-const { paused: _, ...COMPARED } = GROUP_FIELDS
-
 /** To be called once the group exists. */
-export async function warnOfOtherSettings(
+export async function compareSettings(
   directory: ClusterDirectory,
   { topic, group }: { readonly topic: string; readonly group: string },
   options: NewGroupOptions,
 ): Promise<void> {
-  const given = (Object.keys(COMPARED) as (keyof typeof COMPARED)[]).filter(name => options[name] !== undefined)
-  if (given.length === 0) return
+  if (Object.keys(fieldsIn(GROUP_FIELDS, options)).length === 0) return
   // Without an answer there is nothing to tell, and the work goes on.
   const groups = await new GroupAdmin(directory).list(topic).catch(() => [])
   const found = groups.find(one => one.group === group)
-  const others = given.filter(name => found !== undefined && found[name] !== options[name])
-  if (others.length === 0) return
-  const list = others.map(name => `${name} ${found?.[name]}, not ${options[name]}`).join('; ')
-  const change = others.some(name => name !== 'order') ? ': client.groups.alter changes all but the order' : ''
-  warnOnce(`consumer group ${group} of ${topic} has ${list}. Options of consume() count when it is created${change}`)
+  if (found !== undefined) warnOfOtherSettings(found, options)
 }

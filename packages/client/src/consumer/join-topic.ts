@@ -10,7 +10,7 @@ import type { MemberPartition } from '../member/member-partition.ts'
 import { positionToken } from '../reader/read-position.ts'
 import type { ReaderContext } from '../reader/reader-context.ts'
 import { ReceivedRecord, type RecordOrigin } from '../reader/received-record.ts'
-import { warnOfOtherSettings } from './changed-settings.ts'
+import { compareSettings } from './changed-settings.ts'
 import { GroupDelivery, type RecordHolder } from './group-delivery.ts'
 import type { GroupWorker, RunOptions } from './group-worker.ts'
 
@@ -113,7 +113,7 @@ export function joinTopic<T, K>(
       start,
       joined: () => {
         joined?.()
-        if (!hasJoined) void warnOfOtherSettings(reader.directory, { topic: topic.name, group }, options)
+        if (!hasJoined) void compareSettings(reader.directory, { topic: topic.name, group }, options)
         hasJoined = true
       },
       ...limits,

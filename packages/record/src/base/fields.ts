@@ -82,3 +82,11 @@ export function plainFields(message: object): object {
   const fields = Object.entries(message).filter(([name, value]) => value !== undefined && !name.startsWith('$'))
   return Object.fromEntries(fields.map(([name, value]) => [name, typeof value === 'bigint' ? Number(value) : value]))
 }
+
+/** The fields that `wanted` names and `found` has otherwise, for a message: `partitions 3, not 6`. '' if there are none. */
+export function otherValues<F extends Fields>(fields: F, wanted: ValuesOf<F>, found: ValuesOf<F>): string {
+  return Object.keys(fields)
+    .filter(name => wanted[name] !== undefined && wanted[name] !== found[name])
+    .map(name => `${name} ${found[name] ?? 'none'}, not ${wanted[name]}`)
+    .join('; ')
+}

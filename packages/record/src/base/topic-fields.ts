@@ -1,5 +1,5 @@
 /** The settings of a topic. */
-import { definedOnly, mapFields, type NumbersOf, numbersOf, type ValuesOf } from './fields.ts'
+import { definedOnly, mapFields, type NumbersOf, numbersOf, otherValues, type ValuesOf } from './fields.ts'
 import { LIMITS } from './limits.ts'
 
 export const TOPIC_FIELDS = {
@@ -36,4 +36,14 @@ export function topicConfigJson({
   ...numbers
 }: TopicSettings): Partial<Numbers<number>> & { readonly untilConsumed?: boolean } {
   return { ...definedOnly(numbers), ...(retention === 'consumed' && { untilConsumed: true }) }
+}
+
+/** What to tell somebody who wanted these settings of a topic that exists with others; undefined if it has them. */
+export function otherTopicSettings(name: string, wanted: TopicSettings, found: TopicSettings): string | undefined {
+  // Both limits are 0 in such a topic, and its records go all the same.
+  const isConsumed = found.retention && !wanted.retention && (wanted.retentionMs ?? wanted.retentionBytes) !== undefined
+  const others = otherValues(TOPIC_FIELDS, wanted, found) || (isConsumed && 'retention consumed')
+  return others
+    ? `topic ${name} has ${others}. Settings count when it is created: topics.alter changes them`
+    : undefined
 }
