@@ -13,6 +13,8 @@ describe('what JSON would lose is refused, by name and path', () => {
     [{ empty: new Uint8Array() }, 'value.empty: Uint8Array'],
     [[new Float64Array([1])], 'value[0]: Float64Array'],
     [{ bytes: new ArrayBuffer(2) }, 'value.bytes: ArrayBuffer'],
+    [Buffer.from('a'), 'value: Buffer'],
+    [{ files: [{ hash: Buffer.alloc(0) }] }, 'value.files[0].hash: Buffer'],
     [Number.NaN, 'value: NaN'],
     [{ ratio: Number.NEGATIVE_INFINITY }, 'value.ratio: -Infinity'],
     [{ at: new Date(Number.NaN) }, 'value.at: Invalid Date'],
@@ -32,7 +34,16 @@ test('everything else is stored as JSON.stringify has it', () => {
     empty = new (class Nothing {})()
   }
   const values = [
-    { a: undefined, b: null, c: {}, d: [], e: [undefined], f: new Date(0), g: Buffer.from('a'), h: { 0: 'x' } },
+    {
+      a: undefined,
+      b: null,
+      c: {},
+      d: [],
+      e: [undefined],
+      f: new Date(0),
+      g: Buffer.from('a').toJSON(),
+      h: { 0: 'x' },
+    },
     { at: () => 1, twice: [shared, shared], order: new Order(), none: Object.create(null) },
     'null',
     new Number(5),

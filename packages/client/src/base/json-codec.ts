@@ -75,7 +75,8 @@ function stringify(value: unknown): string {
   }
   if (text === undefined) throw new MillraceError('INVALID_ARGUMENT', `value: ${typeof value} has no JSON form`)
   // Whatever JSON loses leaves one of these behind, so most values need no closer look.
-  if (text.includes('null') || text.includes('{}') || text.includes('{"0":')) refuseLostValues(value)
+  if (text.includes('null') || text.includes('{}') || text.includes('{"0":') || text.includes('Buffer","data'))
+    refuseLostValues(value)
   return text
 }
 
@@ -98,6 +99,8 @@ function findLoss(value: unknown, seen: Set<unknown> | undefined): Loss | undefi
   seen?.add(value)
   if ('toJSON' in value && typeof value.toJSON === 'function') {
     const form: unknown = value.toJSON('')
+    // Node writes `{ type: 'Buffer', data: […] }`, which is read as that object.
+    if (ArrayBuffer.isView(value) && typeof form === 'object') return { path: '', what: 'Buffer' }
     return form === null && value instanceof Date ? { path: '', what: 'Invalid Date' } : findLoss(form, seen)
   }
   const isArray = Array.isArray(value)
