@@ -20,6 +20,11 @@ export function plainWord(text: string): string {
   return /^["'“”](.*)["'“”]$/s.exec(word)?.[1]?.trim() ?? word
 }
 
+/** The token in a text, also where that was copied from the header `Authorization: Bearer TOKEN`. */
+export function plainToken(text: string): string {
+  return plainWord(plainWord(text).replace(/^(?:authorization: *)?bearer +/i, ''))
+}
+
 /** Why a text is no token; undefined if it can be one. Does not show it. */
 export function tokenProblem(token: string): string | undefined {
   if (token === '') return 'is empty'

@@ -12,3 +12,8 @@ export function newToken(): string {
 export function hashToken(token: string): Buffer {
   return createHash('sha256').update(token).digest()
 }
+
+/** Whether a text begins as the tokens of `newToken` do. */
+export function looksLikeToken(text: string): boolean {
+  return text.startsWith(PREFIX)
+}

@@ -220,6 +220,8 @@ const NO_IDENTITIES =
   'the cluster has no identities yet: a new one has its first administrator within seconds. If there is none, make one with the certificate of a node: millrace tokens create NAME --admin'
 
 function unknownIdentity(caller: Caller, identities: Identities): string {
+  if (caller.type === 'token' && caller.lacksPrefix === true)
+    return 'the token is not valid: tokens begin with millrace_, and this does not. If it is the name of a file, give the text in that file; the command takes --token @FILE'
   if (caller.type !== 'certificate')
     return 'the token is not valid: it is mistyped, was revoked, or belongs to another cluster. An administrator makes a new one with millrace tokens create'
   const { name } = caller

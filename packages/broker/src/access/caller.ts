@@ -1,12 +1,13 @@
 /** Who calls: what a request says about its sender, before anything is looked up. */
 import { createHash } from 'node:crypto'
-import type { Presented } from '@millrace/credentials'
+import { looksLikeToken, type Presented } from '@millrace/credentials'
 
 export type Caller =
   /** Authentication is off. `isNode`: a node of the cluster, by its certificate. */
   | { readonly type: 'anyone'; readonly isNode: boolean }
   | { readonly type: 'node'; readonly node: number }
-  | { readonly type: 'token'; readonly hash: string }
+  /** `lacksPrefix`: it is probably something else, such as the name of a file. */
+  | { readonly type: 'token'; readonly hash: string; readonly lacksPrefix?: boolean }
   | { readonly type: 'certificate'; readonly name: string }
   /** `isAttempt`: something was presented, and it does not count. */
   | { readonly type: 'unknown'; readonly reason: string; readonly isAttempt: boolean }
@@ -22,9 +23,14 @@ export function callerOf(clusterId: string, presented: Presented, authorization:
     return unknown(`the certificate belongs to node ${node} of cluster ${other}, and this is cluster ${clusterId}`)
   }
   if (authorization !== undefined) {
-    const token = /^Bearer +"?([^\s"]+)"? *$/i.exec(authorization)?.[1]
+    // Twice where somebody has copied the word into a password or a form.
+    const token = /^(?:Bearer +){1,2}"?([^\s"]+)"? *$/i.exec(authorization)?.[1]
     if (token === undefined) return unknown('the header Authorization is not of the form: Bearer TOKEN')
-    return { type: 'token', hash: createHash('sha256').update(token).digest('hex') }
+    return {
+      type: 'token',
+      hash: createHash('sha256').update(token).digest('hex'),
+      lacksPrefix: !looksLikeToken(token),
+    }
   }
   if (presented.type === 'client') return { type: 'certificate', name: presented.name }
   if (presented.type === 'refused') return unknown(presented.reason)

@@ -59,6 +59,8 @@ test('a token is the password, or a bearer token', async () => {
 
 test('a wrong token is refused with the words of Millrace, and nobody gets in without one', async () => {
   await expect(append(kafkaAs(plain('millrace_wrong')), 'orders')).rejects.toThrow(/the token is not valid/)
+  await expect(append(kafkaAs(plain('Bearer millrace_wrong')), 'orders')).rejects.toThrow(/not valid: it is mistyped/)
+  await expect(append(kafkaAs(plain('@shop.token')), 'orders')).rejects.toThrow(/not valid: .* the name of a file/)
   await expect(append(kafkaAs(), 'orders')).rejects.toThrow()
   await expect(
     append(kafkaAs({ mechanism: 'scram-sha-256', username: 'x', password: 'x' }), 'orders'),

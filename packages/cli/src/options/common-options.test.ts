@@ -30,7 +30,13 @@ test('certificates come from files, and a token from a file or as it is', () => 
   expect(clientOptions).toEqual({ tls: { ca, cert, key: certKey }, token: 'secret' })
   const windows = join(dir, 'windows')
   writeFileSync(windows, Buffer.from('\uFEFFsecret\r\n', 'utf16le'))
-  for (const token of [`@${file('token', 'secret\n')}`, `@${windows}`, '"secret"', `"@${windows}"`])
+  const copied = [
+    'Bearer secret',
+    '"bearer secret"',
+    'Authorization: Bearer "secret"',
+    `@${file('header', 'Bearer secret')}`,
+  ]
+  for (const token of [`@${file('token', 'secret\n')}`, `@${windows}`, '"secret"', `"@${windows}"`, ...copied])
     expect(clusterOf({ token }).credentials.headers).toEqual({ authorization: 'Bearer secret' })
 })
 
@@ -51,6 +57,7 @@ test.each([
   [{ ca: certKey }, 'has a PRIVATE KEY; expected -----BEGIN CERTIFICATE-----'],
   [{ ca: join(dir, 'none') }, '--ca: there is no such file'],
   [{ token: `@${join(dir, 'none')}` }, '--token: there is no such file'],
+  [{ token: file('my token', 'secret') }, '--token: this is the name of a file; write @ before it'],
   [{ token: `@${file('empty', '\n')}` }, '--token: the file is empty'],
 ])('refuses %j', (flags, message) => {
   expect(() => clusterOf(flags)).toThrow(message)

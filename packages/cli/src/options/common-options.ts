@@ -1,8 +1,8 @@
 /** Options that several commands share, and what they mean. */
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { variableText } from '@millrace/broker/text'
 import type { GroupStart } from '@millrace/client'
-import { plainWord, readMaterial, type TlsSources, tokenProblem } from '@millrace/credentials'
+import { plainToken, readMaterial, type TlsSources, tokenProblem } from '@millrace/credentials'
 import { GROUP_FIELDS, GROUP_MEANINGS } from '@millrace/record'
 import { Command, Option } from 'commander'
 import { type ClusterTarget, clusterTarget } from '../cluster/cluster-target.ts'
@@ -82,8 +82,10 @@ function checkedSources(
 
 function tokenFrom(option: string | undefined): string | undefined {
   if (!option) return undefined
-  const given = plainWord(option)
-  const token = given.startsWith('@') ? plainWord(readTokenFile(given.slice(1))) : given
+  const given = plainToken(option)
+  if (!given.startsWith('@') && existsSync(given))
+    throw new CliError('--token: this is the name of a file; write @ before it to use the token in it', EXIT.usage)
+  const token = given.startsWith('@') ? plainToken(readTokenFile(given.slice(1))) : given
   const problem = tokenProblem(token)
   if (problem === undefined) return token
   throw new CliError(`--token: the ${given.startsWith('@') ? 'file' : 'token'} ${problem}`, EXIT.usage)

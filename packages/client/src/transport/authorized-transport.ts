@@ -1,6 +1,6 @@
 /** Sends the token of the client with each call. No message shows a token, not even one that cannot be used. */
 import type { Transport } from '@connectrpc/connect'
-import { plainWord, tokenProblem } from '@millrace/credentials/secret-text'
+import { plainToken, tokenProblem } from '@millrace/credentials/secret-text'
 import { MillraceError } from '@millrace/record'
 import { rpcError } from './rpc-error.ts'
 
@@ -78,7 +78,7 @@ export function checkedToken(token: unknown): string {
       `option token: a token is text, not ${token === null ? 'null' : typeof token}`,
     )
   }
-  const plain = plainWord(token)
+  const plain = plainToken(token)
   const problem = tokenProblem(plain)
   if (problem === undefined) return plain
   throw new MillraceError('INVALID_ARGUMENT', `option token: the token ${problem}; it is not shown here`)
