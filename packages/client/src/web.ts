@@ -45,7 +45,16 @@ export function connect(target: Target, options: ConnectOptions = {}): Client {
 }
 
 function webDial(url: string): Wire {
-  const transport = createConnectTransport({ baseUrl: url, useBinaryFormat: true })
+  const transport = createConnectTransport({ baseUrl: url, useBinaryFormat: true, fetch: fetchWithoutRedirects })
   // Connections are the browser's; calls end by their own signals.
   return { transport, reset: () => {} }
+}
+
+/** Connect asks for `redirect: 'error'`, which the fetch of Cloudflare's Workers refuses. */
+const fetchWithoutRedirects: typeof fetch = async (url, init) => {
+  const response = await fetch(url, { ...init, redirect: 'manual' })
+  // Browsers hide the status of a redirect.
+  if (response.status === 0 || (response.status >= 300 && response.status < 400))
+    throw new TypeError(`${url} answers with a redirect`)
+  return response
 }

@@ -74,7 +74,8 @@ export function timeLimit(ms: number, reached: () => void, { keepsAlive = true }
     if (keepsAlive) waiting--
   }
   const wait = (leftMs: number): void => {
-    timer = setTimeout(() => afterInput(check), Math.ceil(leftMs))
+    // In steps, since the heartbeat may be gone: at the edge, a timer ends with the request that has started it.
+    timer = setTimeout(() => afterInput(check), Math.ceil(keepsAlive ? Math.min(leftMs, PAUSE_MS) : leftMs))
     if (!keepsAlive) unref(timer)
   }
   const check = (): void => {

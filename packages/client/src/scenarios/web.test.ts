@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { FakeCluster } from '../testing/fake-cluster.ts'
 import { type Client, connect, json, type Topic, text, values } from '../web.ts'
 
@@ -15,6 +15,7 @@ beforeEach(async () => {
   topic = client.topic('single', { value: text })
 })
 afterEach(async () => {
+  vi.unstubAllGlobals()
   await client.close()
   await cluster[Symbol.asyncDispose]()
 })
@@ -77,11 +78,31 @@ test('a refused append rejects with the reason', async () => {
 test('the token is sent with each call', async () => {
   const seen = new Set<string | null>()
   cluster.access = ({ authorization }) => void seen.add(authorization)
-  const known = connect(cluster.urls, { token: () => 'millrace_abc\n' })
+  const known = connect(cluster.urls, { token: () => 'Bearer millrace_abc\n' })
   await known.topic('single', { value: text }).append({ value: 'a' })
   for await (const _ of known.topic('single', { value: text }).read({ from: 'earliest' }));
   await known.close()
   expect([...seen]).toEqual(['Bearer millrace_abc'])
+})
+
+test('works with a fetch that knows the redirect modes follow and manual only, as at the edge', async () => {
+  const { fetch } = globalThis
+  vi.stubGlobal('fetch', (url: string, init: RequestInit) =>
+    init.redirect === 'error' ? Promise.reject(new TypeError('Invalid redirect value')) : fetch(url, init),
+  )
+  await topic.append({ value: 'a' })
+  await using read = topic.read({ from: 'earliest' })
+  expect((await read.next()).value?.nextOffset).toBe(1)
+})
+
+test.for([307, 0])('a redirect with status %i is not followed, and named', async status => {
+  const modes = new Set<unknown>()
+  vi.stubGlobal('fetch', async (_: string, init: RequestInit) => {
+    modes.add(init.redirect)
+    return { status }
+  })
+  await expect(client.topics.list()).rejects.toThrow('answers with a redirect')
+  expect([...modes]).toEqual(['manual'])
 })
 
 test('certificates are those of the browser', () => {
