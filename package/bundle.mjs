@@ -79,7 +79,7 @@ export async function bundle(input, output) {
 export async function writeLicences(file, files) {
   const ofChunks = files.flatMap(each => (each.type === 'chunk' ? each.moduleIds : []))
   const modules = [...ofChunks, ...(await consoleFiles()).moduleIds]
-  const folders = modules.flatMap(id => /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(id) ?? [])
+  const folders = modules.flatMap(id => /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(withSlashes(id)) ?? [])
   const texts = [...new Set(folders)].map(folder => {
     const { name, version, license } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
     const found = readdirSync(folder).find(entry => /^licen[cs]e/i.test(entry))
@@ -96,8 +96,13 @@ export async function writeLicences(file, files) {
  * @type {(chunk: { name: string, moduleIds: string[] }) => string}
  */
 export function chunkName({ name, moduleIds }) {
-  const inPackage = /^.*\/(?:packages|node_modules)\/(?:@[^/]+\/)?([^/]+)/.exec(moduleIds.at(-1) ?? '')
+  const inPackage = /^.*\/(?:packages|node_modules)\/(?:@[^/]+\/)?([^/]+)/.exec(withSlashes(moduleIds.at(-1) ?? ''))
   return `shared/${/^(dist|src|index)$/.test(name) ? (inPackage?.[1] ?? '[name]') : '[name]'}.js`
+}
+
+/** On Windows the ids of modules have backslashes. @param {string} id */
+function withSlashes(id) {
+  return id.replaceAll('\\', '/')
 }
 
 /** Modules of the command that are started by their names: processes and worker threads. */

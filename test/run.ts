@@ -64,7 +64,9 @@ function run(
 /** @throws TypeError for an unknown option or suite */
 function chosenSuites(): readonly Suite[] {
   const options = { all: { type: 'boolean' }, slow: { type: 'boolean' }, night: { type: 'boolean' } } as const
-  const { values, positionals } = parseArgs({ options, allowPositionals: true })
+  // pnpm passes on the `--` that npm wants before the arguments of a script.
+  const args = process.argv.slice(2).filter(word => word !== '--')
+  const { values, positionals } = parseArgs({ args, options, allowPositionals: true })
   const unknown = positionals.filter(name => !SUITES.some(suite => suite.name === name))
   if (unknown.length > 0)
     throw new TypeError(`no suite ${unknown.join(', ')}; there are: ${SUITES.map(suite => suite.name).join(', ')}`)

@@ -66,7 +66,9 @@ export function allCommands(command: Command): Command[] {
 }
 
 /** Runs one command line and returns its exit code. Prints its error, in one line, itself. */
-export async function runProgram(args: readonly string[], terminal: Terminal): Promise<ExitCode> {
+export async function runProgram(given: readonly string[], terminal: Terminal): Promise<ExitCode> {
+  // npm wants `--` before the arguments of a script. People write it for pnpm too, which passes it on.
+  const args = given[0] === '--' ? given.slice(1) : given
   let exitCode: ExitCode = EXIT.done
   try {
     if (args.length === 0) throw new CliError('say what to do: millrace --help lists the commands', EXIT.usage)
@@ -76,7 +78,7 @@ export async function runProgram(args: readonly string[], terminal: Terminal): P
     // Many try `help` and `help tail` first.
     const words = args[0] === 'help' ? [...args.slice(1), '--help'] : [...args]
     const program = await buildProgram(terminal, setExitCode, words[0])
-    await program.parseAsync(words, { from: 'user' })
+    await program.parseAsync(withoutSeparator(program, words), { from: 'user' })
     return exitCode
   } catch (error) {
     // --help and --version end this way too, with exit code 0; their text is out already.
@@ -86,6 +88,18 @@ export async function runProgram(args: readonly string[], terminal: Terminal): P
     terminal.note(`millrace: ${message}`)
     return error instanceof CommanderError ? EXIT.usage : exitCodeOf(error)
   }
+}
+
+/** Drops `--` for commands that take options only, as in `pnpm start -- --port 8070`. For the others it ends the options. */
+function withoutSeparator(program: Command, words: readonly string[]): readonly string[] {
+  const others = words.filter(word => word !== '--')
+  let command = program
+  for (const word of others) {
+    const below = command.commands.find(one => one.name() === word)
+    if (below === undefined) break
+    command = below
+  }
+  return command.registeredArguments.length === 0 ? others : words
 }
 
 /** Errors come back to runProgram instead of ending the process or being printed twice. */

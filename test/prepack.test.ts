@@ -1,0 +1,25 @@
+/** What `npm pack` runs first, with stand-ins for the installation and the build, which take minutes. */
+import { execFileSync } from 'node:child_process'
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { delimiter, join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+
+const ROOT = join(import.meta.dirname, '..')
+
+test('a new clone is installed before it is built, and only once', () => {
+  const clone = mkdtempSync(join(tmpdir(), 'millrace-prepack-'))
+  onTestFinished(() => rmSync(clone, { recursive: true }))
+  cpSync(join(ROOT, 'package/prepack.mjs'), join(clone, 'package/prepack.mjs'))
+  writeFileSync(join(clone, 'package/build.mjs'), `import '../node_modules/rolldown-plugin-dts/index.mjs'`)
+  const install = `#!/bin/sh
+    echo "$* $npm_config_dry_run" | tee -a calls
+    mkdir -p node_modules/rolldown-plugin-dts && touch node_modules/rolldown-plugin-dts/index.mjs`
+  writeFileSync(join(clone, 'npx'), install, { mode: 0o755 })
+  const { scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as { scripts: { prepack: string } }
+  const env = { PATH: `${clone}${delimiter}${process.env.PATH}`, npm_config_dry_run: 'true' }
+  const prepack = (): string =>
+    execFileSync('sh', ['-c', scripts.prepack], { cwd: clone, env, encoding: 'utf8', stdio: 'pipe' })
+  expect([prepack(), prepack()]).toEqual(['', ''])
+  expect(readFileSync(join(clone, 'calls'), 'utf8')).toBe('-y pnpm@12 install --frozen-lockfile \n')
+})
