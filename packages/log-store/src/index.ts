@@ -22,7 +22,7 @@ export {
   spaceLack,
 } from './disk/disk.ts'
 export { filesLimit } from './disk/files-limit.ts'
-export { availableBytes } from './disk/node-disk.ts'
+export { availableBytes, nodeDisk } from './disk/node-disk.ts'
 export { BALLAST_FILE_NAME } from './resources/ballast.ts'
 export type { SpaceChange } from './resources/space-watch.ts'
 export { openSnapshotStore, type SnapshotStoreOptions } from './snapshots/file-snapshot-store.ts'

@@ -2,10 +2,10 @@
  * A folder that gets its final name once everything in it is durable. Until then its name ends with `.partial`.
  */
 import { createHash } from 'node:crypto'
-import { type FileHandle, mkdir, open, rename, rm } from 'node:fs/promises'
+import { type FileHandle, mkdir, open, rm } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
-import { errnoOf, lacksSpace, spaceLack } from '@millrace/log-store'
-import { exists, syncFolder } from '../support/durable-file.ts'
+import { errnoOf, lacksSpace, nodeDisk, spaceLack } from '@millrace/log-store'
+import { exists } from '../support/durable-file.ts'
 import { BackupError } from './backup-error.ts'
 
 /** Size and checksum of the data that was written. */
@@ -70,12 +70,12 @@ export class PartialFolder {
 
   /** Makes everything durable, and gives the folder its final name. @param folders names of the folders in it */
   async finish(folders: readonly string[]): Promise<void> {
-    for (const name of folders) await syncFolder(join(this.path, name))
-    await syncFolder(this.path)
+    for (const name of folders) await nodeDisk.syncFolder(join(this.path, name))
+    await nodeDisk.syncFolder(this.path)
     if (await exists(this.#final))
       throw new BackupError('OUT_EXISTS', `${this.#final} was created meanwhile by another process`)
-    await rename(this.path, this.#final)
-    await syncFolder(dirname(this.#final))
+    await nodeDisk.rename(this.path, this.#final)
+    await nodeDisk.syncFolder(dirname(this.#final))
   }
 
   async remove(): Promise<void> {

@@ -6,8 +6,9 @@
  */
 import { unlink } from 'node:fs/promises'
 import { join } from 'node:path'
+import { nodeDisk } from '@millrace/log-store'
 import { FEATURE_LEVEL } from '@millrace/record'
-import { isMissing, readIfExists, syncFolder, writeDurably } from '../support/durable-file.ts'
+import { isMissing, readIfExists, writeDurably } from '../support/durable-file.ts'
 import { StartError } from '../support/start-error.ts'
 
 const UNFINISHED_FILE = 'unfinished'
@@ -40,7 +41,7 @@ export async function endWork(dataDir: string): Promise<void> {
   } catch (error) {
     if (!isMissing(error)) throw error
   }
-  await syncFolder(dataDir)
+  await nodeDisk.syncFolder(dataDir)
 }
 
 interface LevelMark extends UnfinishedWork {

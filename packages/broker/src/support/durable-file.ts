@@ -1,7 +1,7 @@
 /** Small files that describe a folder as a whole, such as its identity. */
-import { open, readFile, rename, stat } from 'node:fs/promises'
+import { open, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { errnoOf } from '@millrace/log-store'
+import { errnoOf, nodeDisk } from '@millrace/log-store'
 
 /** The text of a file, or undefined where there is none. */
 export async function readIfExists(path: string): Promise<string | undefined> {
@@ -38,16 +38,6 @@ export async function writeDurably(folder: string, name: string, text: string): 
   } finally {
     await file.close()
   }
-  await rename(`${path}.new`, path)
-  await syncFolder(folder)
-}
-
-/** Makes the list of names in a folder durable. */
-export async function syncFolder(path: string): Promise<void> {
-  const folder = await open(path, 'r')
-  try {
-    await folder.sync()
-  } finally {
-    await folder.close()
-  }
+  await nodeDisk.rename(`${path}.new`, path)
+  await nodeDisk.syncFolder(folder)
 }

@@ -88,13 +88,13 @@ function ignoreClosedChannel(): void {}
 
 /** Starts a child; rejects when the program cannot be run at all. */
 export async function startChild(options: ChildOptions): Promise<Child> {
-  const { entry, logFile = '', cwd, onMessage } = options
+  const { entry, logFile = '', cwd, env = process.env, onMessage } = options
   const log = logFile === '' ? undefined : openLog(logFile)
   try {
     const output = log ?? 'inherit'
     const stdio: StdioOptions = ['ignore', output, output, 'pipe']
     if (onMessage !== undefined) stdio.push('ipc')
-    const child = spawn(entry.file, [...entry.args], { cwd, stdio, detached: true, env: options.env ?? process.env })
+    const child = spawn(entry.file, [...entry.args], { cwd, stdio, detached: true, windowsHide: true, env })
     // Nobody writes to the lifeline; an error on it is the child's end, which `exited` reports.
     child.stdio[3]?.on('error', () => undefined)
     if (onMessage !== undefined) child.on('message', onMessage)

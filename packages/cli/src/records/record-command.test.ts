@@ -1,7 +1,7 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { CommandFailed, runForRecord } from './record-command.ts'
 
 let folder: string
@@ -55,4 +55,16 @@ test('variables that are too large fail the record, not the worker', async () =>
   } finally {
     delete process.env.MUCH
   }
+})
+
+test('on Windows, where groups of processes take no signals, the command itself is ended', async () => {
+  const { platform } = process
+  Object.defineProperty(process, 'platform', { value: 'win32' })
+  const kill = vi.spyOn(process, 'kill')
+  onTestFinished(() => {
+    Object.defineProperty(process, 'platform', { value: platform })
+    kill.mockRestore()
+  })
+  await expect(run(null, 'exec sleep 1000', AbortSignal.abort())).rejects.toThrow('the record was taken back')
+  expect(kill.mock.calls.map(([pid]) => pid > 0)).toEqual([true])
 })

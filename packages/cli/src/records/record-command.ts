@@ -73,7 +73,7 @@ export async function runForRecord(
     overdue.add(child)
     child.once('close', () => overdue.delete(child))
     // Its output is open then, so processes of the group are left, and its number is theirs.
-    kill = setTimeout(() => signalGroup(child, 'SIGKILL'), KILL_MS)
+    if (hasProcessGroups()) kill = setTimeout(() => signalGroup(child, 'SIGKILL'), KILL_MS)
   }
   signal.addEventListener('abort', end, { once: true })
   if (signal.aborted) end()
@@ -111,10 +111,15 @@ function endGroup(child: ChildProcess): void {
   if (child.exitCode === null && child.signalCode === null) signalGroup(child, 'SIGTERM')
 }
 
+/** Windows cannot signal a group, and a detached process there loses the console. */
+function hasProcessGroups(): boolean {
+  return process.platform !== 'win32'
+}
+
 function signalGroup({ pid }: ChildProcess, signal: 'SIGTERM' | 'SIGKILL'): void {
   if (pid === undefined) return
   try {
-    process.kill(-pid, signal)
+    process.kill(hasProcessGroups() ? -pid : pid, signal)
   } catch (error) {
     // It has ended a moment ago.
     if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error
@@ -127,7 +132,7 @@ function started(
   env: NodeJS.ProcessEnv,
 ): ChildProcessByStdio<Writable, null, Readable> {
   try {
-    return spawn(program, args, { stdio: ['pipe', 'inherit', 'pipe'], detached: true, env })
+    return spawn(program, args, { stdio: ['pipe', 'inherit', 'pipe'], detached: hasProcessGroups(), env })
   } catch (error) {
     const isTooLarge = error instanceof Error && 'code' in error && error.code === 'E2BIG'
     throw isTooLarge ? new CommandFailed(`${program} cannot start: its variables are too large`) : error

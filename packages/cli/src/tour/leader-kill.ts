@@ -22,7 +22,8 @@ export async function killLeader(
   led: ReadonlySet<number>,
   signal: AbortSignal,
 ): Promise<number> {
-  victim.kill('SIGSTOP')
+  // Windows cannot hold a process: there the node may have answered when it is killed.
+  if (process.platform !== 'win32') victim.kill('SIGSTOP')
   producer.child.send({ type: 'continue' })
   const deadline = monotonicMs() + HOLD_MS_MAX
   while (!(await hasUnacknowledged(producer, led))) {

@@ -8,7 +8,7 @@ import { type Disk, errnoOf, listIfThere, retryOutOfFiles } from '../disk/disk.t
 import { nodeDisk } from '../disk/node-disk.ts'
 import { isClaimName } from './folder-claim.ts'
 import { LOG_FOLDER, SNAPSHOTS_FOLDER } from './folder-layout.ts'
-import { type FolderLock, lockFolder, OWNER_FILE_NAME } from './folder-lock.ts'
+import { type FolderLock, LOCK_FILE_NAME, lockFolder, OWNER_FILE_NAME } from './folder-lock.ts'
 import { type FolderIdentity, IDENTITY_FILE_NAME, readIdentity, writeIdentity } from './identity-file.ts'
 import { refuseNetworkFileSystem } from './network-file-system.ts'
 
@@ -66,7 +66,12 @@ export async function inspectDataFolder(path: string, disk: Disk = nodeDisk): Pr
 }
 
 /** Left by an interrupted start, or created by the file system. */
-const IGNORED_NAMES: ReadonlySet<string> = new Set([OWNER_FILE_NAME, `${IDENTITY_FILE_NAME}.new`, 'lost+found'])
+const IGNORED_NAMES: ReadonlySet<string> = new Set([
+  OWNER_FILE_NAME,
+  LOCK_FILE_NAME,
+  `${IDENTITY_FILE_NAME}.new`,
+  'lost+found',
+])
 
 /**
  * Opens the data folder of a node and locks it for this process.

@@ -6,15 +6,20 @@
  * of a listening abstract Unix socket, named after the folder's device and inode and visible within one network
  * namespace, and the file `owner`, which works within one process namespace. That file also names the process that has
  * taken the socket.
+ *
+ * Windows has neither kind of socket. There the process keeps the file `lock` open, which nobody else can open meanwhile.
  */
 import { readFileSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import type { Server } from 'node:net'
 import { LogError } from '../contract/log-error.ts'
 import { type Disk, errnoOf, isOutOfFiles, openIfThere, readWhole } from '../disk/disk.ts'
+import { isWindows, openExclusively } from '../disk/windows-files.ts'
 import { type Claimant, claimFolder, closeServer, type FolderClaim, findClaimant, listen } from './folder-claim.ts'
 
 export const OWNER_FILE_NAME = 'owner'
+/** On Windows only. It is empty. */
+export const LOCK_FILE_NAME = 'lock'
 /** Always the same size, so that the file is overwritten in place and a node can start on a full disk. */
 const OWNER_FILE_BYTES = 256
 
@@ -44,10 +49,10 @@ export interface FolderLock {
  */
 export async function lockFolder(disk: Disk, folder: string, onProblem: (problem: Error) => void): Promise<FolderLock> {
   const id = await folderId(folder)
-  const local = await lockWithinContainer(disk, folder, id)
+  const local = await lockWithinContainer(disk, folder, id, { create: true })
   let claim: FolderClaim | null = null
   try {
-    claim = await claimOrWarn(folder, onProblem)
+    if (!isWindows()) claim = await claimOrWarn(folder, onProblem)
     await writeOwner(disk, folder, { ...ownerOf(process.pid), folder: id })
   } catch (error) {
     await claim?.release()
@@ -74,9 +79,9 @@ export async function lockFolder(disk: Disk, folder: string, onProblem: (problem
  *   the folder in the meantime
  */
 export async function lockForReading(disk: Disk, folder: string): Promise<FolderLock> {
-  const local = await lockWithinContainer(disk, folder, await folderId(folder))
+  const local = await lockWithinContainer(disk, folder, await folderId(folder), { create: false })
   const assertUnclaimed = async (): Promise<void> => {
-    const claimant = await findClaimant(folder)
+    const claimant = isWindows() ? null : await findClaimant(folder)
     if (claimant !== null) throw claimedError(folder, claimant)
   }
   try {
@@ -107,15 +112,23 @@ async function claimOrWarn(folder: string, onProblem: (problem: Error) => void):
   return claim
 }
 
-/** Takes the lock that older versions use. */
-async function lockWithinContainer(disk: Disk, folder: string, id: string): Promise<FolderLock> {
+/** Takes the lock that older versions use, or that of Windows. @param options `create`: whether a file may be created */
+async function lockWithinContainer(
+  disk: Disk,
+  folder: string,
+  id: string,
+  options: { readonly create: boolean },
+): Promise<FolderLock> {
   const previous = await readOwner(disk, folder)
+  const file = isWindows() ? await openExclusively(`${folder}/${LOCK_FILE_NAME}`, options) : 'unavailable'
+  // The owner does not count then: Windows soon gives the id of a process that was killed to another one.
+  if (typeof file !== 'string') return { release: () => file.close() }
   const hasAbstract = process.platform === 'linux'
   const server = hasAbstract ? await listenAbstract(`millrace-${id}`) : null
   const release = async (): Promise<void> => {
     if (server !== null) await closeServer(server)
   }
-  const isTaken = hasAbstract && server === null
+  const isTaken = file === 'taken' || (hasAbstract && server === null)
   const isOwned = previous !== null && (previous.folder ?? id) === id && isAlive(previous)
   if (!isTaken && !isOwned) return { release }
   await release()

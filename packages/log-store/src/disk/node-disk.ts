@@ -9,6 +9,7 @@ import { openDirect, readDirect } from './direct-reads.ts'
 import { DIRECT_BYTES_MIN, DirectWrites } from './direct-writes.ts'
 import type { Disk, DiskFile, DiskOpenMode } from './disk.ts'
 import { changedFile } from './disk.ts'
+import { isWindows, retryWhileOpen } from './windows-files.ts'
 import { WritePathChoice } from './write-path-choice.ts'
 
 const { O_RDWR, O_DSYNC } = fs.constants
@@ -38,10 +39,11 @@ export const nodeDisk: Disk = {
   async makeFolder(path) {
     await call<string | undefined>(done => fs.mkdir(path, { recursive: true, mode: 0o700 }, done))
   },
-  rename: (from, to) => call<void>(done => fs.rename(from, to, error => done(error, undefined))),
+  rename: (from, to) => retryWhileOpen(() => call<void>(done => fs.rename(from, to, error => done(error, undefined)))),
   removeFile: path => call<void>(done => fs.unlink(path, error => done(error, undefined))),
   removeFolder: path => call<void>(done => fs.rmdir(path, error => done(error, undefined))),
   async syncFolder(path) {
+    if (isWindows()) return
     const fd = await call<number>(done => fs.open(path, 'r', done))
     try {
       await call<void>(done => fs.fsync(fd, error => done(error, undefined)))

@@ -239,6 +239,8 @@ export class LogRepair implements LogParts {
     const owner = { group: this.#group, generation: content.generation, salt }
     const buffers = encodePatch(owner, { ...content, frames, before: hole.before })
     if (!(await this.#makeDurable(task, path, buffers))) return null
+    // Windows does not replace a file that is open.
+    await this.#context.reader.forgetFile(path)
     if (!(await faults.untilThereIsSpace(task, path, () => disk.rename(`${path}.new`, path)))) return null
     if (!(await faults.sync(this.#folder, () => disk.syncFolder(this.#folder)))) return null
     await this.#context.reader.forgetFile(path)

@@ -5,7 +5,7 @@
 import { LogError } from '../contract/log-error.ts'
 import { isClaimName } from '../data-folder/folder-claim.ts'
 import { LOG_FOLDER, SNAPSHOTS_FOLDER } from '../data-folder/folder-layout.ts'
-import { OWNER_FILE_NAME } from '../data-folder/folder-lock.ts'
+import { LOCK_FILE_NAME, OWNER_FILE_NAME } from '../data-folder/folder-lock.ts'
 import { type FolderIdentity, IDENTITY_FILE_NAME, readIdentity } from '../data-folder/identity-file.ts'
 import { errnoOf, openIfThere } from '../disk/disk.ts'
 import { MARK_FILE_NAMES } from '../files/mark-file.ts'
@@ -26,6 +26,7 @@ import { verifyVotes } from './verify-votes.ts'
 const KNOWN_HERE: ReadonlySet<string> = new Set([
   IDENTITY_FILE_NAME,
   OWNER_FILE_NAME,
+  LOCK_FILE_NAME,
   LOG_FOLDER,
   SNAPSHOTS_FOLDER,
   'lost+found',
