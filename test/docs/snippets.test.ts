@@ -1,12 +1,15 @@
 /**
  * Runs every TypeScript block of README.md and docs/. The blocks of a page form one program, so a later block can use what
- * an earlier one made. Each program is a process of its own that talks to a broker in memory.
+ * an earlier one made. Each program is a process of its own that talks to a broker in memory. One that waits for SIGTERM
+ * gets it when each of its consumer groups has done a record.
  */
-import { execFile } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { startBroker } from '@millrace/broker'
-import { expect, it } from 'vitest'
+import { type Client, connect, json } from '@millrace/client'
+import { expect, it, onTestFinished } from 'vitest'
 
 const ROOT = join(import.meta.dirname, '../..')
 const URL_IN_DOCS = 'http://127.0.0.1:7070'
@@ -25,29 +28,84 @@ function programOf(page: string): string {
   return [...text.matchAll(/^```ts\n(.*?)^```$/gms)].map(([, block]) => block).join('\n')
 }
 
-function run(file: string): Promise<{ readonly error: Error | null; readonly output: string }> {
-  return new Promise(resolve => {
-    const args = ['--conditions=millrace-source', '--disable-warning=ExperimentalWarning', file]
-    execFile(process.execPath, args, { timeout: 25_000 }, (error, stdout, stderr) =>
-      resolve({ error, output: stdout + stderr }),
-    )
+/** Pages whose program is meant to print something. `orders` has one record at the start, with a total of 7. */
+const PRINTS: Readonly<Record<string, RegExp>> = {
+  'README.md': /pack 2 × mill/,
+  'docs/start.md': /^12$/m,
+  'docs/concepts/browser.md': /^hello$/m,
+  'docs/concepts/projections.md': /^caught up: 7$/m,
+}
+
+/** These have no end, and are killed when they have printed what they should. */
+const ENDLESS = ['docs/concepts/browser.md', 'docs/concepts/projections.md']
+const LAST_LINE = 'the program has reached its last line'
+
+interface Running {
+  readonly child: ChildProcess
+  readonly output: () => string
+  /** The exit code, or the signal. */
+  readonly ended: Promise<unknown>
+}
+
+function start(program: string): Running {
+  // Inside the workspace, where its packages can be imported.
+  const cwd = mkdtempSync(join(import.meta.dirname, '.snippet-'))
+  writeFileSync(join(cwd, 'page.ts'), `${program}\nconsole.log('${LAST_LINE}')`)
+  const args = ['--conditions=millrace-source', '--disable-warning=ExperimentalWarning', 'page.ts']
+  const child = spawn(process.execPath, args, { cwd, timeout: 60_000, killSignal: 'SIGKILL' })
+  let output = ''
+  for (const stream of [child.stdout, child.stderr])
+    stream.setEncoding('utf8').on('data', (text: string) => {
+      output += text
+    })
+  const ended = once(child, 'close').then(([code, signal]) => code ?? signal)
+  onTestFinished(async () => {
+    child.kill('SIGKILL')
+    await ended
+    rmSync(cwd, { recursive: true })
   })
+  return { child, output: () => output, ended }
+}
+
+/** The consumer groups that a program joins at the broker of the test, and that have not done a record yet. */
+async function idleGroups(client: Client, program: string): Promise<readonly string[]> {
+  if (!program.includes(URL_IN_DOCS)) return []
+  const idle = new Set([...program.matchAll(/\bgroup: '(\w+)'/g)].map(([, group]) => group!))
+  for (const { topic, group } of await client.groups.list()) {
+    const { partitions } = await client.groups.describe(topic, group)
+    if (partitions.some(({ highWatermark, unsettled }) => unsettled < highWatermark)) idle.delete(group)
+  }
+  return [...idle]
 }
 
 const withCode = pages().filter(page => programOf(page) !== '')
 
-it('README.md has a program', () => expect(withCode).toContain('README.md'))
+it('the pages that are named here have programs', () =>
+  expect(withCode).toEqual(expect.arrayContaining(Object.keys(PRINTS))))
 
-it.for(withCode)('the TypeScript of %s runs', async page => {
+it.for(withCode)('the TypeScript of %s runs to its end, and its workers handle records', async page => {
   await using broker = await startBroker({ topics: { orders: { partitions: 3 }, demo: { partitions: 3 } } })
-  // Inside the workspace, where its packages can be imported.
-  const folder = mkdtempSync(join(import.meta.dirname, '.snippet-'))
-  try {
-    const file = join(folder, 'page.ts')
-    writeFileSync(file, programOf(page).replaceAll(URL_IN_DOCS, broker.url))
-    const { error, output } = await run(file)
-    expect(error, output).toBeNull()
-  } finally {
-    rmSync(folder, { recursive: true })
+  await using client = connect(broker)
+  // The README's worker stops after one record, which is to be its own.
+  if (page !== 'README.md') await client.topic('orders', { value: json() }).append({ key: 'c-1', value: { total: 7 } })
+  const program = programOf(page)
+  const { child, output, ended } = start(program.replaceAll(URL_IN_DOCS, broker.url))
+  const isEndless = ENDLESS.includes(page)
+  const printed = PRINTS[page] ?? /^/
+  if (isEndless || program.includes('SIGTERM')) {
+    const hasWorked = async (): Promise<boolean> =>
+      printed.test(output()) && (await idleGroups(client, program)).length === 0
+    await expect.poll(async () => child.exitCode !== null || (await hasWorked()), { timeout: 60_000 }).toBe(true)
+    expect(child.exitCode, `it has not waited for its signal\n${output()}`).toBeNull()
+    child.kill('SIGTERM')
   }
+  expect(await ended, output()).toBe(isEndless ? 'SIGTERM' : 0)
+  expect(output()).toMatch(printed)
+  if (!isEndless) expect(output()).toContain(LAST_LINE)
+  expect(await idleGroups(client, program), output()).toEqual([])
+})
+
+// typescript-eslint needs an older compiler than ours. This is what its rules found in samples.
+it.for(withCode)('the TypeScript of %s leaves no promise of stop() or close() alone', page => {
+  expect(programOf(page)).not.toMatch(/(?:^|=>) *\w+\.(?:stop|close)\(/m)
 })

@@ -24,5 +24,5 @@ async function send({ value, partition, offset }: ReceivedRecord<Mail>, delivery
 }
 
 // Waits for the mails that are being sent. Other workers get the rest.
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => client.close())
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void client.close())
 await worker.finished
