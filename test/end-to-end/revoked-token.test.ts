@@ -5,7 +5,7 @@ import { ClusterUser, createTopic, runMillrace, startCluster } from './testkit.t
 
 const NODES = [1, 2, 3]
 
-test('a new token counts on all nodes, a revoked one on none, and a node that is cut off trusts no token', {
+test('a new token counts on all nodes, a revoked one on none, and a node that is cut off shows only its state', {
   tags: ['slow'],
 }, async () => {
   await using cluster = await startCluster({ secure: true })
@@ -27,6 +27,20 @@ test('a new token counts on all nodes, a revoked one on none, and a node that is
   await Promise.all([2, 3].map(node => cluster.nodes[node - 1]!.crash()))
   const refusal = async (): Promise<string> => (await administrator.fetch('/v1/topics')).text()
   await expect.poll(refusal).toContain('has lost touch with the leader of the catalogue')
+  expect((await administrator.fetch(`${cluster.nodes[0]!.layout.adminUrl}/metrics`)).status).toBe(200)
+  expect(await (await administrator.fetch('/readyz')).text()).toContain('the catalogue has no leader')
+  expect(await (await administrator.fetch('/v1/cluster')).text()).toContain('OUT_OF_TOUCH')
+  const call = async (method: string): Promise<number> => {
+    const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' }
+    return (await administrator.fetch(`/millrace.v1alpha1.${method}`, request)).status
+  }
+  const ofConsole = ['DescribeCaller', 'DescribeNodes', 'ListEvents', 'ReadHistory'].map(
+    name => `ConsoleService/${name}`,
+  )
+  for (const method of ['ClusterService/DescribeCluster', 'ClusterService/NodeStatus', ...ofConsole])
+    expect(await call(method), method).toBe(200)
+  for (const method of ['TopicService/ListTopics', 'ConsoleService/ListGroupRows', 'AccessService/ListIdentities'])
+    expect(await call(method), method).toBe(503)
   await Promise.all([2, 3].map(node => cluster.nodes[node - 1]!.restart()))
   await expect.poll(async () => (await administrator.fetch('/v1/topics')).status).toBe(200)
 })

@@ -51,7 +51,7 @@ function controlOf(
 
 const token = (hash: string) => ({ type: 'token', hash }) as const
 const ORDERS: Target = { topic: 'orders', group: '' }
-const { READ, APPEND, NODE, JOIN, KNOWN } = Permission
+const { READ, APPEND, NODE, JOIN, KNOWN, MONITOR } = Permission
 
 test('a node that is out of touch with the catalogue trusts no token, and refers to other nodes', () => {
   const control = controlOf(false)
@@ -59,6 +59,25 @@ test('a node that is out of touch with the catalogue trusts no token, and refers
     expect(() => control.check(token(hash), READ, ORDERS)).toThrow(expect.objectContaining({ code: 'NO_LEADER' }))
   expect(() => control.check({ type: 'node', node: 1 }, READ, ORDERS)).not.toThrow()
 })
+
+test.each(['monitor', 'administer'] as const)(
+  'out of touch, %s sees the state of the cluster and nothing else',
+  permission => {
+    const identity = { ...IDENTITY, grants: [...IDENTITY.grants, { permission, topics: '' }] }
+    const control = controlOf(false, undefined, undefined, identity)
+    const noLeader = expect.objectContaining({ code: 'NO_LEADER' })
+    expect(() => control.check(token('known'), MONITOR, NO_TARGET)).not.toThrow()
+    for (const need of Object.values(Permission))
+      if (typeof need === 'number' && need !== MONITOR)
+        expect(() => control.check(token('known'), need, ORDERS)).toThrow(noLeader)
+    expect(() => control.check(token('unknown'), MONITOR, NO_TARGET)).toThrow(noLeader)
+    const ended = controlOf(false, undefined, undefined, { ...identity, expireTimeMs: 1 })
+    for (const other of [ended, controlOf(false)]) {
+      expect(() => other.check(token('known'), MONITOR, NO_TARGET)).toThrow(noLeader)
+      expect(other.isKnown(token('known'))).toBe(false)
+    }
+  },
+)
 
 test('a token counts for what it was granted', () => {
   const control = controlOf(true)

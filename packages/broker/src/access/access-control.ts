@@ -1,6 +1,9 @@
 /**
  * Who may do what on this node. Identities are looked up in this node's catalogue for each request and each message of a
  * stream, so a revocation counts at once, also for calls that are open.
+ *
+ * A node that is out of touch with the leader of the catalogue refuses all identities, except that those which last had
+ * `monitor` still see the state of the cluster: otherwise the node would look dead when its state is needed most.
  */
 import type { Presented } from '@millrace/credentials'
 import { Permission } from '@millrace/proto'
@@ -74,6 +77,11 @@ export class AccessControl {
 
   get isEnabled(): boolean {
     return this.#options.isEnabled
+  }
+
+  /** Whether this node may have missed a revocation, and therefore accepts identities for `monitor` only. */
+  get isOutOfTouch(): boolean {
+    return this.isEnabled && !this.#options.contact.isCurrent
   }
 
   /** Resolves when tokens can be checked. */
@@ -154,7 +162,8 @@ export class AccessControl {
   isKnown(caller: Caller): boolean {
     if (caller.type === 'anyone' || caller.type === 'node') return true
     const identity = this.#identityOf(caller)
-    return identity !== undefined && this.#options.contact.isCurrent && wallMs() < (identity.expireTimeMs ?? Infinity)
+    if (identity === undefined || wallMs() >= (identity.expireTimeMs ?? Infinity)) return false
+    return this.#options.contact.isCurrent || isGranted(identity.grants, Permission.MONITOR, NO_TARGET)
   }
 
   /** @throws MillraceError UNAUTHENTICATED, PERMISSION_DENIED; NO_LEADER while this node cannot know */
@@ -163,7 +172,7 @@ export class AccessControl {
     if (caller.type === 'node') this.#checkNode(caller.node, need)
     if (caller.type === 'anyone' || caller.type === 'node') return
     const { identities, contact, nodeId } = this.#options
-    if (!contact.isCurrent) {
+    if (!contact.isCurrent && !(need === Permission.MONITOR && this.isKnown(caller))) {
       const message = `node ${nodeId} has lost touch with the leader of the catalogue, and cannot tell who may do what: try again, or use another node`
       throw new MillraceError('NO_LEADER', message)
     }

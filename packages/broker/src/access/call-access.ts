@@ -56,6 +56,10 @@ export class CallAccess implements CallRights {
     return this.#control.isKnown(this.caller)
   }
 
+  get needForState(): Permission {
+    return this.#control.isOutOfTouch ? Permission.MONITOR : Permission.KNOWN
+  }
+
   /** From now on, `require` throws this error where it would have succeeded. */
   refuse(error: MillraceError): void {
     this.#problem ??= error

@@ -15,6 +15,11 @@ export interface CallRights {
   /** What the caller may make this node hold. */
   readonly held: Allowance
   /**
+   * What is needed for those parts of the cluster's state that every known caller sees: KNOWN, or MONITOR while the node is
+   * out of touch with the leader of the catalogue.
+   */
+  readonly needForState: Permission
+  /**
    * @param group the consumer group, for calls about one
    * @throws MillraceError UNAUTHENTICATED, PERMISSION_DENIED, THROTTLED; NO_LEADER while this node cannot know
    */

@@ -3,7 +3,7 @@ import { type DescMethod, type Message, toBinary } from '@bufbuild/protobuf'
 import { LogService, Permission } from '@millrace/proto'
 import type { CallRights } from './call-rights.ts'
 import { checkFields } from './check-fields.ts'
-import { groupIn, needOf, topicIn } from './needs.ts'
+import { groupIn, needOf, showsState, topicIn } from './needs.ts'
 
 /** @throws MillraceError, as `CallRights.require` and {@link checkFields} */
 export function checkRequest(access: CallRights, method: DescMethod, message: Message): void {
@@ -13,7 +13,11 @@ export function checkRequest(access: CallRights, method: DescMethod, message: Me
   // Later messages of a stream leave the topic out.
   if (topic === undefined) access.require(Permission.KNOWN)
   else if (topic === '' && access.topic !== '' && method.methodKind === 'bidi_streaming') access.recheck()
-  else access.require(needOf(method), topic, groupIn(method, message))
+  else {
+    const need = needOf(method)
+    const isOpenState = need === Permission.KNOWN && showsState(method)
+    access.require(isOpenState ? access.needForState : need, topic, groupIn(method, message))
+  }
 }
 
 /** Answers are only measured for callers with limits. */

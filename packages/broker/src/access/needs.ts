@@ -1,11 +1,23 @@
 /** What the calls of the services need, as declared beside each of them in proto/. */
 import { type DescMethod, getOption, hasOption, type Message } from '@bufbuild/protobuf'
-import { needs, type Permission } from '@millrace/proto'
+import { ClusterService, ConsoleService, needs, Permission } from '@millrace/proto'
 
 /** @throws Error for a method that declares nothing: it must not be served */
 export function needOf(method: DescMethod): Permission {
   if (hasOption(method, needs)) return getOption(method, needs)
   throw new Error(`${method.parent.typeName}/${method.name} does not declare what it needs`)
+}
+
+/** Methods for all known callers, without which the state of the cluster cannot be shown. They check each topic they name. */
+const OPEN_STATE_METHODS: ReadonlySet<DescMethod> = new Set([
+  ClusterService.method.describeCluster,
+  ConsoleService.method.describeCaller,
+  ConsoleService.method.readHistory,
+])
+
+/** Whether a method shows the state of the cluster, so that it is also served without a leader of the catalogue. */
+export function showsState(method: DescMethod): boolean {
+  return OPEN_STATE_METHODS.has(method) || needOf(method) === Permission.MONITOR
 }
 
 /** The topic that a request names; '' if there is none. */

@@ -42,6 +42,8 @@ export interface BrokerContext {
   readonly isConnected: (node: number) => boolean
   /** Peer address of a node that is not connected, and the reason; undefined if unknown. */
   readonly connectionProblem: (node: number) => string | undefined
+  /** Whether the node accepts identities for `monitor` only, since it does not hear from the leader of the catalogue. */
+  readonly isOutOfTouch?: () => boolean
   readonly directory: NodeDirectory
   readonly forwarder: Forwarder
   /** Calls a method as clients do, wherever it runs. */

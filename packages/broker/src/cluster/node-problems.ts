@@ -19,6 +19,7 @@ const SOURCES: readonly ProblemSource[] = [
   haltedReplicas,
   refusedReplicas,
   unreadableRecords,
+  outOfTouch,
   certificateEnds,
   unreachablePeers,
   clockInDoubt,
@@ -50,6 +51,13 @@ function refusedReplicas({ failedReplicas }: BrokerContext): readonly NodeProble
 
 function unreadableRecords({ topics }: BrokerContext): readonly NodeProblem[] {
   return damagedRecords(topics).map(message => ({ code: 'RECORDS_DAMAGED', message }))
+}
+
+function outOfTouch({ isOutOfTouch }: BrokerContext): readonly NodeProblem[] {
+  if (isOutOfTouch?.() !== true) return []
+  const message =
+    'it does not hear from a leader of the catalogue, and accepts tokens only for the state of the cluster'
+  return [{ code: 'OUT_OF_TOUCH', message }]
 }
 
 function certificateEnds({ tls }: BrokerContext): readonly NodeProblem[] {

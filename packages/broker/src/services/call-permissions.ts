@@ -4,6 +4,7 @@ import { type ContextKey, createContextKey, type HandlerContext, type Intercepto
 import { GroupService, LogService, Permission } from '@millrace/proto'
 import type { CallAccess } from '../access/call-access.ts'
 import { checkRequest, sizeOf } from '../access/check-request.ts'
+import { showsState } from '../access/needs.ts'
 import { CALLS } from '../calls/call-table.ts'
 import { toConnectError } from '../support/connect-error.ts'
 import { within } from '../support/timing.ts'
@@ -24,7 +25,9 @@ export function accessOf({ values }: Pick<HandlerContext, 'values'>): CallAccess
 /** For connect-es, before it reads the body. @throws ConnectError, as `CallAccess.require` */
 export function checkCaller(call: HandlerContext): void {
   try {
-    accessOf(call).require(Permission.KNOWN)
+    const access = accessOf(call)
+    const { needForState } = access
+    access.require(needForState !== Permission.KNOWN && showsState(call.method) ? needForState : Permission.KNOWN)
   } catch (error) {
     throw toConnectError(error)
   }

@@ -25,7 +25,7 @@ export function readyzRoute({ context, access, response }: HealthCall): void {
   const mayKnow = (topic: string): boolean => access.may(Permission.KNOW_TOPIC, topic)
   const reasons = readiness.reasons(mayKnow)
   const isReady = reasons.length === 0
-  const mayAsk = access.may(Permission.KNOWN)
+  const mayAsk = access.may(access.needForState)
   const warnings = isReady && mayAsk ? readiness.warnings(mayKnow) : []
   const shown = isReady || mayAsk ? reasons : ['only callers with a token see why']
   const status = isReady ? 'ready' : 'not ready'
