@@ -11,4 +11,5 @@ export const MEMBER: JoinRequest = {
   protocolType: 'consumer',
   protocols: [{ name: 'range', metadata: new Uint8Array(0) }],
   needsId: false,
+  maySkipAssignment: false,
 }

@@ -1,3 +1,4 @@
+import { AssignerProtocol } from 'kafkajs'
 import { describe, expect, test } from 'vitest'
 import { KafkaError } from '../messages/error-codes.ts'
 import { ClassicGroup } from './classic-group.ts'
@@ -50,6 +51,7 @@ class World {
       protocolType: 'consumer',
       protocols: [{ name: 'range', metadata: Buffer.from(clientId) }],
       needsId: false,
+      maySkipAssignment: false,
       ...rest,
     }
     this.group.join(request, this.nowMs, answer => answers.push(answer))
@@ -224,6 +226,60 @@ test('a member with a name goes on where it was when it is restarted, and its ol
   expect(world.group.heartbeat(position, world.nowMs)).toBe(KafkaError.FENCED_INSTANCE_ID)
 })
 
+describe('two members with names', () => {
+  const says = (userData: string, topics = ['orders'], names = ['range']) => {
+    const metadata = AssignerProtocol.MemberMetadata.encode({ version: 0, topics, userData: Buffer.from(userData) })
+    return { protocols: names.map(name => ({ name, metadata })), maySkipAssignment: true }
+  }
+
+  function stable(names = ['range']) {
+    const world = new World(1)
+    const joins = ['one', 'two'].map(instanceId => world.join('a', { instanceId, ...says('7', ['orders'], names) }))
+    world.pass(1)
+    const [leader, other] = joins.map(([answer]) => answer!)
+    world.sync(leader!, { [leader!.memberId]: 'first', [other!.memberId]: 'second' })
+    return { world, leader: leader!, other: other! }
+  }
+
+  test('a restart that says another generation takes partitions from nobody', () => {
+    const { world, leader } = stable()
+    const [back] = world.join('a', { instanceId: 'two', ...says('-1') })
+    expect(back).toMatchObject({ generation: leader.generation, leader: leader.memberId, skipAssignment: false })
+    expect(world.heartbeat(leader)).toBe(KafkaError.NONE)
+    expect(world.sync(back!).map(({ assignment }) => text(assignment))).toEqual(['second'])
+  })
+
+  test('a restarted leader hears that it leads, with all members, and divides nothing', () => {
+    const { world, other } = stable()
+    const [back] = world.join('a', { instanceId: 'one', ...says('-1') })
+    expect(back).toMatchObject({ leader: back!.memberId, skipAssignment: true, members: [{}, {}] })
+    expect(world.sync(back!).map(({ assignment }) => text(assignment))).toEqual(['first'])
+    expect(world.heartbeat(other)).toBe(KafkaError.NONE)
+    // It has seen a new partition.
+    world.join('a', { instanceId: 'one', memberId: back!.memberId, ...says('-1') })
+    expect(world.heartbeat(other)).toBe(KafkaError.REBALANCE_IN_PROGRESS)
+  })
+
+  test.each([
+    ['other topics', says('-1', ['orders', 'refunds']), KafkaError.REBALANCE_IN_PROGRESS],
+    ['another way to divide them', says('-1', ['orders'], ['sticky']), KafkaError.REBALANCE_IN_PROGRESS],
+    ['a preference that does not win', says('-1', ['orders'], ['sticky', 'range']), KafkaError.NONE],
+  ])('a restart with %s', (_, request, error) => {
+    const { world, leader } = stable(['range', 'sticky'])
+    world.join('a', { instanceId: 'two', ...request })
+    expect(world.heartbeat(leader)).toBe(error)
+  })
+
+  test('a name that nobody has is unknown, and an old process commits nothing, whoever coordinated it', () => {
+    const { world, leader } = stable()
+    const { memberId, generation } = leader
+    expect(world.group.heartbeat({ memberId, instanceId: 'three', generation }, 1)).toBe(KafkaError.UNKNOWN_MEMBER_ID)
+    expect(world.group.leave(memberId, 'three', 1)).toBe(KafkaError.UNKNOWN_MEMBER_ID)
+    const old = { memberId: 'old-9', instanceId: 'one', generation: 7 }
+    expect(world.group.checkCommit(old, 1)).toBe(KafkaError.FENCED_INSTANCE_ID)
+  })
+})
+
 test('who has no way to divide partitions in common with the others is refused', () => {
   const world = new World()
   world.stable('a')
@@ -263,7 +319,7 @@ test('every id is reported once when it goes, in whatever way', () => {
   world.group.leave('left-4', null, world.nowMs)
   world.group.expel(['expelled-5'], world.nowMs)
   world.group.close(KafkaError.NOT_COORDINATOR)
-  expect(world.gone.toSorted()).toEqual(['closed-6', 'expelled-5', 'left-4', 'replaced-1', 'silent-2', 'unused-3'])
+  expect(world.gone.toSorted()).toEqual(['closed-6', 'expelled-5', 'left-4', 'one-1', 'one-2', 'unused-3'])
 })
 
 test('a member to which the leader gives nothing does not keep what it had', () => {

@@ -6,6 +6,7 @@
  * request gets one answer, perhaps later.
  */
 import { KafkaError } from '../messages/error-codes.ts'
+import { asksForSameTopics, CONSUMER_PROTOCOL } from './consumer-protocol.ts'
 import {
   GroupMember,
   type JoinAnswer,
@@ -23,7 +24,8 @@ export type ClassicState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance
 export interface ClassicGroupOptions {
   /** How long a group without members waits for others after the first one. */
   readonly gatherMs: number
-  readonly newMemberId: (clientId: string) => string
+  /** @param name of the instance, or else of the client */
+  readonly newMemberId: (name: string) => string
   /** Whether `newMemberId` has made it; otherwise another coordinator has. */
   readonly isOwnId: (memberId: string) => boolean
   /** Rises with each call, also across groups: commits of an earlier one are told from later ones. */
@@ -150,6 +152,7 @@ export class ClassicGroup {
    * coordinator may commit before they join again, and each partition decides whether they are too late.
    */
   checkCommit(position: MemberPosition, nowMs: number): KafkaError {
+    if (this.#isFenced(position.memberId, position.instanceId)) return KafkaError.FENCED_INSTANCE_ID
     if (this.#wasElsewhere(position)) return KafkaError.NONE
     if (position.generation < 0 && this.#members.size === 0) return KafkaError.NONE
     const refusal = this.#refusal(position)
@@ -164,7 +167,7 @@ export class ClassicGroup {
       this.expel([memberId], nowMs)
       return KafkaError.NONE
     }
-    const member = memberId === '' && instanceId !== null ? this.#instance(instanceId) : this.#members.get(memberId)
+    const member = this.#find(memberId, instanceId)
     if (this.#isFenced(memberId, instanceId)) return KafkaError.FENCED_INSTANCE_ID
     if (member === undefined) return KafkaError.UNKNOWN_MEMBER_ID
     this.#remove([member], nowMs)
@@ -214,7 +217,7 @@ export class ClassicGroup {
   #joinNew(request: JoinRequest, nowMs: number, answer: (answer: JoinAnswer) => void): string {
     const { clientId, instanceId, needsId, sessionTimeoutMs } = request
     const known = instanceId === null ? undefined : this.#instance(instanceId)
-    const id = this.#options.newMemberId(clientId)
+    const id = this.#options.newMemberId(instanceId ?? clientId)
     if (known !== undefined) this.#replace(known, id, request, nowMs, answer)
     else if (instanceId !== null || !needsId) this.#add(id, request, nowMs, answer)
     else {
@@ -231,7 +234,7 @@ export class ClassicGroup {
     this.#prepare(nowMs)
   }
 
-  /** A member with a name was restarted. If it says the same as before, it goes on where it was. */
+  /** A member with a name was restarted. It goes on where it was, and the others notice nothing (KIP-345). */
   #replace(
     old: GroupMember,
     id: string,
@@ -239,21 +242,30 @@ export class ClassicGroup {
     nowMs: number,
     answer: (answer: JoinAnswer) => void,
   ): void {
-    const isUnchanged = this.#state === 'Stable' && old.saysTheSame(request)
-    old.refuse(KafkaError.FENCED_INSTANCE_ID)
-    if (!isUnchanged) {
-      this.#forget(old.id)
-      this.#add(id, request, nowMs, answer)
-      return
-    }
     const member = new GroupMember(id, request, nowMs)
+    const leaderBefore = this.#leader
     member.assignment = old.assignment
     this.#members.set(id, member)
     this.#forget(old.id)
-    // It is told of another leader, or it would divide the partitions again.
-    const answered = { ...this.#generationFor(member), leader: old.id, members: [] }
-    if (this.#leader === old.id) this.#leader = id
-    answer(answered)
+    old.refuse(KafkaError.FENCED_INSTANCE_ID)
+    if (leaderBefore === old.id) this.#leader = id
+    if (!this.#keepsAssignments(old, member)) {
+      member.waitForGeneration(answer)
+      this.#prepare(nowMs)
+      return
+    }
+    const generation = this.#generationFor(member)
+    // Only a leader watches for new partitions (KIP-814). An older one is told of another leader, or it would divide them again.
+    if (request.maySkipAssignment) answer({ ...generation, skipAssignment: this.#leader === id })
+    else answer({ ...generation, leader: leaderBefore, members: [] })
+  }
+
+  /** The rest of what a member says changes with each start: its last generation, and the partitions that it had. */
+  #keepsAssignments(old: GroupMember, member: GroupMember): boolean {
+    const protocol = this.#protocol
+    if (this.#state !== 'Stable' || this.#electProtocol() !== protocol) return false
+    if (this.#protocolType !== CONSUMER_PROTOCOL) return true
+    return asksForSameTopics(old.metadataFor(protocol), member.metadataFor(protocol))
   }
 
   /** @returns whether the request replaces the one before */
@@ -329,7 +341,7 @@ export class ClassicGroup {
     for (const member of joined) member.answerJoin(this.#generationFor(member), nowMs)
   }
 
-  /** The one that most members prefer, of those that all of them know. */
+  /** The one that most members prefer, of those that all of them know. With as many votes, the present one stays. */
   #electProtocol(): string {
     const [first, ...others] = this.members
     const isKnownToAll = (name: string): boolean =>
@@ -340,7 +352,8 @@ export class ClassicGroup {
       const choice = request.protocols.find(({ name }) => votes.has(name))!.name
       votes.set(choice, votes.get(choice)! + 1)
     }
-    return common.reduce((best, name) => (votes.get(name)! > votes.get(best)! ? name : best))
+    const preferred = votes.has(this.#protocol) ? this.#protocol : common[0]!
+    return common.reduce((best, name) => (votes.get(name)! > votes.get(best)! ? name : best), preferred)
   }
 
   #generationFor({ id }: GroupMember): JoinAnswer {
@@ -355,6 +368,7 @@ export class ClassicGroup {
       protocolType: this.#protocolType,
       protocol,
       leader: this.#leader,
+      skipAssignment: false,
       members,
     }
   }
@@ -380,6 +394,12 @@ export class ClassicGroup {
     return this.members.find(({ request }) => request.instanceId === name)
   }
 
+  /** By its name, where the request says one. */
+  #find(memberId: string, instanceId: string | null): GroupMember | undefined {
+    const member = this.#members.get(memberId)
+    return instanceId === null || member?.request.instanceId === instanceId ? member : this.#instance(instanceId)
+  }
+
   /** Whether another member has the name of this one. */
   #isFenced(memberId: string, instanceId: string | null): boolean {
     if (instanceId === null || memberId === '') return false
@@ -389,7 +409,8 @@ export class ClassicGroup {
 
   #refusal({ memberId, instanceId, generation }: MemberPosition): KafkaError | undefined {
     if (this.#isFenced(memberId, instanceId)) return KafkaError.FENCED_INSTANCE_ID
-    if (this.#members.has(memberId)) return generation === this.#generation ? undefined : KafkaError.ILLEGAL_GENERATION
+    if (this.#find(memberId, instanceId)?.id === memberId)
+      return generation === this.#generation ? undefined : KafkaError.ILLEGAL_GENERATION
     return this.#wasElsewhere({ generation }) ? KafkaError.REBALANCE_IN_PROGRESS : KafkaError.UNKNOWN_MEMBER_ID
   }
 

@@ -1,6 +1,6 @@
 import { AssignerProtocol } from 'kafkajs'
 import { expect, test } from 'vitest'
-import { addAssignedTopics, addSubscribedTopics } from './consumer-protocol.ts'
+import { addAssignedTopics, addSubscribedTopics, assignedPartitions } from './consumer-protocol.ts'
 
 const { MemberMetadata, MemberAssignment } = AssignerProtocol
 const userData = Buffer.from('anything')
@@ -16,6 +16,7 @@ test('the topics of what kafkajs writes, whatever version its assigner says', ()
     const assignment = MemberAssignment.encode({ version, assignment: { a: [0, 1], b: [] }, userData })
     expect(topicsIn(addSubscribedTopics, subscription)).toEqual(['a', 'b'])
     expect(topicsIn(addAssignedTopics, assignment)).toEqual(['a', 'b'])
+    expect(['a', 'b', 'c'].map(topic => assignedPartitions(assignment, topic))).toEqual([[0, 1], [], []])
     expect(topicsIn(addSubscribedTopics, subscription, 1)).toBe('too many')
   }
 })

@@ -28,6 +28,35 @@ export function addSubscribedTopics(topics: Set<string>, metadata: Uint8Array, m
   })
 }
 
+/** Whether two subscriptions ask for the same topics. What their members still read does not count. */
+export function asksForSameTopics(one: Uint8Array, other: Uint8Array): boolean {
+  return askedTopics(one).symmetricDifference(askedTopics(other)).size === 0
+}
+
+function askedTopics(metadata: Uint8Array): ReadonlySet<string> {
+  const topics = new Set<string>()
+  whileReadable(metadata, reader => {
+    reader.int16()
+    return addList(topics, reader, Number.POSITIVE_INFINITY, readName)
+  })
+  return topics
+}
+
+/** The partitions of one topic that a member gets, as far as they can be read. They need not exist. */
+export function assignedPartitions(assignment: Uint8Array, topic: string): readonly number[] {
+  const partitions: number[] = []
+  whileReadable(assignment, reader => {
+    reader.int16()
+    for (let topics = reader.int32(); topics > 0; topics--) {
+      const isWanted = readName(reader) === topic
+      const numbers = new Reader(reader.bytes(Math.max(0, reader.int32()) * PARTITION_BYTES))
+      while (isWanted && numbers.left > 0) partitions.push(numbers.int32())
+    }
+    return true
+  })
+  return partitions
+}
+
 /**
  * Adds the topics of which a member gets partitions.
  *

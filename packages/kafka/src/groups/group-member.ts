@@ -20,6 +20,8 @@ export interface JoinRequest {
   readonly protocols: readonly GroupProtocol[]
   /** Whether a new member is told its id first, and joins with it. Otherwise one that tries again counts twice for a while. */
   readonly needsId: boolean
+  /** Whether it can be told that it leads and that the partitions are divided already. */
+  readonly maySkipAssignment: boolean
 }
 
 export interface JoinAnswer {
@@ -30,6 +32,8 @@ export interface JoinAnswer {
   readonly protocol: string | null
   /** The member that divides the partitions. */
   readonly leader: string
+  /** The leader is not to divide the partitions: it only watches the topics of the members. */
+  readonly skipAssignment: boolean
   /** All members, for the leader. */
   readonly members: readonly {
     readonly memberId: string
@@ -145,7 +149,8 @@ export class GroupMember {
 }
 
 export function refusedJoin(error: KafkaError, memberId: string): JoinAnswer {
-  return { error, memberId, generation: -1, protocolType: null, protocol: null, leader: '', members: [] }
+  const noLeader = { leader: '', skipAssignment: false, members: [] }
+  return { error, memberId, generation: -1, protocolType: null, protocol: null, ...noLeader }
 }
 
 export function refusedSync(error: KafkaError): SyncAnswer {

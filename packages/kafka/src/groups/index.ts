@@ -1,3 +1,3 @@
 export { ClassicGroup, type ClassicGroupOptions, type ClassicState } from './classic-group.ts'
-export { addAssignedTopics, addSubscribedTopics, CONSUMER_PROTOCOL } from './consumer-protocol.ts'
+export { addAssignedTopics, addSubscribedTopics, assignedPartitions, CONSUMER_PROTOCOL } from './consumer-protocol.ts'
 export type { GroupMember, JoinAnswer, JoinRequest, MemberPosition, SyncAnswer, SyncRequest } from './group-member.ts'

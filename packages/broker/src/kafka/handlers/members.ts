@@ -15,6 +15,8 @@ import { mapInPieces } from './in-pieces.ts'
 const ID_VERSION = 4
 /** Since when the protocol's type is said, and null where there is none. */
 const TYPE_VERSION = 7
+/** Since when a leader can be told that the partitions are divided already. */
+const SKIP_VERSION = 9
 const SESSION_MS = { min: 100, max: 1_800_000 } as const
 
 export const joinGroup: HandlerOf<typeof APIS.joinGroup> = async (call, request) => {
@@ -36,9 +38,10 @@ export const joinGroup: HandlerOf<typeof APIS.joinGroup> = async (call, request)
     protocolType: request.protocolType,
     protocols: request.protocols,
     needsId: call.version >= ID_VERSION,
+    maySkipAssignment: call.version >= SKIP_VERSION,
   }).catch((error: unknown) => codeOf(call, groupId, error))
   if (typeof answer === 'number') return refused(answer)
-  const { error, generation, protocolType, protocol, leader, members } = answer
+  const { error, generation, protocolType, protocol, leader, skipAssignment, members } = answer
   const bytes = members.reduce(
     (sum, { memberId: id, instanceId, metadata }) => sum + id.length + (instanceId?.length ?? 0) + metadata.length,
     0,
@@ -50,6 +53,7 @@ export const joinGroup: HandlerOf<typeof APIS.joinGroup> = async (call, request)
     protocolType,
     protocolName: protocol,
     leader,
+    skipAssignment,
     memberId: answer.memberId,
     members: members.map(({ instanceId, ...member }) => ({ ...member, groupInstanceId: instanceId })),
   }
