@@ -14,18 +14,21 @@ export const describeCluster: HandlerOf<typeof APIS.describeCluster> = call => {
 }
 
 const GROUP_KEY = 0
+const TRANSACTION_KEY = 1
+/** Since when one request may have several keys. librdkafka asks with earlier versions. */
+const KEYS_VERSION = 4
 
 export const findCoordinator: HandlerOf<typeof APIS.findCoordinator> = (call, { key, keyType, coordinatorKeys }) => {
-  const found = keyType === GROUP_KEY ? coordinatorOf(call) : NO_TRANSACTIONS
+  const found = keyType === GROUP_KEY ? coordinatorOf(call) : noCoordinator(call, keyType)
   return { ...found, coordinators: coordinatorKeys.map(name => ({ key: name, ...found })), key }
 }
 
-const NO_TRANSACTIONS = {
-  errorCode: KafkaError.INVALID_REQUEST,
-  errorMessage: 'transactions are not supported; use an idempotent producer',
-  nodeId: -1,
-  host: '',
-  port: -1,
+/** librdkafka asks again indefinitely, unless a permission is missing. Java shows the message for any other code than that. */
+function noCoordinator({ version }: KafkaCall, keyType: number) {
+  const refusal = { errorCode: KafkaError.INVALID_REQUEST, nodeId: -1, host: '', port: -1 }
+  if (keyType !== TRANSACTION_KEY) return { ...refusal, errorMessage: 'only consumer groups are supported' }
+  const errorCode = version < KEYS_VERSION ? KafkaError.TRANSACTIONAL_ID_AUTHORIZATION_FAILED : refusal.errorCode
+  return { ...refusal, errorCode, errorMessage: 'transactions are not supported; use an idempotent producer' }
 }
 
 function coordinatorOf({ node: { context, addresses } }: KafkaCall) {

@@ -10,7 +10,9 @@ export const initProducerId: HandlerOf<typeof APIS.initProducerId> = (
   _call,
   { transactionalId, producerId, producerEpoch },
 ) => {
-  if (transactionalId !== null) return { errorCode: KafkaError.INVALID_REQUEST, producerId: -1, producerEpoch: -1 }
+  // After any other code librdkafka would ask again indefinitely.
+  if (transactionalId !== null)
+    return { errorCode: KafkaError.TRANSACTIONAL_ID_AUTHORIZATION_FAILED, producerId: -1, producerEpoch: -1 }
   const errorCode = KafkaError.NONE
   // A producer that lost track of its sequences begins again, and what it had sent before counts no more.
   if (producerId >= 0 && producerEpoch < EPOCH_MAX) return { errorCode, producerId, producerEpoch: producerEpoch + 1 }
