@@ -67,7 +67,7 @@ export class Sampler {
     this.#appendCounts = counters.appendSeconds.counts()
     this.#loop = loop
     value(`${name}/memory`, process.memoryUsage.rss())
-    value(`${name}/connections`, counters.connections)
+    value(`${name}/connections`, counters.connections + counters.kafkaConnections)
     if (logStore === undefined) return
     const { diskFreeBytes } = logStore.stats()
     if (Number.isFinite(diskFreeBytes)) value(`${name}/free`, diskFreeBytes)

@@ -110,3 +110,11 @@ test('a consumer hears at once that a partition has halted', async () => {
     [0, KafkaError.KAFKA_STORAGE_ERROR],
   ])
 })
+
+test('records that are sent count as read, and those that did not fit do not', async () => {
+  await append(0, 5)
+  await append(1, 1)
+  await fetched(1, 2)
+  const { recordsRead, bytesRead } = node.context.counters
+  expect([recordsRead, Math.floor(bytesRead / BATCH_BYTES)]).toEqual([3, 3])
+})

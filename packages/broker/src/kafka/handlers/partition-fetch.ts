@@ -4,6 +4,7 @@ import { type Frame, FrameCodec } from '@millrace/record'
 import type { Partition } from '@millrace/topics'
 import { servesReads } from '../../cluster/serves-reads.ts'
 import type { ReadPlace } from '../../read/new-records.ts'
+import type { BrokerCounters } from '../../support/counters.ts'
 import { giveWay } from '../../support/give-way.ts'
 import type { Effort } from '../effort.ts'
 import { errorAnswer } from '../kafka-error.ts'
@@ -45,6 +46,13 @@ export class PartitionFetch {
   get wantedBytes(): number {
     const hasRecords = this.#partition !== undefined && this.#partition.highWatermark > this.#offset
     return hasRecords ? Math.max(1, this.#wanted.partitionMaxBytes - this.bytes) : 0
+  }
+
+  /** Adds what the answer has to the counters of the node. */
+  count(counters: Pick<BrokerCounters, 'recordsRead' | 'bytesRead'>): void {
+    if (this.isOver) return
+    counters.recordsRead += this.#offset - this.#wanted.fetchOffset
+    counters.bytesRead += this.bytes
   }
 
   /** Whether the client has to hear something at once. */
