@@ -29,20 +29,20 @@ export const commitOffsets: Handler<Calls['commitOffsets']> = async (
   context,
   { group, term, generation, positions },
 ) => {
-  const commit = async (local: Partition, info: ConsumerGroupInfo, { offset = 0n, metadata }: GroupPosition) => {
+  const commit = async (local: Partition, info: ConsumerGroupInfo, { offset, metadata }: GroupPosition) => {
+    const host = context.topics.consumers.host(local)
+    if (offset === undefined) return { isInUse: !(await host.deletePosition(info)) }
     const fence = { term: Number(term), generation }
     const position = { offset: Number(offset), metadata, ...fence }
-    return { isOld: !(await context.topics.consumers.host(local).commit(info, position)) }
+    return { isOld: !(await host.commit(info, position)) }
   }
   return { positions: await inPartitions(context, group, positions, commit) }
 }
 
 export const committedOffsets: Handler<Calls['committedOffsets']> = async (context, { group, positions }) => {
   const find = async (local: Partition, info: ConsumerGroupInfo): Promise<Position> => {
-    const state = context.topics.consumers.host(local).state(info.id)
-    if (state === undefined) return {}
-    const { offset, metadata } = state.committed
-    return { offset: BigInt(offset), metadata }
+    const position = context.topics.consumers.host(local).position(info.id)
+    return position === undefined ? {} : { offset: BigInt(position.offset), metadata: position.metadata }
   }
   return { positions: await inPartitions(context, group, positions, find) }
 }
@@ -88,7 +88,7 @@ async function inPartition(
 type Commit = Pick<MessageInitShape<typeof CommitOffsetsRequestSchema>, 'group' | 'term' | 'generation'>
 
 /**
- * Keeps how far members of a group are.
+ * Keeps how far members of a group are. A position without an offset is deleted.
  *
  * @returns an answer for each position, in their order
  */
@@ -103,7 +103,7 @@ export function keepPositions(
   )
 }
 
-/** How far a group is, for each of the partitions. One in which it has not begun has no offset. */
+/** How far a group is, for each of the partitions. One in which it has no position has no offset. */
 export function askPositions(
   context: BrokerContext,
   group: string,

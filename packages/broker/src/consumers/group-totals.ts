@@ -1,4 +1,4 @@
-/** How far consumer groups are, in all partitions together that this node leads. */
+/** How far consumer groups are, in all partitions together that this node leads, and their Kafka consumers if it coordinates them. */
 import type { GroupProgress, Topics } from '@millrace/topics'
 import { type LookedAtRecord, RecordTimes } from '../read/record-times.ts'
 
@@ -28,10 +28,10 @@ export interface GroupTotals {
 }
 
 export class GroupTotalsReader {
-  readonly #topics: Pick<Topics, 'consumers'>
+  readonly #topics: Pick<Topics, 'consumers' | 'list'>
   readonly #times: RecordTimes
 
-  constructor(topics: Pick<Topics, 'consumers' | 'partition'>) {
+  constructor(topics: Pick<Topics, 'consumers' | 'list' | 'partition'>) {
     this.#topics = topics
     this.#times = new RecordTimes(topics)
   }
@@ -55,7 +55,23 @@ export class GroupTotalsReader {
       }
       add(totals, one, times.get(nameOf(one)))
     }
+    this.#addKafkaMembers(groups)
     return groups
+  }
+
+  /** Also for groups of which this node leads no partition. */
+  #addKafkaMembers(groups: Map<number, GroupTotals>): void {
+    const { consumers } = this.#topics
+    if (consumers.kafkaMembers === undefined) return
+    const names = new Map(this.#topics.list().map(({ id, name }) => [id, name]))
+    for (const { id, topicId, name: group } of consumers.list()) {
+      const topic = names.get(topicId) ?? ''
+      for (const { member } of consumers.kafkaMembers(topic, group)) {
+        const totals = groups.get(id) ?? nothing({ id, topic, group }, consumers.doneHere(id))
+        totals.members.add(member)
+        groups.set(id, totals)
+      }
+    }
   }
 }
 
@@ -63,7 +79,7 @@ function nameOf({ id, partition }: GroupProgress): string {
   return `${id}/${partition}`
 }
 
-function nothing({ id, topic, group }: GroupProgress, doneHere: number): GroupTotals {
+function nothing({ id, topic, group }: Pick<GroupProgress, 'id' | 'topic' | 'group'>, doneHere: number): GroupTotals {
   const records = { unsettled: 0, handedOut: 0, waiting: 0, parked: 0, removed: 0, appended: 0 }
   const times = { oldestMs: Number.POSITIVE_INFINITY, heldSinceMs: Number.POSITIVE_INFINITY }
   return {

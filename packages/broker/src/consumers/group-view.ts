@@ -20,6 +20,7 @@ import { giveWay } from '../support/give-way.ts'
 import { findGroup } from './group-admin.ts'
 import { groupMessage } from './group-message.ts'
 import { startOf } from './group-moves.ts'
+import { addKafkaMembers, kafkaMembersOf } from './kafka-member-view.ts'
 import { type OpenRecord, openRecordMessage, openRecords } from './open-records.ts'
 
 const { HANDED_OUT, WAITING, PARKED } = OpenRecordState
@@ -42,19 +43,21 @@ export const describeGroup: SharedMethod<typeof GroupService.method.describeGrou
       if (at > 0) await giveWay()
       partitions.push(...(await Promise.all(topic.partitions.slice(at, at + PARTITIONS_AT_ONCE).flatMap(viewsOf))))
     }
-    return create(DescribeGroupResponseSchema, { group: groupMessage(topic, group), partitions })
+    const kafkaMembers = kafkaMembersOf(context, topic, group.name)
+    return create(DescribeGroupResponseSchema, { group: groupMessage(topic, group), partitions, kafkaMembers })
   },
-  others: (context, { partitions }, { topic }) => othersUnlessWhole(context, topic, partitions),
+  others: (context, { partitions }, { topic }) => {
+    const coordinator = otherNodes(context).filter(node => node === context.topics.catalogue.leaderNode)
+    return [...new Set([...othersUnlessWhole(context, topic, partitions), ...coordinator])]
+  },
   // Partitions that nobody describes are shown without a leader.
   join: (context, request, [own, ...others]) => {
     const { partitions } = context.topics.describe(request.topic)
     const known = new Map([own, ...others].flatMap(answer => answer.partitions.map(view => [view.partition, view])))
-    return {
-      ...own,
-      partitions: partitions.map(
-        ({ partition }) => known.get(partition) ?? create(GroupPartitionSchema, { partition }),
-      ),
-    }
+    const views = partitions.map(({ partition }) => known.get(partition) ?? create(GroupPartitionSchema, { partition }))
+    const kafkaMembers = [own, ...others].flatMap(answer => answer.kafkaMembers)
+    addKafkaMembers(views, kafkaMembers)
+    return { ...own, partitions: views, kafkaMembers }
   },
 }
 

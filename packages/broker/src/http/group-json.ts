@@ -69,7 +69,11 @@ function recordJson({ partition, state, record, since, member }: OpenRecord): ob
   }
 }
 
-function memberJson({ info, ...member }: GroupMember): object {
+export function kafkaMemberJson(member: GroupMember): object {
+  return { ...memberJson(member), partitions: member.partitions }
+}
+
+function memberJson({ info, partitions: _partitions, ...member }: GroupMember): object {
   return { ...plainFields(member), name: '', address: '', identity: '', ...plainFields(info ?? {}) }
 }
 

@@ -5,13 +5,15 @@
 import { randomUUID } from 'node:crypto'
 import { KafkaError } from '@millrace/kafka'
 import { clearInterval, performance, setInterval } from '@millrace/record/real-timers'
-import type { Topics } from '@millrace/topics'
+import type { KafkaMember, Topics } from '@millrace/topics'
 import { CoordinatedGroup } from './groups/coordinated-group.ts'
+import { GROUP_LIMITS } from './groups/group-limits.ts'
+import { LoneConsumers } from './groups/lone-consumers.ts'
 import { Turns } from './turns.ts'
 
 /** Sessions end with this precision. */
 const TICK_MS = 100
-/** How often members are looked for whose identities were revoked. */
+/** How often members are looked for whose identities were revoked, and lone consumers that are gone. */
 const REVOKED_CHECK_MS = 500
 /** Generations are positive numbers of 32 bits. Each term begins with higher ones than the last, until they begin again. */
 const GENERATIONS_OF_TERM = 2 ** 17
@@ -20,6 +22,7 @@ const TERMS = 2 ** 14
 export class GroupCoordinator {
   /** Of the members that commit: what one has committed first is kept first. */
   readonly commits: Turns = new Turns()
+  readonly lone: LoneConsumers = new LoneConsumers()
   readonly #topics: Pick<Topics, 'catalogue'>
   readonly #gatherMs: number
   readonly #groups = new Map<string, CoordinatedGroup>()
@@ -70,6 +73,12 @@ export class GroupCoordinator {
     return this.term === 0 ? [] : [...this.#groups.values()].filter(({ classic }) => !classic.isEmpty)
   }
 
+  /** Those that read a topic for a group, whether they have joined it or only commit. */
+  consumersOf(topic: string, group: string): readonly KafkaMember[] {
+    if (this.term === 0) return []
+    return [...(this.#groups.get(group)?.membersReading(topic) ?? []), ...this.lone.reading(topic, group)]
+  }
+
   /** Whose commits come after whose. @param generation below 0: a tool's, which belongs to the last one */
   fenceOf(generation: number): { readonly term: number; readonly generation: number } {
     if (generation < 0) return { term: this.#term, generation: this.#generation }
@@ -85,6 +94,7 @@ export class GroupCoordinator {
   #closeGroups(): void {
     for (const { classic } of this.#groups.values()) classic.close(KafkaError.NOT_COORDINATOR)
     this.#groups.clear()
+    this.lone.expire(Number.POSITIVE_INFINITY)
   }
 
   /** Of the ids that members get in this term. */
@@ -96,7 +106,7 @@ export class GroupCoordinator {
   empty(name: string): CoordinatedGroup {
     return new CoordinatedGroup(name, {
       gatherMs: this.#gatherMs,
-      newMemberId: clientId => `${clientId}-${randomUUID()}${this.#idEnd}`,
+      newMemberId: start => `${start.slice(0, GROUP_LIMITS.clientIdCharactersMax)}-${randomUUID()}${this.#idEnd}`,
       isOwnId: memberId => memberId.endsWith(this.#idEnd),
       nextGeneration: () => ++this.#generation,
       firstGeneration: this.#firstGeneration,
@@ -107,7 +117,10 @@ export class GroupCoordinator {
     if (this.term === 0) return
     const nowMs = performance.now()
     const checksRevoked = this.#revokedCheckMs <= nowMs
-    if (checksRevoked) this.#revokedCheckMs = nowMs + REVOKED_CHECK_MS
+    if (checksRevoked) {
+      this.#revokedCheckMs = nowMs + REVOKED_CHECK_MS
+      this.lone.expire(nowMs)
+    }
     for (const [name, group] of this.#groups) {
       const { classic } = group
       if (checksRevoked) group.expelRevoked(nowMs)

@@ -19,6 +19,7 @@ export function kafkaNode(
   const { topics, directory, log } = context
   const isAlone = directory.nodes.length === 1
   const coordinator = new GroupCoordinator(topics, isAlone ? 0 : GATHER_MS)
+  topics.consumers.kafkaMembers = (topic, group) => coordinator.consumersOf(topic, group)
   context.stopping.addEventListener('abort', () => coordinator.close(), { once: true })
   let loggedMs = Number.NEGATIVE_INFINITY
   return {

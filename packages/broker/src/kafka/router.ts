@@ -21,6 +21,7 @@ import { listOffsets } from './handlers/list-offsets.ts'
 import { heartbeat, joinGroup, leaveGroup, syncGroup } from './handlers/members.ts'
 import { metadata } from './handlers/metadata.ts'
 import { offsetCommit } from './handlers/offset-commit.ts'
+import { offsetDelete } from './handlers/offset-delete.ts'
 import { offsetFetch } from './handlers/offset-fetch.ts'
 import { produce } from './handlers/produce.ts'
 import { createPartitions, createTopics, deleteRecords, deleteTopics } from './handlers/topics.ts'
@@ -53,6 +54,7 @@ const HANDLERS: { readonly [K in keyof Answered]: HandlerOf<Answered[K]> } = {
   deleteGroups,
   offsetCommit,
   offsetFetch,
+  offsetDelete,
 }
 
 type AnyHandler = (call: KafkaCall, request: object) => Promise<object | undefined> | object

@@ -44,7 +44,7 @@ const METRICS: readonly LabelledMetric<GroupTotals>[] = [
   {
     name: 'millrace_group_members',
     type: 'gauge',
-    help: 'Members of a consumer group that are connected to this node.',
+    help: 'Members of a consumer group that are connected to this node, and Kafka consumers whose group it coordinates.',
     read: ({ members }) => members.size,
   },
 ]
@@ -52,7 +52,7 @@ const METRICS: readonly LabelledMetric<GroupTotals>[] = [
 export class GroupMetrics {
   readonly #totals: GroupTotalsReader
 
-  constructor(topics: Pick<Topics, 'consumers' | 'partition'>) {
+  constructor(topics: Pick<Topics, 'consumers' | 'list' | 'partition'>) {
     this.#totals = new GroupTotalsReader(topics)
   }
 

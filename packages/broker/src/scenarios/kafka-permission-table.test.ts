@@ -128,6 +128,7 @@ const REQUESTS: { readonly [K in RequestName]: readonly Variant<DraftOf<(typeof 
     { request: ({ name, groupId }) => positions(groupId, [{ name, partitionIndexes: [0] }]) },
     { label: 'of all topics', since: 2, request: ({ groupId }) => positions(groupId, null), lists: ({ name }) => name },
   ],
+  offsetDelete: [{ request: ({ name, groupId }) => ({ groupId, topics: committed(name) }) }],
   describeGroups: [{ request: ({ groupId }) => ({ groups: [groupId] }), lists: ({ memberId }) => memberId }],
   listGroups: [{ request: () => ({}), lists: ({ groupId }) => groupId }],
   deleteGroups: [{ request: ({ groupId }) => ({ groupsNames: [groupId] }) }],
@@ -183,7 +184,12 @@ const REFUSED: readonly number[] = [
 ]
 const NOT_FOUND: readonly number[] = [KafkaError.UNKNOWN_TOPIC_ID, KafkaError.GROUP_ID_NOT_FOUND]
 /** What a caller with the permission hears, since the topic exists and the group has a member. */
-const ALLOWED: readonly number[] = [KafkaError.NONE, KafkaError.TOPIC_ALREADY_EXISTS, KafkaError.NON_EMPTY_GROUP]
+const ALLOWED: readonly number[] = [
+  KafkaError.NONE,
+  KafkaError.TOPIC_ALREADY_EXISTS,
+  KafkaError.NON_EMPTY_GROUP,
+  KafkaError.GROUP_SUBSCRIBED_TO_TOPIC,
+]
 
 async function measure(row: (typeof ROWS)[number], client: ProtocolClient, subject: Subject): Promise<string> {
   const text = JSON.stringify(await client.ask(row.api, row.request(subject), row.versions.at(-1)))

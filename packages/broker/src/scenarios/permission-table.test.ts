@@ -289,6 +289,7 @@ const KAFKA_REQUESTS: {
     { groupId: GROUP, topics: [{ name: TOPIC, partitions: [{ partitionIndex: 0, committedOffset: 0 }] }] },
   ],
   offsetFetch: [CONSUME, { groups: [{ groupId: GROUP, topics: [{ name: TOPIC, partitionIndexes: [0] }] }] }],
+  offsetDelete: [MANAGE, { groupId: GROUP, topics: [{ name: TOPIC, partitions: [{ partitionIndex: 0 }] }] }],
   describeGroups: [Permission.KNOW_TOPIC, { groups: [GROUP] }],
   listGroups: [Permission.KNOWN, {}],
   deleteGroups: [MANAGE, { groupsNames: [GROUP] }],

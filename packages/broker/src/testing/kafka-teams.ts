@@ -3,7 +3,7 @@ import { connect, type Socket } from 'node:net'
 import { type Client, createClient } from '@connectrpc/connect'
 import { createConnectTransport } from '@connectrpc/connect-node'
 import { hashToken, newToken } from '@millrace/credentials'
-import { APIS, type DraftOf, KafkaError } from '@millrace/kafka'
+import { APIS, type DraftOf, encodeBatch, KafkaError } from '@millrace/kafka'
 import { ProtocolClient } from '@millrace/kafka/testing'
 import { AccessService, GroupService, Permission, TopicService } from '@millrace/proto'
 import { type Broker, type StartBrokerOptions, startBroker } from '../node/start-broker.ts'
@@ -65,8 +65,13 @@ export class KafkaTeams {
     return client
   }
 
+  /** Ends the connections of all clients. */
+  disconnect(): void {
+    for (const socket of this.#sockets.splice(0)) socket.destroy()
+  }
+
   async close(): Promise<void> {
-    for (const socket of this.#sockets) socket.destroy()
+    this.disconnect()
     await this.broker.close()
   }
 }
@@ -122,9 +127,29 @@ export async function joinAlone(
 }
 
 /** Commits the start of the first partition. @returns the error */
-export async function commit(client: ProtocolClient, who: Partial<Member>, name: string): Promise<number> {
+export function commit(client: ProtocolClient, who: Partial<Member>, name: string): Promise<number> {
+  return commitAt(client, who, name, 0, 0)
+}
+
+/** @returns the error */
+export async function commitAt(
+  client: ProtocolClient,
+  who: Partial<Member>,
+  name: string,
+  partitionIndex: number,
+  committedOffset: number,
+): Promise<number> {
   const { generationId: generationIdOrMemberEpoch = -1, ...member } = who
-  const topics = [{ name, partitions: [{ partitionIndex: 0, committedOffset: 0 }] }]
+  const topics = [{ name, partitions: [{ partitionIndex, committedOffset }] }]
   const answer = await client.ask(APIS.offsetCommit, { ...member, generationIdOrMemberEpoch, topics })
   return answer.topics[0]!.partitions[0]!.errorCode
+}
+
+export async function appendRecords(client: ProtocolClient, name: string, index: number, count: number): Promise<void> {
+  const records = encodeBatch(0, Array(count).fill({ timestamp: 5, key: null, value: Buffer.of(1), headers: [] }))
+  await client.ask(APIS.produce, {
+    acks: -1,
+    timeoutMs: 9_000,
+    topicData: [{ name, partitionData: [{ index, records }] }],
+  })
 }

@@ -34,6 +34,7 @@ test('a group shows its members once, and parked, waiting and held records apart
   const group: GroupDescription = {
     ...{ topic: 'jobs', group: 'g', order: 'key', paused: false },
     ...{ attemptsMax: 10, backoffMinMs: 1_000, backoffMaxMs: 300_000, deathsMax: 3, ratePerSecond: 0.5 },
+    kafkaMembers: [],
     partitions: [
       partition(0, {
         members: [{ ...MEMBER, handedOut: 0, overdueHandlers: 2 }],
@@ -63,4 +64,17 @@ partition 1 offset 4: 2 attempts, again at 1970-01-01T02:46:40.000Z: down (5s ag
 With members for longest:
 partition 1 offset 5: web-1:42\\u{1b}[2J has it for 2h
 `)
+})
+
+test('Kafka consumers are shown with their partitions, also one that has none', () => {
+  const out = new PassThrough()
+  const reader = { ...MEMBER, name: 'reader', handedOut: 0, heldSince: undefined }
+  const group: GroupDescription = {
+    ...{ topic: 'jobs', group: 'g', order: 'key', paused: false },
+    ...{ attemptsMax: 10, backoffMinMs: 1_000, backoffMaxMs: 300_000, deathsMax: 3, ratePerSecond: 0 },
+    kafkaMembers: [reader, { ...reader, member: 8, name: 'spare' }],
+    partitions: [0, 1].map(number => partition(number, { members: [reader] })),
+  }
+  printGroup(streamTerminal(out as unknown as NodeJS.WriteStream, out), group, NOW)
+  expect(String(out.read())).toMatch(/\nreader .* Kafka, partitions 0 1\nspare .* Kafka, no partition\n/)
 })

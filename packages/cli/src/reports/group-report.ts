@@ -71,7 +71,7 @@ export function printGroup(terminal: Terminal, group: GroupDescription, nowMs: n
   })
   for (const line of tableLines(columns, rows)) terminal.print(line)
   for (const partition of group.partitions) printProblems(terminal, partition)
-  printMembers(terminal, group.partitions, nowMs)
+  printMembers(terminal, group, nowMs)
   for (const state of ['parked', 'waiting', 'handedOut'] as const) printState(terminal, group, state, nowMs)
 }
 
@@ -88,8 +88,9 @@ function printProblems(terminal: Terminal, { partition, stoppedAt, full, haltRea
 }
 
 /** Who works, in all partitions together. */
-function printMembers(terminal: Terminal, partitions: readonly GroupPartition[], nowMs: number): void {
-  const byId = new Map<number, GroupMember>()
+function printMembers(terminal: Terminal, { partitions, kafkaMembers }: GroupDescription, nowMs: number): void {
+  const byId = new Map(kafkaMembers.map(member => [member.member, member]))
+  const ofKafka = new Set(byId.keys())
   for (const member of partitions.flatMap(({ members }) => members)) {
     const known = byId.get(member.member)
     const [named, other] = known === undefined || known.name === '' ? [member, known] : [known, member]
@@ -108,15 +109,22 @@ function printMembers(terminal: Terminal, partitions: readonly GroupPartition[],
   const rows = [...byId.values()].map(member => [
     nameOf(member),
     printable([member.identity, member.address].filter(text => text !== '').join(' at ')),
-    formatCount(member.handedOut),
+    ofKafka.has(member.member) ? '' : formatCount(member.handedOut),
     member.heldSince === undefined ? '' : age(nowMs - member.heldSince),
     [
+      ...(ofKafka.has(member.member) ? [kafkaText(member, partitions)] : []),
       ...(member.connected ? [] : ['not connected']),
       ...(member.overdueHandlers === 0 ? [] : [terminal.paint('yellow', overdueText(member.overdueHandlers))]),
     ].join(', '),
   ])
   terminal.print('')
   for (const line of tableLines(columns, rows)) terminal.print(line)
+}
+
+function kafkaText({ member }: GroupMember, partitions: readonly GroupPartition[]): string {
+  const own = partitions.filter(({ members }) => members.some(each => each.member === member))
+  if (own.length === 0) return 'Kafka, no partition'
+  return `Kafka, ${own.length === 1 ? 'partition' : 'partitions'} ${own.map(({ partition }) => partition).join(' ')}`
 }
 
 function overdueText(handlers: number): string {

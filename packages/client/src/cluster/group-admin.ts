@@ -79,6 +79,8 @@ export interface GroupPartition {
 
 export interface GroupDescription extends ConsumerGroup {
   readonly partitions: readonly GroupPartition[]
+  /** Kafka consumers of the topic, also those without a partition. Each is among the `members` of its partitions, too. */
+  readonly kafkaMembers: readonly GroupMember[]
 }
 
 export interface SeekOptions extends CallOptions {
@@ -157,7 +159,11 @@ export class GroupAdmin {
     checkOptions('groups.describe()', options, SIGNAL)
     const request = { topic, group }
     const answer = await this.#directory.call(({ groups }, call) => groups.describeGroup(request, call), options.signal)
-    return { ...described(present(answer.group)), partitions: answer.partitions.map(partitionOf) }
+    return {
+      ...described(present(answer.group)),
+      partitions: answer.partitions.map(partitionOf),
+      kafkaMembers: answer.kafkaMembers.map(groupMember),
+    }
   }
 
   /**

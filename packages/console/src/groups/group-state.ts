@@ -43,10 +43,10 @@ export function numbersOfRow(row: GroupRow): GroupNumbers {
   }
 }
 
-export function numbersOf({ group, partitions }: Described): GroupNumbers {
+export function numbersOf({ group, partitions, kafkaMembers }: Described): GroupNumbers {
   const sum = (read: (partition: Described['partitions'][number]) => number): number =>
     partitions.reduce((total, partition) => total + read(partition), 0)
-  const members = partitions.flatMap(partition => partition.members)
+  const members = [...partitions.flatMap(partition => partition.members), ...kafkaMembers]
   const unsettled = sum(({ unsettled: records }) => Number(records))
   const handedOut = sum(partition => partition.handedOut)
   const [waiting, parked] = [sum(partition => partition.waiting), sum(partition => partition.parked)]

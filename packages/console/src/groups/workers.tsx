@@ -31,6 +31,8 @@ interface Worker {
   readonly address: string
   readonly identity: string
   readonly isConnected: boolean
+  /** Those of a Kafka consumer, which has no single records; undefined for others. */
+  readonly partitions: readonly number[] | undefined
   readonly handedOut: number
   readonly done: number
   readonly heldSince: number | undefined
@@ -67,9 +69,10 @@ export function Workers({ name, described, atMs, missing }: WorkersProps): VNode
                     {visible(each.name) || each.id}
                   </button>
                   {!each.isConnected && <span class="warn"> gone</span>}
+                  {each.partitions !== undefined && <span class="soft"> Kafka</span>}
                 </td>
-                <td class="n">{count(each.handedOut)}</td>
-                <td class="n">{rate(rates[each.id])}</td>
+                <td class="n">{each.partitions === undefined ? count(each.handedOut) : '–'}</td>
+                <td class="n">{each.partitions === undefined ? rate(rates[each.id]) : '–'}</td>
                 <td class={isLong(each) ? 'n warn' : 'n'}>
                   {each.heldSince === undefined ? '–' : duration(nowMs() - each.heldSince)}
                 </td>
@@ -97,9 +100,10 @@ function isLong({ heldSince }: Worker): boolean {
 }
 
 /** A worker takes part in several partitions. Those come first that have had a record for longest. */
-function workersOf({ partitions }: Described): Worker[] {
+function workersOf({ partitions, kafkaMembers }: Described): Worker[] {
+  const ofKafka = new Map(kafkaMembers.map(member => [member.member, member.partitions]))
   const members = Map.groupBy(
-    partitions.flatMap(partition => partition.members),
+    [...partitions.flatMap(partition => partition.members), ...kafkaMembers],
     ({ member }) => member,
   )
   return [...members]
@@ -115,6 +119,7 @@ function workersOf({ partitions }: Described): Worker[] {
         address: info?.address ?? '',
         identity: info?.identity ?? '',
         isConnected: parts.some(({ connected }) => connected),
+        partitions: ofKafka.get(id),
         handedOut: parts.reduce((sum, { handedOut }) => sum + handedOut, 0),
         done: parts.reduce((sum, { done }) => sum + Number(done), 0),
         heldSince: times(({ heldSince }) => heldSince),
@@ -143,6 +148,12 @@ connect('${location.origin}')
       <pre>{code}</pre>
     </div>
   )
+}
+
+function withoutRecords({ partitions }: Worker): string {
+  if (partitions === undefined) return 'It has no records now.'
+  if (partitions.length === 0) return 'This Kafka consumer has no partition of the topic now.'
+  return `This Kafka consumer reads ${partitions.length === 1 ? 'partition' : 'partitions'} ${partitions.join(', ')}.`
 }
 
 interface WorkerDialogProps {
@@ -178,7 +189,7 @@ function WorkerDialog({ name: { topic, group }, worker, missing, onClose }: Work
           .join(', ')}
       </p>
       <Freshness {...polled} />
-      {polled.data !== undefined && records.length === 0 && <p class="empty">It has no records now.</p>}
+      {polled.data !== undefined && records.length === 0 && <p class="empty">{withoutRecords(worker)}</p>}
       {records.length > 0 && (
         <>
           <p>

@@ -80,4 +80,20 @@ const offsetFetch = api({
   },
 })
 
-export const OFFSETS = { offsetCommit, offsetFetch } as const
+const offsetDelete = api({
+  key: 47,
+  name: 'OffsetDelete',
+  versions: [0, 0],
+  flexibleSince: Number.POSITIVE_INFINITY,
+  request: {
+    groupId: text(),
+    topics: list(group({ name: text(), partitions: list(group({ partitionIndex: int32() })) })),
+  },
+  answer: {
+    errorCode: errorCode(),
+    throttleTimeMs: int32(),
+    topics: list(group({ name: text(), partitions: list(group({ partitionIndex: int32(), errorCode: errorCode() })) })),
+  },
+})
+
+export const OFFSETS = { offsetCommit, offsetFetch, offsetDelete } as const

@@ -123,6 +123,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     hand_outs: 2,
     cancelled: 6,
     commit: 7,
+    is_unused: 9,
   },
   'millrace.v1alpha1.ConsumerGroupCheckpoint': {
     epoch: 2,
@@ -135,6 +136,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     is_interrupted: 2,
     commit: 7,
     has_moved_on: 7,
+    is_unused: 9,
   },
   'millrace.v1alpha1.ConsumerGroupSettings': {
     attempts_max: 2,

@@ -29,6 +29,7 @@ const USER_NAMES: Readonly<Record<string, string>> = {
   'CatalogueCommand.update_node': 'changes of nodes',
   'ConsumerGroupChange.cancelled': 'cancelling records of a group',
   'ConsumerGroupChange.commit': 'Kafka clients',
+  'ConsumerGroupChange.is_unused': 'deletions of offsets',
   'ConsumerGroupSettings.deaths_max': 'consumer groups with deathsMax',
   'ConsumerGroupSettings.rate_per_second': 'consumer groups with ratePerSecond',
   'Identity.expire_time': 'identities with an end',

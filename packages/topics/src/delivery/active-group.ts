@@ -68,6 +68,10 @@ export class ActiveGroup {
     return this.#underWay.length
   }
 
+  get hasMembers(): boolean {
+    return this.#channels.size > 0
+  }
+
   /** Whether somebody waits for a change that was not proposed yet. */
   get isAwaited(): boolean {
     return this.#waiters.length > 0

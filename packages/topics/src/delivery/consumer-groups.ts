@@ -2,6 +2,7 @@
  * The consumer groups of the topics on this node: what the catalogue says of them, and the hosts that run them in the
  * partitions that this node leads.
  */
+import { ConsumerGroupChangeSchema } from '@millrace/proto'
 import type { Clock, NodeEvent } from '@millrace/raft-node'
 import { MillraceError } from '@millrace/record'
 import type { CatalogueMachine } from '../catalogue/catalogue-machine.ts'
@@ -18,6 +19,7 @@ import type { Partition } from '../partition/partition.ts'
 import { PartitionReplica } from '../partition/partition-replica.ts'
 import { ConsumerHost } from './consumer-host.ts'
 import { firstOffset } from './first-offset.ts'
+import type { KafkaMembers } from './kafka-members.ts'
 
 export type NewConsumerGroup = Omit<ConsumerGroupInfo, 'id'>
 
@@ -61,6 +63,8 @@ export interface ConsumerGroupsOptions {
 export class ConsumerGroups {
   /** Asks the leader of another partition; undefined: nobody can, and keys that move do not wait. */
   openKeys: ((group: ConsumerGroupInfo, question: KeyQuestion) => Promise<KeyAnswer>) | undefined
+  /** Undefined: this node has no port for Kafka clients. */
+  kafkaMembers: KafkaMembers | undefined
   readonly #options: ConsumerGroupsOptions
   readonly #hosts = new WeakMap<Partition, ConsumerHost>()
   readonly #done = new Map<number, number>()
@@ -232,6 +236,11 @@ export class ConsumerGroups {
   /** @throws MillraceError UNSUPPORTED while a node could not read what Kafka's clients append and commit */
   assertKafka(): void {
     this.#options.proposals.level.assert(KAFKA_FORMS)
+  }
+
+  /** @throws MillraceError UNSUPPORTED while a node would take the deletion of a position for a commit */
+  assertDeletablePositions(): void {
+    this.#options.proposals.level.assert(ConsumerGroupChangeSchema.field.isUnused)
   }
 
   #placesOf(topic: string): KeyPlaces | undefined {

@@ -140,6 +140,22 @@ test('a change of a group without members is answered, although keys of a backlo
   expect(host.state(GROUP.id)?.cursor).toBe(0)
 })
 
+test('a position is deleted only without members, after the commits before it, and the group can begin again', async () => {
+  const commit = (offset: number) => host.commit(GROUP, { offset, metadata: '', term: 1, generation: 1 })
+  append('a', 'b')
+  const member = new Member(1, 0)
+  host.join(GROUP, member, 0, [])
+  await settle()
+  expect(await host.deletePosition(GROUP)).toBe(false)
+  host.leave(GROUP.id, member, true)
+  const both = Promise.all([commit(2), host.deletePosition(GROUP)])
+  await settle()
+  expect([await both, host.position(GROUP.id)]).toEqual([[true, true], undefined])
+  const again = commit(1)
+  await settle()
+  expect([await again, host.position(GROUP.id)?.offset]).toEqual([true, 1])
+})
+
 test('after an entry that contradicts the groups, calls have an answer and members begin again', async () => {
   append('a', 'b')
   await settle()

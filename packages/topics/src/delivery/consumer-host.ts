@@ -21,7 +21,7 @@ import { notLeading } from '../base/proposal-errors.ts'
 import type { GroupLeader, TakeBack, TakenResult } from '../consumers/leader/group-leader.ts'
 import type { KeyAnswer, KeyQuestion } from '../consumers/leader/moved-keys.ts'
 import type { Settlement } from '../consumers/leader/settlements.ts'
-import type { GroupCommit, Release } from '../consumers/state/consumer-change.ts'
+import type { CommittedPosition, GroupCommit, Release } from '../consumers/state/consumer-change.ts'
 import type { ConsumerGroupInfo } from '../consumers/state/consumer-group-info.ts'
 import type { ConsumerGroupState } from '../consumers/state/consumer-group-state.ts'
 import type { PartitionReplica } from '../partition/partition-replica.ts'
@@ -184,6 +184,24 @@ export class ConsumerHost {
     const commit = { position, isCounted: false }
     await this.#change(info, leader => leader.commit(commit))
     return commit.isCounted
+  }
+
+  /** Where a member of a Kafka group goes on; undefined: the group has no position here. */
+  position(id: number): CommittedPosition | undefined {
+    return this.#replica.machine.consumers.positionOf(id)
+  }
+
+  /**
+   * Forgets where a group is, as if it had never read this partition.
+   *
+   * @returns false: members take part, so it stays
+   * @throws MillraceError as {@link committed}
+   */
+  async deletePosition(info: ConsumerGroupInfo): Promise<boolean> {
+    const hasRecords = (this.state(info.id)?.handedOut ?? 0) > 0
+    if (hasRecords || this.#groups.get(info.id)?.hasMembers === true) return false
+    await this.#change(info, leader => leader.close())
+    return true
   }
 
   /** @throws MillraceError as {@link committed} */

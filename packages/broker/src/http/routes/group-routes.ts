@@ -13,7 +13,7 @@ import { wirePosition } from '../../read/remote-read.ts'
 import type { StartPosition as Position } from '../../read/start-position.ts'
 import { renderRecord } from '../../text/record-line.ts'
 import { parseTime } from '../../text/time.ts'
-import { foundJson, groupJson, openRecordsJson, partitionJson, STATES } from '../group-json.ts'
+import { foundJson, groupJson, kafkaMemberJson, openRecordsJson, partitionJson, STATES } from '../group-json.ts'
 import { sendJson, sendJsonText } from '../http-error.ts'
 import { membersOf, numberOf, readObject } from '../json-body.ts'
 import { numberParameter, parseQuery } from '../query.ts'
@@ -132,7 +132,11 @@ export async function createGroupRoute(route: RouteCall): Promise<void> {
 export async function describeGroupRoute({ call, topic, query, response, group }: RouteCall): Promise<void> {
   parseQuery(query, [])
   const described = await call(groups.describeGroup, { topic, group })
-  sendJson(response, 200, { ...groupJson(described.group!), partitions: described.partitions.map(partitionJson) })
+  sendJson(response, 200, {
+    ...groupJson(described.group!),
+    partitions: described.partitions.map(partitionJson),
+    kafkaMembers: described.kafkaMembers.map(kafkaMemberJson),
+  })
 }
 
 /** The records that members have, that wait for another attempt, or that are parked, in pages. */

@@ -4,6 +4,7 @@
  * Invariant: every caller with a member may consume all topics that the members have named. The leader sees all of them.
  */
 import {
+  assignedPartitions,
   ClassicGroup,
   type ClassicGroupOptions,
   type JoinAnswer,
@@ -14,15 +15,21 @@ import {
 } from '@millrace/kafka'
 import { Permission } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
+import type { KafkaMember } from '@millrace/topics'
 import type { Hold } from '../../access/allowance.ts'
 import type { CallRights } from '../../access/call-rights.ts'
 import { ANY } from '../../access/permissions.ts'
 import { KafkaRefusal } from '../kafka-error.ts'
 import { type Claim, checkLimit } from './claims.ts'
 import { GROUP_LIMITS } from './group-limits.ts'
+import { type ShownMember, shownMember } from './shown-member.ts'
 
 interface KeptClaim extends Claim {
   readonly hold: Hold
+}
+
+interface KeptJoin extends KeptClaim {
+  readonly shown: ShownMember
 }
 
 /** A caller that has members. */
@@ -36,7 +43,7 @@ export class CoordinatedGroup {
   /** Joins and syncs must go through the methods of this class. */
   readonly classic: ClassicGroup
   /** By the id of a member, or one that is promised. */
-  readonly #joins = new Map<string, KeptClaim>()
+  readonly #joins = new Map<string, KeptJoin>()
   #assignments: KeptClaim | undefined
   /** How many claims name each topic. */
   readonly #topics = new Map<string, number>()
@@ -61,6 +68,15 @@ export class CoordinatedGroup {
     return [...this.#owners.values()].some(({ access }) => access.may(Permission.CONSUME, topic, this.name))
   }
 
+  /** Those that subscribe to the topic. One that names no topic may read any that it may consume. */
+  membersReading(topic: string): readonly KafkaMember[] {
+    return this.classic.members.flatMap(({ id, assignment }) => {
+      const { access, topics, shown } = this.#joins.get(id)!
+      const reads = topics.size === 0 ? access.may(Permission.CONSUME, topic, this.name) : topics.has(topic)
+      return reads ? [{ ...shown, partitions: () => assignedPartitions(assignment, topic) }] : []
+    })
+  }
+
   /**
    * The caller must be allowed to use the group.
    *
@@ -75,7 +91,7 @@ export class CoordinatedGroup {
     const protocols = request.protocols.map(({ name, metadata }) => ({ name, metadata: new Uint8Array(metadata) }))
     const id = this.classic.join({ ...request, protocols }, nowMs, answer)
     if (id === undefined) this.#release(kept)
-    else this.#addMember(id, kept)
+    else this.#addMember(id, request.instanceId ?? request.clientId, kept)
   }
 
   /** As {@link join}. */
@@ -129,9 +145,10 @@ export class CoordinatedGroup {
     if (ids.length > 0) this.classic.expel(ids, nowMs)
   }
 
-  #addMember(id: string, kept: KeptClaim): void {
+  #addMember(id: string, name: string, kept: KeptClaim): void {
+    const shown = this.#joins.get(id)?.shown ?? shownMember(name, kept.access)
     this.#dropJoin(id)
-    this.#joins.set(id, kept)
+    this.#joins.set(id, { ...kept, shown })
     const key = keyOf(kept.access)
     const ids = this.#owners.get(key)?.ids ?? new Set<string>()
     this.#owners.set(key, { access: kept.access, ids: ids.add(id) })

@@ -70,7 +70,8 @@ test("groups that do not fit into their caller's share have to be asked for agai
   const groups = ['h', 'i', 'j']
   for (const group of groups) {
     const client = await teams.team(group, 'consume:orders')
-    await join(client, group, 1.5 * MIB)
+    const { memberId, generationId } = await join(client, group, 1.5 * MIB)
+    await client.ask(APIS.syncGroup, { groupId: group, memberId, generationId })
   }
   const answer = await admin.ask(APIS.describeGroups, { groups })
   expect(answer.groups.map(({ errorCode }) => errorCode)).toEqual([NONE, NONE, KafkaError.COORDINATOR_LOAD_IN_PROGRESS])
@@ -96,7 +97,8 @@ test('positions of more partitions than one piece has are all answered', async (
     { groupId: 'many', topics: [{ name: 'orders', partitionIndexes }] },
     7,
   )
-  expect([kept.topics, found.topics]).toMatchObject([[{ partitions: expected }], [{ partitions: expected }]])
+  const positions = partitionIndexes.map(at => ({ errorCode: NONE, committedOffset: at === 0 ? 0 : -1 }))
+  expect([kept.topics, found.topics]).toMatchObject([[{ partitions: expected }], [{ partitions: positions }]])
 })
 
 test('a setting with the longest name is refused like other unknown ones', async () => {

@@ -18,15 +18,19 @@ import type { CoordinatedGroup } from './coordinated-group.ts'
 /** Only a permission for all topics includes this name. */
 const ALL_TOPICS = '*'
 
-/** Why a member's request is refused, whatever groups there are. */
-export function refusalOf({ access, node }: KafkaCall, group: string): KafkaError | undefined {
+/** Why a request about a group is refused, whatever groups there are. */
+export function refusalOf(
+  { access, node }: KafkaCall,
+  group: string,
+  need: Permission = Permission.CONSUME,
+): KafkaError | undefined {
   try {
     validateGroupName(group)
   } catch {
     return KafkaError.INVALID_GROUP_ID
   }
   try {
-    access.require(Permission.CONSUME, ANY, group)
+    access.require(need, ANY, group)
   } catch (error) {
     return coordinatorError(error, 'group')
   }
@@ -37,6 +41,11 @@ export function refusalOf({ access, node }: KafkaCall, group: string): KafkaErro
 export function storedTopics({ node }: KafkaCall, group: string): readonly TopicInfo[] {
   const { topics } = node.context
   return topics.list().filter(({ id }) => topics.consumers.find(id, group) !== undefined)
+}
+
+/** Whether the group has positions in a topic for which the caller may know it. */
+export function isStored(call: KafkaCall, group: string): boolean {
+  return storedTopics(call, group).some(({ name }) => call.access.may(Permission.KNOW_TOPIC, name, group))
 }
 
 /** The name of the one in which it was made first. */

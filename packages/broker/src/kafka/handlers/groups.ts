@@ -2,7 +2,7 @@
 import { type APIS, type ClassicGroup, CONSUMER_PROTOCOL, KafkaError } from '@millrace/kafka'
 import { GroupService, Permission } from '@millrace/proto'
 import { ANY } from '../../access/permissions.ts'
-import { closedTopic, requireGroup, storedTopics, visibleGroup } from '../groups/group-rights.ts'
+import { closedTopic, isStored, requireGroup, storedTopics, visibleGroup } from '../groups/group-rights.ts'
 import { GrowingAnswer } from '../groups/growing-answer.ts'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { coordinatorError, errorAnswer } from '../kafka-error.ts'
@@ -11,11 +11,6 @@ import { mapInPieces } from './in-pieces.ts'
 const { KNOW_TOPIC, MANAGE } = Permission
 /** Groups without members are of no other kind here. */
 const STORED = { groupState: 'Empty', protocolType: CONSUMER_PROTOCOL } as const
-
-/** Whether the group has positions in a topic for which the caller may know it. */
-function isStored(call: KafkaCall, group: string): boolean {
-  return storedTopics(call, group).some(({ name }) => call.access.may(KNOW_TOPIC, name, group))
-}
 
 export const describeGroups: HandlerOf<typeof APIS.describeGroups> = async (call, { groups }) => {
   const size = new GrowingAnswer(call)
@@ -36,24 +31,25 @@ export const describeGroups: HandlerOf<typeof APIS.describeGroups> = async (call
   return { groups: await mapInPieces(call, [...new Set(groups)], 1, describe) }
 }
 
+/** As in Kafka, only a stable group says what its members read: until then that is of the generation before. */
 function described({ state, protocolType, protocol, members }: ClassicGroup) {
+  const isStable = state === 'Stable'
   return {
     errorCode: KafkaError.NONE,
     groupState: state,
     protocolType,
-    protocolData: protocol,
+    protocolData: isStable ? protocol : '',
     members: members.map(member => ({
       memberId: member.id,
       groupInstanceId: member.request.instanceId,
       clientId: member.request.clientId,
       clientHost: `/${member.request.address}`,
-      memberMetadata: member.metadataFor(protocol),
-      memberAssignment: member.assignment,
+      ...(isStable && { memberMetadata: member.metadataFor(protocol), memberAssignment: member.assignment }),
     })),
   }
 }
 
-function sizeOf(member: Readonly<Record<string, string | Uint8Array | null>>): number {
+function sizeOf(member: Readonly<Record<string, string | Uint8Array | null | undefined>>): number {
   return Object.values(member).reduce((sum, field) => sum + (field?.length ?? 0), 0)
 }
 
@@ -63,6 +59,9 @@ export const listGroups: HandlerOf<typeof APIS.listGroups> = async (call, { stat
   const { access, node } = call
   const { coordinator, context } = node
   const [states, types] = [filterOf(statesFilter), filterOf(typesFilter)]
+  // Tools ask every node, and would take the silence of all of them for a cluster without groups.
+  if (coordinator.term === 0 && [0, context.nodeId].includes(context.topics.catalogue.leaderNode))
+    return { errorCode: KafkaError.COORDINATOR_LOAD_IN_PROGRESS }
   if (coordinator.term === 0 || !types(CLASSIC)) return { errorCode: KafkaError.NONE, groups: [] }
   const found = new Map<string, { readonly groupState: string; readonly protocolType: string }>()
   const topics = new Map(context.topics.list().map(({ id, name }) => [id, name]))
@@ -80,9 +79,9 @@ export const listGroups: HandlerOf<typeof APIS.listGroups> = async (call, { stat
   return { errorCode: KafkaError.NONE, groups }
 }
 
-/** As in Kafka, capitals do not count, and an empty filter lets everything pass. */
+/** As in Kafka, capitals and spaces around a word do not count, and an empty filter lets everything pass. */
 function filterOf(words: readonly string[]): (word: string) => boolean {
-  const wanted = new Set(words.map(word => word.toLowerCase()))
+  const wanted = new Set(words.map(word => word.trim().toLowerCase()))
   return word => wanted.size === 0 || wanted.has(word.toLowerCase())
 }
 

@@ -59,6 +59,10 @@ async function keep(call: KafkaCall, request: CommitRequest): Promise<ByPlace<Ka
       for (const position of await keepPositions(context, commit, piece, deadline))
         codes.set(position.topic, position.partition, codeOf(position))
     })
+    if (own < 0 && coordinator.term === term) {
+      const kept = positions.filter(({ topic, partition }) => codes.get(topic, partition) === KafkaError.NONE)
+      coordinator.lone.noteCommit(call, group, kept, performance.now())
+    }
     return codes
   } finally {
     turn.end()
@@ -108,9 +112,14 @@ async function positionsIn(
       const isTooLarge = Buffer.byteLength(metadata) > METADATA_BYTES_MAX
       const refusal = refusals[at] ?? (isTooLarge ? KafkaError.OFFSET_METADATA_TOO_LARGE : undefined)
       if (refusal !== undefined) codes.set(topic, partition, refusal)
-      else positions.set(topic, partition, { topic, partition, offset: BigInt(committedOffset), metadata })
+      else positions.set(topic, partition, { topic, partition, offset: storable(committedOffset), metadata })
     }
   return positions.values()
+}
+
+/** Numbers are not exact above 2^53, and the largest offset would be rounded to one that does not fit. */
+function storable(offset: number): bigint {
+  return BigInt(Math.min(offset, Number.MAX_SAFE_INTEGER))
 }
 
 function codeOf(position: GroupPosition): KafkaError {

@@ -1,19 +1,20 @@
 /** Says how far groups are. The positions in each topic need the permission for that topic, as for the SDK. */
 import { type APIS, KafkaError } from '@millrace/kafka'
 import { type GroupPosition, Permission } from '@millrace/proto'
+import { MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import { findTopic } from '../../catalogue/topic-lookup.ts'
-import { askPositions, positionError } from '../../consumers/committed-offsets.ts'
+import { askPositions } from '../../consumers/committed-offsets.ts'
 import { refusalOf, storedTopics } from '../groups/group-rights.ts'
 import { GrowingAnswer } from '../groups/growing-answer.ts'
-import { POSITIONS_LIMIT_MS, piecesOf } from '../groups/positions.ts'
+import { isAbsent, lookupError, POSITIONS_LIMIT_MS, piecesOf } from '../groups/positions.ts'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { coordinatorError } from '../kafka-error.ts'
 import { mapInPieces } from './in-pieces.ts'
 
 /** Since when one request may ask for several groups. */
 const GROUPS_VERSION = 8
-/** Of a group that has not begun to read a partition: the client decides where it begins. */
+/** Of a group that has no position in a partition: the client decides where it begins. */
 const NO_OFFSET = -1
 /** In memory, without its metadata. */
 const POSITION_BYTES = 64
@@ -29,6 +30,8 @@ interface PositionAnswer {
   readonly committedOffset: number
   readonly metadata: string
   readonly errorCode: KafkaError
+  /** Not sent. The offset does not tell, since −1 can be committed. */
+  readonly isStored?: boolean
 }
 
 /** One group of a request. */
@@ -59,15 +62,16 @@ async function positionsOf(call: KafkaCall, group: string, topics: readonly Aske
   const deadline = performance.now() + POSITIONS_LIMIT_MS
   const found = await mapInPieces(call, asked, TOPICS_AT_A_TIME, async topic => {
     const partitions = await positionsIn(lookup, topic, deadline)
-    return { name: topic.name, partitions: topics === null ? partitions.filter(saysSomething) : partitions }
+    const said = topics === null ? partitions.filter(saysSomething) : partitions
+    return topics === null && said.length === 0 ? [] : [{ name: topic.name, partitions: said }]
   })
   // An error of the group is not repeated for partitions that the request did not name.
   const isAnswered = topics !== null || lookup.error === undefined
-  return { errorCode: lookup.error ?? KafkaError.NONE, topics: isAnswered ? found : [] }
+  return { errorCode: lookup.error ?? KafkaError.NONE, topics: isAnswered ? found.flat() : [] }
 }
 
-function saysSomething({ committedOffset, errorCode }: PositionAnswer): boolean {
-  return committedOffset !== NO_OFFSET || errorCode !== KafkaError.NONE
+function saysSomething({ isStored, errorCode }: PositionAnswer): boolean {
+  return isStored === true || errorCode !== KafkaError.NONE
 }
 
 /** Each topic once. */
@@ -110,6 +114,7 @@ async function positionsIn(lookup: Lookup, asked: AskedTopic, deadline: number):
   return pieces.flat()
 }
 
+/** Why no leader is asked. `NONE`: the topic does not exist yet, and a consumer may wait for it. */
 async function topicRefusal(
   { access, node }: KafkaCall,
   topic: string,
@@ -120,18 +125,17 @@ async function topicRefusal(
     await findTopic(node.context, topic)
     return undefined
   } catch (error) {
-    return coordinatorError(error, 'topic')
+    return error instanceof MillraceError && isAbsent(error) ? KafkaError.NONE : coordinatorError(error, 'topic')
   }
 }
 
 function answerOf(position: GroupPosition): PositionAnswer {
-  const error = positionError(position)
-  // A group that does not exist in the topic has no position there.
-  const isAnswered = error === undefined || error.code === 'UNKNOWN_GROUP'
+  const error = lookupError(position)
   return {
     partitionIndex: position.partition,
     committedOffset: Number(position.offset ?? NO_OFFSET),
     metadata: position.metadata,
-    errorCode: isAnswered ? KafkaError.NONE : coordinatorError(error, 'topic'),
+    isStored: position.offset !== undefined,
+    errorCode: error === undefined ? KafkaError.NONE : coordinatorError(error, 'topic'),
   }
 }

@@ -4,8 +4,8 @@
  *
  * The contract with its owner (`EntryPlanner` and `ActiveGroup`):
  * - It exists as long as one leadership, and is made when all entries from before are applied to `state`.
- * - `join`, `begun`, `noteActivity`, `settle`, `settleTaken`, `commitNow`, `closed`, `release`, `takeBack`, `cancel`, `commit`
- *   and `seek` say what has happened, as it happens, on any turn. They propose and send nothing.
+ * - `join`, `begun`, `noteActivity`, `settle`, `settleTaken`, `commitNow`, `closed`, `release`, `takeBack`, `cancel`, `commit`,
+ *   `seek` and `close` say what has happened, as it happens, on any turn. They propose and send nothing.
  * - `tick`, and then `nextChange`, are called soon after each of them, and several times a second. The change that is
  *   returned must be proposed at once. If that is refused, `refused` must follow before the next `nextChange`.
  * - `applied` is called once for each accepted change, in the order of the proposals, after it was applied to `state`. An
@@ -79,6 +79,7 @@ interface Proposed {
   readonly seek?: number | undefined
   readonly cancels?: readonly Cancellation[]
   readonly commits?: readonly Commit[]
+  readonly isClose?: boolean
 }
 
 /** Records that members have and others are to get. */
@@ -137,6 +138,7 @@ export class GroupLeader {
   #seek: number | undefined
   #cancels: Cancellation[] = []
   #commits: Commit[] = []
+  #isToClose = false
   /** Changes that are neither applied nor refused, the oldest first. */
   readonly #underWay: Proposed[] = []
   /** When settlements have to be proposed. */
@@ -168,12 +170,8 @@ export class GroupLeader {
 
   /** Whether there is nothing to do until somebody joins. */
   get isIdle(): boolean {
-    const waiting = this.#releases.length + this.#takeBacks.length + this.#cancels.length + this.#commits.length
-    return (
-      this.#members.size + waiting + this.#underWay.length === 0 &&
-      this.#settlements.isEmpty &&
-      this.#seek === undefined
-    )
+    const waiting = this.#releases.length + this.#takeBacks.length
+    return this.#members.size + waiting + this.#underWay.length === 0 && this.#settlements.isEmpty && !this.hasMore
   }
 
   /** Time until `nextChange` may have something although nothing has happened. */
@@ -309,9 +307,14 @@ export class GroupLeader {
     this.#seek = offset
   }
 
+  /** Ends the state of the group in this partition, after all that waits. This leader is of no use afterwards. */
+  close(): void {
+    this.#isToClose = true
+  }
+
   /** Whether something was left out of the change that was planned last, because it has to be alone. */
   get hasMore(): boolean {
-    return this.#seek !== undefined || this.#cancels.length + this.#commits.length > 0
+    return this.#seek !== undefined || this.#cancels.length + this.#commits.length > 0 || this.#isToClose
   }
 
   /** To be called several times a second, and before `nextChange`. */
@@ -385,6 +388,7 @@ export class GroupLeader {
     const proposed = this.#underWay.pop()
     if (proposed === undefined) return
     this.#seek ??= proposed.seek
+    this.#isToClose ||= proposed.isClose === true
     this.#cancels.unshift(...(proposed.cancels ?? []))
     this.#commits.unshift(...(proposed.commits ?? []))
     this.#releases.unshift(...proposed.releases)
@@ -408,9 +412,12 @@ export class GroupLeader {
 
   /** What changes records that a hand-out may already be planned for. */
   #nextAlone(): GroupChange {
-    const seek = this.#seek
+    const commit = newest(this.#commits)
+    const seek = this.#seek ?? (commit !== undefined && this.state.needsSeekFor(commit) ? commit.offset : undefined)
     const cancels = seek === undefined ? this.#cancels.splice(0) : []
     const commits = seek === undefined ? this.#commits.splice(0) : []
+    const isClose = seek === undefined && cancels.length + commits.length === 0
+    if (isClose) this.#isToClose = false
     this.#seek = undefined
     this.#underWay.push({
       settlements: new Settlements(),
@@ -422,11 +429,13 @@ export class GroupLeader {
       seek,
       cancels,
       commits,
+      isClose,
     })
     const head = { group: this.#group, epoch: this.state.epoch }
     if (seek !== undefined) return { ...head, seek }
+    if (isClose) return { ...head, close: true }
     const offsets = [...new Set(cancels.map(({ offset }) => offset))].sort((a, b) => a - b)
-    return { ...head, ...(offsets.length > 0 && { cancels: offsets }), commit: newest(commits) }
+    return { ...head, ...(offsets.length > 0 && { cancels: offsets }), commit }
   }
 
   /** Records that were planned for members and did not get there. */

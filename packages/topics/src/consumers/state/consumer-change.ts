@@ -53,6 +53,8 @@ export interface GroupChange {
   readonly epoch: number
   /** The offset with which the group begins here. */
   readonly open?: number | undefined
+  /** With `open`: no member has asked for it. */
+  readonly isUnused?: boolean
   readonly seek?: number | undefined
   readonly close?: boolean
   readonly ends?: readonly HandOutEnd[]

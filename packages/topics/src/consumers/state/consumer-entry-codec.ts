@@ -40,7 +40,8 @@ export function encodeConsumersEntry(
   errorCharactersMax: number = CONSUMER_LIMITS.errorCharactersMax,
 ): Uint8Array {
   const keepsTimes = level >= storedLevel(HandOutEndSchema.field.keepsTime)
-  const messages = changes.map(change => encodeChange(change, keepsTimes, errorCharactersMax))
+  const notesUnused = level >= storedLevel(ConsumerGroupChangeSchema.field.isUnused)
+  const messages = changes.map(change => encodeChange(change, { keepsTimes, notesUnused }, errorCharactersMax))
   return encodeStored(ConsumersEntrySchema, create(ConsumersEntrySchema, { changes: messages }), level)
 }
 
@@ -56,12 +57,23 @@ export function decodeConsumersEntry(payload: Uint8Array): readonly GroupChange[
   }
 }
 
-function encodeChange(change: GroupChange, keepsTimes: boolean, errorCharactersMax: number): ConsumerGroupChange {
+/** What is left out below its feature level. */
+interface Allowed {
+  readonly keepsTimes: boolean
+  readonly notesUnused: boolean
+}
+
+function encodeChange(
+  change: GroupChange,
+  { keepsTimes, notesUnused }: Allowed,
+  errorCharactersMax: number,
+): ConsumerGroupChange {
   return create(ConsumerGroupChangeSchema, {
     group: BigInt(change.group),
     epoch: change.epoch,
     ...(change.open !== undefined && { open: BigInt(change.open) }),
     ...(change.seek !== undefined && { seek: BigInt(change.seek) }),
+    isUnused: notesUnused && change.isUnused === true,
     close: change.close === true,
     ends: (change.ends ?? []).map(({ fence, offsets, outcome, waitMs = 0, error = '' }) =>
       create(HandOutEndSchema, {
@@ -112,6 +124,7 @@ function decodeChange(change: ConsumerGroupChange): GroupChange {
     epoch: change.epoch,
     open: change.open === undefined ? undefined : Number(change.open),
     seek: change.seek === undefined ? undefined : Number(change.seek),
+    ...(change.isUnused && { isUnused: true }),
     close: change.close,
     ends,
     releases,

@@ -64,6 +64,8 @@ export interface ChangeEffect {
   readonly cancelled: readonly number[]
   /** What has become of a commit. `old`: a later generation of members has committed. */
   readonly commit?: 'forward' | 'back' | 'old'
+  /** How many records are done because a commit went past them. */
+  readonly passed?: number
 }
 
 const NO_EFFECT: ChangeEffect = { ended: [], started: [], cancelled: [] }
@@ -79,6 +81,7 @@ export interface GroupSnapshot {
   readonly listed: readonly (readonly [number, ListedRecord])[]
   readonly commit?: GroupCommit | undefined
   readonly hasMovedOn?: boolean | undefined
+  readonly isUnused?: boolean | undefined
 }
 
 export class ConsumerGroupState {
@@ -96,6 +99,8 @@ export class ConsumerGroupState {
   #commit: GroupCommit | undefined
   /** Whether something else has changed the group since then. */
   #hasMovedOn: boolean
+  /** It was opened without a member, as before retention removes records, and nothing else has changed it. */
+  #isUnused: boolean
 
   constructor(snapshot: GroupSnapshot) {
     this.#epoch = snapshot.epoch
@@ -107,11 +112,12 @@ export class ConsumerGroupState {
     for (const [offset, record] of snapshot.listed) this.#listed.set(offset, record)
     this.#commit = snapshot.commit
     this.#hasMovedOn = snapshot.hasMovedOn === true
+    this.#isUnused = snapshot.isUnused === true
   }
 
-  static startingAt(cursor: number, epoch = 0): ConsumerGroupState {
+  static startingAt(cursor: number, epoch = 0, isUnused = false): ConsumerGroupState {
     const nothing = { pastAbove: [], handOuts: [], listed: [] }
-    return new ConsumerGroupState({ epoch, removed: 0, stoppedAt: 0, cursor, ...nothing })
+    return new ConsumerGroupState({ epoch, removed: 0, stoppedAt: 0, cursor, isUnused, ...nothing })
   }
 
   get epoch(): number {
@@ -177,13 +183,24 @@ export class ConsumerGroupState {
   }
 
   /**
-   * Where a member of a Kafka group goes on. −1 and −2, for the end and the beginning, are said only where a member has
-   * committed just that.
+   * Where a member of a Kafka group goes on: what was committed last, as it was said, until something else moves the group.
+   * Retention does not, so a consumer can notice that it has missed records. Undefined: the group has no position.
    */
-  get committed(): CommittedPosition {
+  get committed(): CommittedPosition | undefined {
+    if (this.#isUnused) return undefined
     if (this.#commit === undefined || this.#hasMovedOn) return { offset: this.firstOpen, metadata: '' }
     const { offset, metadata } = this.#commit
-    return { offset: offset < 0 ? offset : Math.max(offset, this.firstOpen), metadata }
+    return { offset, metadata }
+  }
+
+  /**
+   * Whether a seek has to come before this commit. Applying a commit compares it with the last one, and after one that stands
+   * for the end it would not go back.
+   */
+  needsSeekFor(commit: GroupCommit): boolean {
+    const last = this.#commit
+    if (last === undefined || last.offset >= 0 || this.#hasMovedOn || isOlder(commit, last)) return false
+    return commit.offset >= 0 && commit.offset < this.firstOpen
   }
 
   /** Never handed out, or returned before anything happened to it. */
@@ -206,6 +223,7 @@ export class ConsumerGroupState {
       handOuts: [...this.#handOuts.values()].map(handOut => ({ ...handOut, records: handOut.records.copy() })),
       listed: [...this.#listed],
       ...(this.#commit !== undefined && { commit: this.#commit, hasMovedOn: this.#hasMovedOn }),
+      ...(this.#isUnused && { isUnused: true }),
     }
   }
 
@@ -215,6 +233,7 @@ export class ConsumerGroupState {
    */
   apply(change: GroupChange, at: ChangePosition, nextFence: () => number): ChangeEffect {
     if (change.epoch !== this.#epoch) return NO_EFFECT
+    if (change.open === undefined) this.#isUnused = false
     if (change.seek !== undefined) return this.#seek(change.seek, at)
     if (this.#stoppedAt !== 0) return change.commit === undefined ? NO_EFFECT : this.#commitTo(change.commit, at)
     const ended: EndedRecords[] = []
@@ -300,6 +319,7 @@ export class ConsumerGroupState {
   }
 
   #finishBelow(offset: number): ChangeEffect {
+    const unsettled = this.unsettledBelow(offset)
     const ended: EndedRecords[] = []
     for (const handOut of [...this.#handOuts.values()].reverse()) {
       const offsets = handOut.records.offsets().filter(held => held < offset)
@@ -312,7 +332,7 @@ export class ConsumerGroupState {
       if (waiting < offset && dueMs !== undefined) cancelled.push(waiting)
     for (const waiting of cancelled) this.#listed.delete(waiting)
     if (offset > this.#past.start) this.#past.moveTo(offset)
-    return { ended, started: [], cancelled }
+    return { ended, started: [], cancelled, passed: unsettled - this.unsettledBelow(offset) }
   }
 
   #end(end: HandOutEnd, at: ChangePosition, ended: EndedRecords[]): void {

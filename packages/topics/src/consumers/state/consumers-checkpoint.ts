@@ -68,6 +68,7 @@ function wholeGroup(state: GroupSnapshot): ConsumerGroupCheckpoint {
     ...(state.pastAbove.length > 0 && { pastAbove: encodeOffsets(state.pastAbove) }),
     ...(state.commit !== undefined && { commit: encodeCommit(state.commit) }),
     hasMovedOn: state.hasMovedOn === true,
+    isUnused: state.isUnused === true,
     handOuts: state.handOuts.map(({ fence, member, leaseMs, records }) => {
       const open = [...records.values()]
       return create(HeldRecordsSchema, {
@@ -147,5 +148,6 @@ function decodeGroup(message: ConsumerGroupCheckpoint): GroupSnapshot {
     handOuts,
     listed,
     ...(message.commit !== undefined && { commit: decodeCommit(message.commit), hasMovedOn: message.hasMovedOn }),
+    ...(message.isUnused && { isUnused: true }),
   }
 }

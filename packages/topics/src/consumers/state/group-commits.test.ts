@@ -6,9 +6,11 @@ import type { GroupChange } from './consumer-change.ts'
 import { decodeConsumersEntry, encodeConsumersEntry } from './consumer-entry-codec.ts'
 import { type ChangeEffect, ConsumerGroupState } from './consumer-group-state.ts'
 import { decodeConsumers, encodeGroup } from './consumers-checkpoint.ts'
+import { PartitionConsumers } from './partition-consumers.ts'
 
 const GROUP = 3
 const RECORDS = 100
+const AT = { index: 77, timeMs: 1_000, logStartOffset: 2, nextOffset: RECORDS }
 
 let state: ConsumerGroupState
 let fence: number
@@ -22,8 +24,7 @@ function apply(change: Omit<GroupChange, 'group' | 'epoch'>): ChangeEffect {
   const [decoded] = decodeConsumersEntry(
     encodeConsumersEntry([{ group: GROUP, epoch: state.epoch, ...change }], FEATURE_LEVEL),
   )!
-  const at = { index: 77, timeMs: 1_000, logStartOffset: 2, nextOffset: RECORDS }
-  const effect = state.apply(decoded!, at, () => ++fence)
+  const effect = state.apply(decoded!, AT, () => ++fence)
   const [restored] = decodeConsumers([encodeGroup(GROUP, state.snapshot())]).groups
   expect(new ConsumerGroupState(restored![1]).snapshot()).toEqual(state.snapshot())
   return effect
@@ -41,7 +42,7 @@ test('a commit is where the group goes on, with the text of the member', () => {
   expect(commit(10, { metadata: 'host a' }).commit).toBe('forward')
   expect([state.cursor, state.committed]).toEqual([10, { offset: 10, metadata: 'host a' }])
   expect(commit(4).commit).toBe('back')
-  expect([state.cursor, state.committed.offset]).toEqual([4, 4])
+  expect([state.cursor, state.committed!.offset]).toEqual([4, 4])
 })
 
 test('positions beyond the end, and those that stand for the beginning and the end, come back as they are', () => {
@@ -51,8 +52,24 @@ test('positions beyond the end, and those that stand for the beginning and the e
     [-1, RECORDS],
   ] as const) {
     commit(offset)
-    expect([state.committed.offset, state.cursor]).toEqual([offset, cursor])
+    expect([state.committed!.offset, state.cursor]).toEqual([offset, cursor])
   }
+})
+
+test('a group that was opened without a member has no position until it changes, from feature level 9 on', () => {
+  const opened = (level: number): PartitionConsumers => {
+    const consumers = new PartitionConsumers()
+    consumers.apply(encodeConsumersEntry([{ group: GROUP, epoch: 1, open: 5, isUnused: true }], level), AT)
+    return new PartitionConsumers(consumers.entries())
+  }
+  expect(opened(8).positionOf(GROUP)).toEqual({ offset: 5, metadata: '' })
+  const consumers = opened(9)
+  expect(consumers.positionOf(GROUP)).toBeUndefined()
+  consumers.apply(encodeConsumersEntry([{ group: GROUP, epoch: 1, seek: 7 }], 9), AT)
+  expect(consumers.positionOf(GROUP)).toEqual({ offset: 7, metadata: '' })
+  // Without a position a consumer might begin at the end.
+  consumers.interrupt()
+  expect(consumers.positionOf(GROUP)).toEqual({ offset: 7, metadata: '' })
 })
 
 test('a coordinator that was replaced, and members of an earlier generation, commit nothing', () => {
@@ -61,7 +78,7 @@ test('a coordinator that was replaced, and members of an earlier generation, com
     { term: 3, generation: 9 },
     { term: 4, generation: 6 },
   ])
-    expect([commit(50, old).commit, state.committed.offset]).toEqual(['old', 10])
+    expect([commit(50, old).commit, state.committed!.offset]).toEqual(['old', 10])
   apply({ seek: 5 })
   expect(commit(50, { term: 4, generation: 6 }).commit).toBe('old')
   expect(commit(50, { term: 5, generation: 1 }).commit).toBe('forward')
@@ -72,9 +89,10 @@ describe('beside members of the SDK', () => {
     const first = handOut(2, 3, 4, 5, 60)
     apply({ ends: [{ fence: first, offsets: [2], outcome: 'parked', error: 'broken' }] })
     apply({ ends: [{ fence: first, offsets: [3], outcome: 'retry', waitMs: 50, error: 'no' }] })
-    const { ended, cancelled } = commit(20)
+    const { ended, cancelled, passed } = commit(20)
     expect(ended).toEqual([{ fence: first, member: 1, offsets: [4, 5], outcome: 'superseded' }])
     expect([cancelled, [...state.listed.keys()], state.handedOut, state.cursor]).toEqual([[3], [2], 1, 20])
+    expect(passed).toBe(19)
   })
 
   test('a member of Kafka that is behind them takes nothing back', () => {
@@ -82,13 +100,13 @@ describe('beside members of the SDK', () => {
     const held = handOut(10, 11, 12, 13)
     apply({ ends: [{ fence: held, offsets: [10, 11, 12], outcome: 'done' }] })
     expect(commit(11).commit).toBe('forward')
-    expect([state.cursor, state.committed.offset, state.handedOut]).toEqual([13, 13, 1])
+    expect([state.cursor, state.committed!.offset, state.handedOut]).toEqual([13, 11, 1])
   })
 
   test('they go on where it has stopped, and it goes on where they have', () => {
     commit(10)
     const held = handOut(10, 11, 12)
-    expect(state.committed.offset).toBe(10)
+    expect(state.committed!.offset).toBe(10)
     apply({ ends: [{ fence: held, outcome: 'done' }] })
     expect(state.committed).toEqual({ offset: 13, metadata: '' })
   })
@@ -122,7 +140,7 @@ class BothKinds {
   /** Another member gets the partition, and the one before it does not know that yet. */
   replace(): void {
     const late = { offset: this.#position + 3, generation: this.#generation++ }
-    this.#position = state.committed.offset
+    this.#position = state.committed!.offset
     commit(this.#position, { generation: this.#generation })
     expect(commit(late.offset, late).commit).toBe('old')
   }
