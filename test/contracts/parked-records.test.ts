@@ -85,3 +85,30 @@ test('others get what is taken from a worker that is stuck', async () => {
   end.resolve()
   await stuck.stop()
 })
+
+test('records that wait until tomorrow are retried now, one or all, with their attempts and before the rest of their key', async () => {
+  const seen: string[] = []
+  await jobs.appendMany(
+    ['failed', 'behind', 'later', 'parked'].map(value => ({
+      partition: 0,
+      key: value === 'behind' ? 'failed' : value,
+      value,
+    })),
+  )
+  await using _worker = jobs.consume({ group: 'g' }).run(({ value }, delivery) => {
+    const isFirst = !seen.some(before => before.startsWith(value))
+    seen.push(`${value} ${delivery.attempt}`)
+    if (isFirst && value === 'failed') return delivery.nack({ delayMs: 86_400_000 })
+    if (isFirst && value === 'later') return delivery.release({ delayMs: 86_400_000 })
+    return value === 'parked' ? delivery.park() : undefined
+  })
+  await expect
+    .poll(async () => (await client.groups.describe('jobs', 'g')).partitions[0])
+    .toMatchObject({ waiting: 2, parked: 1 })
+  expect(await post('retry-now', { offsets: [2] })).toMatchObject({ error: { code: 'INVALID_ARGUMENT' } })
+  expect(await post('retry-now', { partition: 0, offsets: [2, 3] })).toEqual({ retried: 1 })
+  await expect.poll(() => seen.slice(3)).toEqual(['later 1'])
+  expect(await post('retry-now', {})).toEqual({ retried: 1 })
+  await expect.poll(() => seen.slice(4)).toEqual(['failed 2', 'behind 1'])
+  expect(await countParked()).toBe(1)
+})

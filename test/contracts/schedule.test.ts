@@ -59,6 +59,29 @@ describe('schedule', () => {
     expect((await page(`?after=${first.next}`)).schedules).toHaveLength(24 - first.schedules.length)
   })
 
+  test('lists what is due next first, across partitions and pages', async () => {
+    await client.topics.create('next', { partitions: 3 })
+    const topic = client.topic('next', { value: text })
+    const beginMs = Date.now() + 3_600_000
+    // Some are due together, and one partition has most of the first ones.
+    const minutes = Array.from({ length: 60 }, (_, i) => (i * 7) % 20)
+    await Promise.all(
+      minutes.map((minute, i) =>
+        topic.schedule({ id: `${i}`, key: minute < 8 ? 'k' : `k-${i}`, value: '', at: beginMs + minute * 60_000 }),
+      ),
+    )
+    const listed: { readonly id: string; readonly due: number }[] = []
+    for (let query = ''; ; ) {
+      const response = await fetch(`${broker.url}/v1/topics/next/schedules?order=due&max=7${query}`)
+      const { schedules, next } = (await response.json()) as { schedules: typeof listed; next?: string }
+      listed.push(...schedules)
+      if (next === undefined) break
+      query = `&after=${next}`
+    }
+    expect(listed.map(({ due }) => (due - beginMs) / 60_000)).toEqual(minutes.toSorted((a, b) => a - b))
+    expect(new Set(listed.map(({ id }) => id)).size).toBe(60)
+  })
+
   test('appends a record after its delay, which says when it was due', async () => {
     const jobs = client.topic('jobs', { value: text })
     const began = Date.now()

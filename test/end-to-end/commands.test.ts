@@ -137,6 +137,7 @@ describe('the commands against a cluster', () => {
     await millrace(['append', 'feed'], 'a\nb\nc\nd\n')
     expect((await millrace(['tail', 'feed', '--from', '2', '--partition', '0'])).stdout).toBe('c\nd\n')
     expect((await millrace(['tail', 'feed', '--count', '3'])).stdout).toBe('a\nb\nc\n')
+    expect((await millrace(['tail', 'feed', '--until', '60 min'])).stdout).toBe('')
     expect((await millrace(['tail', 'feed', '--last', '3'])).stdout).toBe('b\nc\nd\n')
     await using live = startMillrace(['tail', 'feed', '--follow', '--from', 'earliest'], { env: cluster.via(2).env })
     await waitFor(() => live.stdout === 'a\nb\nc\nd\n', { what: 'the first records', timeoutMs: 20_000 })

@@ -60,6 +60,8 @@ function callsOf(own: string): Calls {
     ['ConsoleService/SearchRecords', { topic: own, terms: ['a'] }],
     ['ConsoleService/GetRecords', { topic: own, records: [{ partition: 1, offset: '0' }] }],
     ['ConsoleService/DescribeRecord', { topic: own, partition: 1, offset: '0' }],
+    ['ConsoleService/ListNextScheduled', { topic: own, partition: 2 }],
+    ['ConsoleService/RetryNow', group],
     ['LogService/FindIds', { topic: own, partition: 1, from: 0 }, forNodes],
     ['GroupService/FinishTake', { member: '1' }, forNodes],
     ['GroupService/OpenKeys', { ...group, partition: 1, keys: [7] }, forNodes],

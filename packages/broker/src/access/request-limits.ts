@@ -25,6 +25,7 @@ export const LIST_LIMITS: Readonly<Record<string, number | keyof typeof LIMITS>>
   // Twice the records that can be open in a partition.
   'ReleaseParkedRequest.offsets': 32_768,
   'TakeBackRequest.offsets': 32_768,
+  'RetryNowRequest.offsets': 32_768,
   'OpenKeysRequest.keys': 65_536,
   'OpenKeysRequest.times': 65_536,
   'CommitOffsetsRequest.positions': 65_536,

@@ -2,6 +2,7 @@
 import { createClient } from '@connectrpc/connect'
 import { createConnectTransport } from '@connectrpc/connect-node'
 import { ConsoleService, type SearchRecordsResponse } from '@millrace/proto'
+import * as timers from '@millrace/record/real-timers'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { type MemoryNode, startMemoryNodes } from '../testing/memory-nodes.ts'
 
@@ -24,7 +25,10 @@ async function append(partition: number, value: string): Promise<void> {
 }
 
 /** As the page does. */
-async function searchAll(node: number, request: { readonly terms: string[]; readonly recordsMax?: number }) {
+async function searchAll(
+  node: number,
+  request: { readonly terms: string[]; readonly recordsMax?: number; readonly since?: bigint; readonly until?: bigint },
+) {
   const answers: SearchRecordsResponse[] = []
   do
     answers.push(
@@ -44,6 +48,21 @@ test('topics and groups are the same on every node', async () => {
   }
 })
 
+test('a group needs attention for an old record that nobody takes, and not for one that waits until tomorrow', async () => {
+  const groups = `${nodes[0]!.url}/v1/topics/orders/groups`
+  const post = async (path: string, body?: object) =>
+    (await fetch(groups + path, { method: 'POST', body: JSON.stringify(body) ?? null })).json()
+  await append(0, 'x')
+  await post('', { group: 'idle' })
+  const { records } = (await post('/dunning/take?waitMs=5s')) as { records: { receipt: string }[] }
+  await post('/dunning/settle', { nack: [{ receipt: records[0]!.receipt, delayMs: 86_400_000 }] })
+  const clock = vi.spyOn(timers, 'wallMs').mockReturnValue(Date.now() + 60_000)
+  const rows = await consoleOf(0)
+    .listGroupRows({ needsAttention: true })
+    .finally(() => clock.mockRestore())
+  expect(rows.groups.map(({ group }) => group!.group)).toEqual(['idle'])
+})
+
 test('a search looks at every record once, in all partitions, in as many calls as it takes', async () => {
   for (let i = 0; i < 30; i++) await append(i % 3, `{"n":${i}}`)
   // Each node looks through its own replicas, which may be a moment behind.
@@ -55,6 +74,20 @@ test('a search looks at every record once, in all partitions, in as many calls a
   expect(all.lookedAt).toBe(30)
   expect(all.calls).toBeGreaterThan(1)
   expect((await searchAll(2, { terms: ['nobody'] })).lookedAt).toBe(30)
+})
+
+test('a search looks only at the records of its time range', async () => {
+  const pause = () => new Promise(resolve => setTimeout(resolve, 3))
+  for (const value of ['before', 'within', 'after']) await append(0, value).then(pause)
+  const { records } = await consoleOf(0).getRecords({
+    topic: 'orders',
+    records: [{ offset: 1n }, { offset: 2n }],
+  })
+  const [since, until] = records.map(({ record }) => record!.timestamp)
+  expect(await searchAll(0, { terms: [], since: since!, until: until! })).toMatchObject({
+    found: ['within'],
+    lookedAt: 1,
+  })
 })
 
 test('a live search begins now, and counts what it does not show', async () => {

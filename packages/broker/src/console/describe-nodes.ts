@@ -15,16 +15,19 @@ import { otherNodes } from '../cluster/other-nodes.ts'
 import { countLeaderless, countUnderReplicated, seeReplicas } from '../cluster/seen-replicas.ts'
 import { consoleOf } from './console.ts'
 import { diskFullInMs } from './disk-forecast.ts'
+import { groupsWithoutLeader, lostPartitions } from './lost-partitions.ts'
 
 export const describeNodes: SharedMethod<typeof ConsoleService.method.describeNodes> = {
   handle: async context => create(DescribeNodesResponseSchema, { nodes: [rowOf(context)] }),
   others: otherNodes,
-  join: ({ directory, members, topics }, _request, answers) => {
+  join: (context, _request, answers) => {
+    const { directory, members, topics } = context
     const known = new Map(answers.flatMap(({ nodes }) => nodes.map(row => [row.node, row])))
     const listed = members.nodes().filter(({ removed }) => !removed)
     const nodes = listed.map(({ node, drained }) => {
       const clientUrl = directory.clientUrl(node) ?? ''
-      return { ...(known.get(node) ?? create(NodeRowSchema, { node, answers: false })), clientUrl, drained }
+      const row = known.get(node) ?? create(NodeRowSchema, { node, answers: false })
+      return { ...row, clientUrl, drained, groupsWithoutLeader: [] }
     })
     const answered = [...known.values()]
     return {
@@ -33,6 +36,8 @@ export const describeNodes: SharedMethod<typeof ConsoleService.method.describeNo
       // Each counts those that it knows of.
       partitionsWithoutLeader: Math.max(0, ...answered.map(row => row.partitionsWithoutLeader)),
       partitionsUnderReplicated: answered.reduce((sum, row) => sum + row.partitionsUnderReplicated, 0),
+      lost: lostPartitions(context, answered),
+      catalogueWithoutLeader: topics.catalogue.leaderNode === 0,
     }
   },
 }
@@ -53,6 +58,7 @@ function rowOf(context: BrokerContext): NodeRow {
     residentBytes: BigInt(process.memoryUsage.rss()),
     problems: [...nodeProblems(context)],
     partitionsWithoutLeader: countLeaderless(sources),
+    groupsWithoutLeader: groupsWithoutLeader(context),
     partitionsUnderReplicated: countUnderReplicated(sources),
     appended: BigInt(counters.recordsAppended),
     read: BigInt(counters.recordsRead),

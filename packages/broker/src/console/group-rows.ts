@@ -21,6 +21,7 @@ const COLUMNS: Columns<GroupRow> = {
   oldest: row => row.oldestTime,
   parked: row => row.parked,
   members: row => row.members,
+  rate: row => row.rate,
 }
 
 /** A record that is open for longer says that something is wrong, or slow. */
@@ -38,6 +39,7 @@ export const listGroupRows: SharedMethod<typeof ConsoleService.method.listGroupR
       const row = create(GroupRowSchema, {
         group: groupMessage(topic, group),
         partitionsMissing: topic.partitions.length,
+        rate: consoleOf(context).history.recent(`group/${topic.name}/${group.name}/done`, wallMs()),
       })
       const known = totals.get(group.id)
       if (known !== undefined) addTotals(row, known)
@@ -58,8 +60,13 @@ export const listGroupRows: SharedMethod<typeof ConsoleService.method.listGroupR
   },
 }
 
-function isInTrouble({ parked, heldBack, stopped, oldestTime }: GroupRow): boolean {
-  return parked + heldBack + stopped > 0 || (oldestTime !== undefined && wallMs() - Number(oldestTime) > OLD_MS)
+function isInTrouble(row: GroupRow): boolean {
+  const { parked, heldBack, stopped, open, waiting, delayed, rate } = row
+  const isOld = (time: bigint | undefined): boolean => time !== undefined && wallMs() - Number(time) > OLD_MS
+  if (parked + heldBack + stopped > 0 || isOld(row.heldSince)) return true
+  // Where records are delayed, the oldest one probably is. Then the others count, by how long they take at this pace.
+  const ready = Number(open) + waiting - delayed
+  return isOld(row.oldestTime) && ready > (delayed > 0 ? (rate * OLD_MS) / 1_000 : 0)
 }
 
 function addTotals(row: GroupRow, totals: GroupTotals): void {
@@ -68,6 +75,7 @@ function addTotals(row: GroupRow, totals: GroupTotals): void {
   row.open = BigInt(Math.max(0, unsettled - handedOut - waiting - parked))
   row.handedOut = handedOut
   row.waiting = waiting
+  row.delayed = waiting
   row.parked = parked
   row.removed = BigInt(removed)
   row.members = totals.members.size
@@ -84,12 +92,14 @@ function add(row: GroupRow, other: GroupRow, partitions: number): void {
   row.open += other.open
   row.handedOut += other.handedOut
   row.waiting += other.waiting
+  row.delayed += other.delayed
   row.parked += other.parked
   row.removed += other.removed
   row.heldBack += other.heldBack
   row.stopped += other.stopped
   row.appended += other.appended
   row.done += other.done
+  row.rate += other.rate
   // A member is connected to every node that leads partitions.
   row.members = Math.max(row.members, other.members)
   const oldestTime = earliest(row.oldestTime, other.oldestTime)

@@ -1,5 +1,5 @@
 /** What this node remembers of the last hours, in memory. At its limit, the series go that have been quiet for longest. */
-import { SERIES_BYTES, Series } from './series.ts'
+import { SERIES_BYTES, Series, SHORT } from './series.ts'
 
 export interface Sample {
   /** `topic/orders/appended`. */
@@ -28,6 +28,13 @@ export class History {
 
   get(name: string): Series | undefined {
     return this.#series.get(name)
+  }
+
+  /** The mean of the last two steps; 0 where nothing is known. */
+  recent(name: string, nowMs: number): number {
+    const steps = this.#series.get(name)?.read(SHORT, nowMs - SHORT.stepMs, nowMs) ?? []
+    const known = steps.filter(value => !Number.isNaN(value))
+    return known.reduce((sum, value) => sum + value / known.length, 0)
   }
 
   /** A series begins with its first value above 0. */

@@ -124,10 +124,11 @@ export class PartitionSearch {
   }
 
   async #piece(partition: Partition, { first, end }: OffsetRange, withTime: boolean): Promise<Piece> {
-    const { since } = this.#request
+    const { since, until } = this.#request
     const { highWatermark, logStartOffset } = partition
     const begin = first ?? (since === undefined ? 0 : await partition.offsetAtTime(Number(since)))
-    const limit = Math.min(Number(end ?? highWatermark), highWatermark)
+    const behind = end ?? (until === undefined ? highWatermark : await partition.offsetAtTime(Number(until)))
+    const limit = Math.min(Number(behind), highWatermark)
     if (first !== undefined) this.#removed += Math.max(0, Math.min(logStartOffset, limit) - Number(first))
     return {
       partition,

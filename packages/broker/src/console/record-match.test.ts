@@ -39,16 +39,29 @@ test.each([
   'tags = red',
   'paid = true',
   'note = a = b',
+  'total>100',
+  'total>=120',
+  'total <121',
+  'total== 120',
+  'total!=7',
+  'to.city=Ulm',
 ])('%s matches', term => {
   expect(find(ORDER, term)).toBe(0)
 })
 
-test.each(['total > 120', 'total <= 7', 'to = Ulm', 'to.zip != 1', 'items.n > 5', 'tags = blue', 'toString != x'])(
-  '%s does not match',
-  term => {
-    expect(find(ORDER, term)).toBeUndefined()
-  },
-)
+test.each([
+  'total > 120',
+  'total <= 7',
+  'to = Ulm',
+  'to.zip != 1',
+  'items.n > 5',
+  'tags = blue',
+  'toString != x',
+  'total>120',
+  'total>=121',
+])('%s does not match', term => {
+  expect(find(ORDER, term)).toBeUndefined()
+})
 
 test('a value that is no JSON has no fields, and all terms have to match', () => {
   expect(find('total > 100', 'total > 100')).toBeUndefined()
@@ -56,6 +69,11 @@ test('a value that is no JSON has no fields, and all terms have to match', () =>
   expect(find(ORDER, 'ulm', 'total > 100')).toBe(ORDER.indexOf('Ulm'))
   expect(find(ORDER, 'ulm', 'total > 200')).toBeUndefined()
   expect(find('anything')).toBe(0)
+})
+
+test('a comparison without spaces is also found as text', () => {
+  expect(find('GET /?token=abc', 'token=abc')).toBe(6)
+  expect(find('{"html":"a<b>c"}', 'a<b>')).toBe(9)
 })
 
 test('a value is parsed once for all terms, and a long list is looked through in steps', () => {

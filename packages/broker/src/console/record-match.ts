@@ -13,14 +13,26 @@ export interface MatchedRecord {
 /** @returns where in the value it matches first; 0 for another part; undefined: it does not match */
 type Term = (record: OpenedRecord) => Steps<number | undefined>
 
-/** With spaces around the operator, since many texts have an `=` in them. */
-const COMPARISON = /^(\S+) +(=|!=|<|<=|>|>=) +([^ ].*)$/
+const COMPARISON = /^(\S+) +(==?|!=|<=?|>=?) +([^ ].*)$/
+/** Without spaces on both sides it may be text as well, as in `token=abc`. */
+const CLOSE_COMPARISON = /^([^\s=!<>]+) *(==?|!=|<=?|>=?) *([^ ].*)$/
 
 export function parseTerms(texts: readonly string[]): readonly Term[] {
   return texts.map(text => {
-    const [, path, operator, value] = COMPARISON.exec(text.trim()) ?? []
-    return path === undefined ? textTerm(text) : fieldTerm(path, operator as Operator, unquoted(value!))
+    const comparison = comparisonIn(text, COMPARISON)
+    if (comparison !== undefined) return comparison
+    const asText = textTerm(text)
+    const asField = comparisonIn(text, CLOSE_COMPARISON)
+    if (asField === undefined) return asText
+    return function* (record) {
+      return (yield* asText(record)) ?? (yield* asField(record))
+    }
   })
+}
+
+function comparisonIn(text: string, form: RegExp): Term | undefined {
+  const [, path, operator, value] = form.exec(text.trim()) ?? []
+  return path === undefined ? undefined : fieldTerm(path, operator as Operator, unquoted(value!))
 }
 
 /** @returns where in the value the first term matches; undefined: not all terms match */
@@ -98,7 +110,7 @@ function textTerm(text: string): Term {
   }
 }
 
-type Operator = '=' | '!=' | '<' | '<=' | '>' | '>='
+type Operator = '=' | '==' | '!=' | '<' | '<=' | '>' | '>='
 
 /** In a list, one item is enough. Without recursion, since JSON may be nested deeper than the stack. */
 function fieldTerm(path: string, operator: Operator, wanted: string): Term {
@@ -129,6 +141,7 @@ function compare(value: unknown, operator: Operator, wanted: string, number: num
   const [a, b] = isNumeric ? [value, number] : [String(value), wanted]
   switch (operator) {
     case '=':
+    case '==':
       return a === b
     case '!=':
       return a !== b

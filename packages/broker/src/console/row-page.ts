@@ -15,6 +15,12 @@ export function isWanted(name: string, page: RowPage | undefined): boolean {
 export function cutRows<Row>(rows: readonly Row[], page: RowPage | undefined, columns: Columns<Row>): Row[] {
   const { order = '', offset = 0, size = 0 } = page ?? {}
   checkNumber('pageMax', size, 'size')
+  const orders = order.split(',', 2).map(one => comparison(one, columns))
+  const compare = (a: Row, b: Row): number => orders.reduce((result, next) => result || next(a, b), 0)
+  return rows.toSorted(compare).slice(offset, offset + (size || SIZE_DEFAULT))
+}
+
+function comparison<Row>(order: string, columns: Columns<Row>): (a: Row, b: Row) => number {
   const falling = order.startsWith('-')
   const column = order.replace(/^-/, '') || 'name'
   const read = Object.hasOwn(columns, column) ? columns[column] : undefined
@@ -22,10 +28,9 @@ export function cutRows<Row>(rows: readonly Row[], page: RowPage | undefined, co
     const known = Object.keys(columns).join(', ')
     throw new MillraceError('INVALID_ARGUMENT', `order: ${JSON.stringify(column)} is none of ${known}`)
   }
-  const compare = (a: Row, b: Row): number => {
+  return (a, b) => {
     const [x, y] = [read(a), read(b)]
     if (x === undefined || y === undefined) return Number(x === undefined) - Number(y === undefined)
     return (x < y ? -1 : Number(x > y)) * (falling ? -1 : 1)
   }
-  return rows.toSorted(compare).slice(offset, offset + (size || SIZE_DEFAULT))
 }

@@ -94,15 +94,22 @@ async function searchHere(
 /** The ranges are still to be looked at. */
 function unanswered(ranges: OffsetRange[], node: number): SearchRecordsResponse {
   const left = ranges.reduce((sum, { first = 0n, end = 0n }) => sum + (end > first ? end - first : 0n), 0n)
-  return create(SearchRecordsResponseSchema, { ranges, left, nodesMissing: node === 0 ? [] : [node] })
+  const partitionsMissing = [...new Set(ranges.map(({ partition }) => partition))]
+  return create(SearchRecordsResponseSchema, {
+    ranges,
+    left,
+    partitionsMissing,
+    nodesMissing: node === 0 ? [] : [node],
+  })
 }
 
 function joined(answers: readonly SearchRecordsResponse[]): SearchRecordsResponse {
   const sum = (read: (answer: SearchRecordsResponse) => bigint): bigint =>
     answers.reduce((total, answer) => total + read(answer), 0n)
   const ranges = answers.flatMap(answer => answer.ranges)
-  // One that has reached nothing yet keeps the others from saying that everything was looked at.
-  const unfinished = answers.filter(answer => answer.ranges.length > 0)
+  // One that has reached nothing yet keeps the others from saying that everything was looked at. A partition that is lost
+  // does not: it would hide what the others have found.
+  const unfinished = answers.filter(answer => answer.ranges.length > 0 && answer.partitionsMissing.length === 0)
   const times = unfinished.flatMap(({ time }) => time ?? [])
   const [time] = times.toSorted((a, b) => Number(b - a))
   return create(SearchRecordsResponseSchema, {
@@ -112,6 +119,7 @@ function joined(answers: readonly SearchRecordsResponse[]): SearchRecordsRespons
     leftOut: sum(answer => answer.leftOut),
     removed: sum(answer => answer.removed),
     nodesMissing: answers.flatMap(answer => answer.nodesMissing),
+    partitionsMissing: answers.flatMap(answer => answer.partitionsMissing).sort((a, b) => a - b),
     ranges,
     ...(times.length === unfinished.length && time !== undefined && { time }),
   })

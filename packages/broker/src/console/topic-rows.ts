@@ -7,6 +7,7 @@ import {
   type TopicRow,
   TopicRowSchema,
 } from '@millrace/proto'
+import { wallMs } from '@millrace/record/real-timers'
 import { configMessage, type TopicInfo } from '@millrace/topics'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { SharedMethod } from '../cluster/node-call.ts'
@@ -21,6 +22,8 @@ const COLUMNS: Columns<TopicRow> = {
   bytes: row => row.bytes,
   newest: row => row.newestTime,
   groups: row => row.groups,
+  rate: row => row.rate,
+  missing: row => row.partitionsMissing,
 }
 
 export const listTopicRows: SharedMethod<typeof ConsoleService.method.listTopicRows> = {
@@ -44,9 +47,11 @@ export const listTopicRows: SharedMethod<typeof ConsoleService.method.listTopicR
   },
 }
 
-function rowOf({ topics }: BrokerContext, { id, name, config, partitions }: TopicInfo): TopicRow {
+function rowOf(context: BrokerContext, { id, name, config, partitions }: TopicInfo): TopicRow {
+  const { topics } = context
   const row = create(TopicRowSchema, { name, config: configMessage(config) })
   row.groups = topics.consumers.countOf(id)
+  row.rate = consoleOf(context).history.recent(`topic/${name}/appended`, wallMs())
   row.partitionsMissing = partitions.length
   for (const { partition } of partitions) {
     const here = topics.partition(name, partition)
@@ -80,6 +85,7 @@ function add(row: TopicRow, other: TopicRow): void {
   row.records += other.records
   row.appended += other.appended
   row.bytes += other.bytes
+  row.rate += other.rate
   row.scheduled += other.scheduled
   // Each says how many others have to answer for.
   row.partitionsMissing = Math.max(0, row.partitionsMissing + other.partitionsMissing - row.config!.partitions)

@@ -124,7 +124,7 @@ function parkedOffsets(listed: ReadonlyMap<number, { readonly dueMs: number | un
 }
 
 /** For the partition that the request names, or for all. */
-async function inOneOrAll<
+export async function inOneOrAll<
   R extends { readonly topic: string; readonly group: string; readonly partition?: number | undefined },
 >(
   context: BrokerContext,

@@ -1,10 +1,12 @@
 /** Cancels and lists records that wait, on the nodes that lead their partitions. */
-import type { LogService } from '@millrace/proto'
+import type { MessageInitShape } from '@bufbuild/protobuf'
+import type { ConsoleService, ListScheduledResponseSchema, LogService } from '@millrace/proto'
 import { checkRecordId, schedulePartitionOf } from '@millrace/record'
-import { recordHash, type TopicInfo } from '@millrace/topics'
+import { recordHash, type TopicInfo, type WaitingList } from '@millrace/topics'
 import { checkPartition, findTopic } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { PartitionMethod } from '../cluster/node-call.ts'
+import { giveWay } from '../support/give-way.ts'
 
 const utf8 = new TextEncoder()
 const LIST_SIZE = 100
@@ -26,32 +28,52 @@ export const cancelScheduled: PartitionMethod<typeof LogService.method.cancelSch
 
 /** @throws MillraceError UNKNOWN_TOPIC, UNKNOWN_PARTITION, UNSUPPORTED */
 export const listScheduled: PartitionMethod<typeof LogService.method.listScheduled> = {
-  split: async (context, request) => {
-    const topic = await findTopic(context, request.topic, 0n, request.partition)
-    checkPartition(topic, request.partition)
-    schedulePartitions(context, topic)
-    return { topic, requests: new Map([[request.partition, request]]) }
-  },
-  handle: async ({ topics }, partition, { after, size }) => {
-    const host = topics.schedules.host(partition)
-    const { records, more } = await host.list(Number(after), Math.min(size || LIST_SIZE, LIST_SIZE_MAX))
-    return {
-      more,
-      records: records.map(({ number, data, schedule, dueMs, isPast }) => {
-        const { id, cron, timeZone, everyMs } = schedule
-        return {
-          number: BigInt(number),
-          id,
-          ...(data.key !== null && { key: data.key }),
-          ...(!isPast && { due: BigInt(dueMs) }),
-          cron,
-          timeZone,
-          everyMs,
-        }
-      }),
-    }
+  split: inPartition,
+  handle: async ({ topics }, partition, { after, size }) =>
+    listMessage(await topics.schedules.host(partition).list(Number(after), pageSize(size))),
+  join: ([answer]) => answer!,
+}
+
+/** @throws MillraceError UNKNOWN_TOPIC, UNKNOWN_PARTITION, UNSUPPORTED */
+export const listNextScheduled: PartitionMethod<typeof ConsoleService.method.listNextScheduled> = {
+  split: inPartition,
+  handle: async ({ topics }, partition, { afterDue, after, size }) => {
+    const place = { dueMs: Number(afterDue), number: Number(after) }
+    return listMessage(await topics.schedules.host(partition).listNext(place, pageSize(size), giveWay))
   },
   join: ([answer]) => answer!,
+}
+
+async function inPartition<R extends { readonly topic: string; readonly partition: number }>(
+  context: BrokerContext,
+  request: R,
+): Promise<{ readonly topic: TopicInfo; readonly requests: ReadonlyMap<number, R> }> {
+  const topic = await findTopic(context, request.topic, 0n, request.partition)
+  checkPartition(topic, request.partition)
+  schedulePartitions(context, topic)
+  return { topic, requests: new Map([[request.partition, request]]) }
+}
+
+function pageSize(size: number): number {
+  return Math.min(size || LIST_SIZE, LIST_SIZE_MAX)
+}
+
+function listMessage({ records, more }: WaitingList): MessageInitShape<typeof ListScheduledResponseSchema> {
+  return {
+    more,
+    records: records.map(({ number, data, schedule, dueMs, isPast }) => {
+      const { id, cron, timeZone, everyMs } = schedule
+      return {
+        number: BigInt(number),
+        id,
+        ...(data.key !== null && { key: data.key }),
+        ...(!isPast && { due: BigInt(dueMs) }),
+        cron,
+        timeZone,
+        everyMs,
+      }
+    }),
+  }
 }
 
 function schedulePartitions({ topics }: BrokerContext, { name }: TopicInfo): number {

@@ -1,7 +1,9 @@
 /** `millrace groups`: see, move, pause and delete consumer groups, and release their parked records. */
 import type { Client, OpenRecord, OpenRecordsPage } from '@millrace/client'
+import { ConsoleService } from '@millrace/proto'
 import { GROUP_FIELDS, GROUP_MEANINGS } from '@millrace/record'
 import { Command, Option } from 'commander'
+import { change } from '../cluster/node-api.ts'
 import {
   clusterCommand,
   clusterOf,
@@ -74,6 +76,7 @@ export function groupsCommand(terminal: Terminal): Command {
   groups.addCommand(alterCommand(terminal))
   groups.addCommand(seekCommand(terminal))
   groups.addCommand(releaseCommand(terminal, 'retry', 'hand out parked records again', false))
+  groups.addCommand(retryNowCommand(terminal))
   groups.addCommand(releaseCommand(terminal, 'drop', 'give up parked records for good', true))
   groups.addCommand(takeBackCommand(terminal))
   groups.addCommand(pauseCommand(terminal, 'pause', 'hand out nothing for now; members finish what they have', true))
@@ -245,6 +248,18 @@ function recordsIn({ partition, offset }: Pick<ReleaseFlags, 'partition' | 'offs
   if (offset !== undefined && partition === undefined)
     throw new CliError('--offset needs --partition: offsets count within a partition', EXIT.usage)
   return { ...(partition !== undefined && { partition }), ...(offset !== undefined && { offsets: [offset] }) }
+}
+
+function retryNowCommand(terminal: Terminal): Command {
+  return ofRecords('retry-now', 'hand out records at once that wait for another attempt').action(
+    async (topic: string, group: string, flags: Omit<TakeBackFlags, 'worker'>) => {
+      const { offsets = [], ...partition } = recordsIn(flags)
+      const request = { topic, group, ...partition, offsets: offsets.map(BigInt) }
+      const { retried } = await change(clusterOf(flags), ConsoleService.method.retryNow, request)
+      if (flags.json === true) terminal.print(JSON.stringify({ retried }))
+      else terminal.note(`${retried === 1 ? '1 record is' : `${formatCount(retried)} records are`} due now`)
+    },
+  )
 }
 
 function takeBackCommand(terminal: Terminal): Command {

@@ -5,7 +5,7 @@ import { describeTopic } from '../cluster/topic-api.ts'
 import { addClusterOptions, type ClusterFlags, clusterOf, jsonOption } from '../options/common-options.ts'
 import { stopSignal } from '../process/stop-signal.ts'
 import { jsonLine, plainLine } from '../records/record-text.ts'
-import { type From, parseFrom } from '../records/start-position.ts'
+import { type From, parseFrom, parseUntil } from '../records/start-position.ts'
 import { CliError, Interrupted } from '../terminal/cli-error.ts'
 import { noteConnectionProblems } from '../terminal/connection-notes.ts'
 import { EXIT } from '../terminal/exit-code.ts'
@@ -14,6 +14,7 @@ import type { Terminal } from '../terminal/terminal.ts'
 
 interface TailFlags extends ClusterFlags {
   readonly from?: From
+  readonly until?: Date
   readonly last?: number
   readonly partition?: number
   readonly count?: number
@@ -29,8 +30,13 @@ export function tailCommand(terminal: Terminal): Command {
       .argument('<TOPIC>')
       .option(
         '--from <POSITION>',
-        'earliest, latest, an offset, a time (2026-11-21T08:00:00Z) or an age (90m) (default: latest when following, else earliest)',
+        'earliest, latest, an offset, a time (2026-11-21T08:00:00Z; 07:40 in UTC) or an age (90m) (default: latest when following, else earliest)',
         text => parseFrom(text),
+      )
+      .addOption(
+        new Option('--until <TIME>', 'end before this time or age; does not follow')
+          .argParser(text => parseUntil(text))
+          .conflicts('last'),
       )
       .addOption(
         new Option('--last <N>', 'begin with the newest records, so many of all partitions together')
@@ -46,12 +52,15 @@ export function tailCommand(terminal: Terminal): Command {
 }
 
 async function tail(terminal: Terminal, name: string, flags: TailFlags): Promise<void> {
-  const live = flags.follow ?? terminal.interactive
+  const untilMs = flags.until?.getTime()
+  if (untilMs !== undefined && flags.follow === true)
+    throw new CliError('--until ends at the end of the log at the latest: leave out --follow', EXIT.usage)
+  const live = flags.follow ?? (terminal.interactive && untilMs === undefined)
   const from = readFrom(flags, live)
   const cluster = clusterOf(flags)
   using stop = stopSignal()
   // The SDK would wait for a cluster to come up; a person would rather know at once.
-  await describeTopic(cluster, name)
+  const described = await describeTopic(cluster, name)
   // Loaded only here and in append: the other commands start without the SDK.
   const { bytes, connect } = await import('@millrace/client')
   await using client = connect(cluster.urls, cluster.clientOptions)
@@ -61,13 +70,17 @@ async function tail(terminal: Terminal, name: string, flags: TailFlags): Promise
     terminal.note(`millrace: waiting for new records of ${name}; --last 10 shows the newest, --from earliest all`)
   const partitions = flags.partition === undefined ? {} : { partitions: [flags.partition] }
   let left = flags.count ?? Number.POSITIVE_INFINITY
+  const unfinished = new Set(partitions.partitions ?? described.partitions.keys())
   try {
     for await (const batch of topic.read({ from, live, signal: stop.signal, ...partitions })) {
-      const records = [...batch.records].slice(0, left)
+      const all = [...batch.records]
+      const inTime = untilMs === undefined ? all : all.filter(({ timestamp }) => timestamp < untilMs)
+      if (inTime.length < all.length) unfinished.delete(batch.partition)
+      const records = inTime.slice(0, left)
       left -= records.length
       if (flags.json === true) await terminal.write(records.map(jsonLine).join(''))
       else await terminal.write(Buffer.concat(records.map(plainLine)))
-      if (left <= 0) return
+      if (left <= 0 || unfinished.size === 0) return
     }
   } catch (error) {
     if (!stop.signal.aborted) throw error

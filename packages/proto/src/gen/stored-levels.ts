@@ -382,6 +382,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
   'millrace.v1alpha1.ReleasedRecords': {
     offsets: 2,
     drop: 2,
+    waiting: 9,
   },
   'millrace.v1alpha1.RemoveNodeCommand': {
     node: 1,

@@ -8,7 +8,8 @@
  * groups, tokens that end, how many deaths a group allows, when a record was parked, and event ids with a limit. 6:
  * records that come later, and ids of records. 7: what Kafka's clients append and commit. 8: parts of a partition that
  * end where an entry contradicts them, and ids that are found after partitions were added. 9: the
- * compression with which a batch of a Kafka client came, and consumer groups without a position.
+ * compression with which a batch of a Kafka client came, consumer groups without a position, and waits for another
+ * attempt that are ended early.
  */
 export const FEATURE_LEVEL = 9
 

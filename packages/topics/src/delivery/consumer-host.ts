@@ -15,7 +15,7 @@
  *   what others have done, and the group would begin again.
  * - When the leadership ends, each channel is ended once, and each promise that waits for an entry is rejected.
  */
-import { ConsumerGroupChangeSchema } from '@millrace/proto'
+import { ConsumerGroupChangeSchema, ReleasedRecordsSchema } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { notLeading } from '../base/proposal-errors.ts'
 import type { GroupLeader, TakeBack, TakenResult } from '../consumers/leader/group-leader.ts'
@@ -146,6 +146,16 @@ export class ConsumerHost {
   /** @throws MillraceError as {@link committed} */
   release(info: ConsumerGroupInfo, release: Release): Promise<void> {
     return this.#change(info, leader => leader.release(release))
+  }
+
+  /**
+   * Makes records due at once that wait for another attempt.
+   *
+   * @throws MillraceError as {@link cancel}
+   */
+  async retryNow(info: ConsumerGroupInfo, offsets: readonly number[]): Promise<void> {
+    this.#replica.level.assert(ReleasedRecordsSchema.field.waiting)
+    await this.release(info, { offsets, drop: false, waiting: true })
   }
 
   /**

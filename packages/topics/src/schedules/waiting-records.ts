@@ -79,6 +79,11 @@ export class WaitingRecords {
     return decode(this.#rows.content(number))
   }
 
+  /** As in {@link get}, without the cost of the rest. */
+  dueMs(number: number): number {
+    return this.#rows.content(number).readDoubleLE(HASH_BYTES)
+  }
+
   /** The number under which a record with this hash waits, is past, or leaves. */
   find(hash: Uint8Array): number | undefined {
     return this.#byHash.get(hash)

@@ -1,6 +1,7 @@
 /** Routes below /v1/topics/{topic}/groups: take and settle records, and manage consumer groups. */
 import {
   CONSUMER_ORDERS,
+  ConsoleService,
   decodeHeaders,
   GroupService,
   type ReadRecord,
@@ -257,6 +258,18 @@ export async function takeBackRoute(route: RouteCall): Promise<void> {
   const wanted = { ...body, offsets: body.offsets.map(BigInt), member: BigInt(body.member) }
   const { taken } = await call(groups.takeBack, { topic, group, ...wanted })
   sendJson(response, 200, { taken })
+}
+
+const retryNowSchema = v.object(some)
+
+/** Ends the wait of records that come again later. */
+export async function retryNowRoute(route: RouteCall): Promise<void> {
+  const { call, topic, query, response, group } = route
+  const { retryNow } = ConsoleService.method
+  parseQuery(query, [])
+  const body = await readObject(route, retryNowSchema, '{"partition":0,"offsets":[42]}', retryNow.input.field.offsets)
+  const { retried } = await call(retryNow, { topic, group, ...body, offsets: body.offsets.map(BigInt) })
+  sendJson(response, 200, { retried })
 }
 
 const recordSchema = v.object({ partition: numberOf('partition'), offset: numberOf('offset') })

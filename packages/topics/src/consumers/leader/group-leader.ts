@@ -368,7 +368,10 @@ export class GroupLeader {
     const { starts = [], takeBacks = [], lost, cancels = [], commits = [] } = this.#underWay.shift() ?? {}
     if (change.seek === undefined && commit !== 'back') this.#dispatcher.ended(ended)
     else this.#dispatcher = new Dispatcher(this.state, this.#members.nowMs, 0, this.moved)
-    for (const { offsets } of change.releases ?? []) this.#dispatcher.released(offsets)
+    for (const { offsets, waiting } of change.releases ?? []) {
+      if (waiting === true) this.#dispatcher.endWait(offsets)
+      else this.#dispatcher.released(offsets)
+    }
     this.#dispatcher.cancelled(cancelled)
     for (const cancellation of cancels) cancellation.isCancelled = cancelled.includes(cancellation.offset)
     for (const each of commits) each.isCounted = commit !== 'old' && !isOlder(each.position, change.commit!)

@@ -29,6 +29,8 @@ export interface HandOutStart {
 export interface Release {
   readonly offsets: readonly number[]
   readonly drop: boolean
+  /** Records that wait for another attempt are meant instead. They are due at once, and keep their attempts. */
+  readonly waiting?: boolean
 }
 
 /** How far a member of a Kafka group is. */

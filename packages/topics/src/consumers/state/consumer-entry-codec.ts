@@ -85,8 +85,8 @@ function encodeChange(
         keepsTime: keepsTimes && outcome === 'parked',
       }),
     ),
-    released: (change.releases ?? []).map(({ offsets, drop }) =>
-      create(ReleasedRecordsSchema, { offsets: encodeOffsets(offsets), drop }),
+    released: (change.releases ?? []).map(({ offsets, drop, waiting = false }) =>
+      create(ReleasedRecordsSchema, { offsets: encodeOffsets(offsets), drop, waiting }),
     ),
     ...(change.cancels !== undefined && { cancelled: encodeOffsets(change.cancels) }),
     ...(change.commit !== undefined && { commit: encodeCommit(change.commit) }),
@@ -111,7 +111,7 @@ function decodeChange(change: ConsumerGroupChange): GroupChange {
     return { fence: Number(end.fence), offsets, outcome, waitMs, error, keepsTime }
   })
   const releases = change.released.map((released): Release => {
-    return { offsets: decodeOffsets(released.offsets), drop: released.drop }
+    return { offsets: decodeOffsets(released.offsets), drop: released.drop, ...(released.waiting && { waiting: true }) }
   })
   const starts = change.handOuts.map((start): HandOutStart => {
     const offsets = decodeOffsets(start.offsets)

@@ -92,6 +92,18 @@ test('a parked record lets its key go on, until it is released or dropped', () =
   expect([state.listed.get(0)?.dueMs, state.isSettled(1)]).toEqual([1000, true])
 })
 
+test('a record whose wait is ended is due at once for every later leader, and keeps its attempts', () => {
+  const fence = handOut({ 0: 5, 1: 6 })
+  apply({
+    ends: [
+      { fence, offsets: [0], outcome: 'retry', waitMs: 60_000 },
+      { fence, offsets: [1], outcome: 'parked' },
+    ],
+  })
+  apply({ releases: [{ offsets: [0, 1], drop: false, waiting: true }] })
+  expect([...state.listed.values()]).toMatchObject([{ dueMs: 1000, waitMs: 0, attempts: 1 }, { dueMs: undefined }])
+})
+
 test('an end that comes late, or from before a seek, changes nothing', () => {
   const first = handOut({ 0: 0 })
   apply({ ends: [{ fence: first, outcome: 'died' }] })

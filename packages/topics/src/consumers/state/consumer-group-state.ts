@@ -238,7 +238,10 @@ export class ConsumerGroupState {
     if (this.#stoppedAt !== 0) return change.commit === undefined ? NO_EFFECT : this.#commitTo(change.commit, at)
     const ended: EndedRecords[] = []
     for (const end of change.ends ?? []) this.#end(end, at, ended)
-    for (const release of change.releases ?? []) this.#release(release, at)
+    for (const release of change.releases ?? []) {
+      if (release.waiting === true) this.#endWait(release.offsets, at)
+      else this.#release(release, at)
+    }
     const cancelled = (change.cancels ?? []).filter(offset => this.#cancel(offset, at, ended))
     const started: HandOut[] = []
     for (const start of change.starts ?? []) {
@@ -423,6 +426,13 @@ export class ConsumerGroupState {
           waitMs: 0,
           parkedMs: undefined,
         })
+    }
+  }
+
+  #endWait(offsets: readonly number[], at: ChangePosition): void {
+    for (const offset of offsets) {
+      const record = this.#listed.get(offset)
+      if (record?.dueMs !== undefined) this.#listed.set(offset, { ...record, dueMs: at.timeMs, waitMs: 0 })
     }
   }
 

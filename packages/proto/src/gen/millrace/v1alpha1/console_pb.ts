@@ -10,7 +10,7 @@ import type { NodeProblem } from "./cluster_pb.ts";
 import { file_millrace_v1alpha1_cluster } from "./cluster_pb.ts";
 import type { ConsumerGroup, FindRecordResponse } from "./groups_pb.ts";
 import { file_millrace_v1alpha1_groups } from "./groups_pb.ts";
-import type { ReadRecord } from "./log_pb.ts";
+import type { ListScheduledResponseSchema, ReadRecord } from "./log_pb.ts";
 import { file_millrace_v1alpha1_log } from "./log_pb.ts";
 import type { TopicConfig } from "./topics_pb.ts";
 import { file_millrace_v1alpha1_topics } from "./topics_pb.ts";
@@ -20,7 +20,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/console.proto.
  */
 export const file_millrace_v1alpha1_console: GenFile = /*@__PURE__*/
-  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9jb25zb2xlLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSI1ChVEZXNjcmliZUNhbGxlclJlcXVlc3QSDQoFdG9waWMYASABKAkSDQoFZ3JvdXAYAiABKAkiwQEKFkRlc2NyaWJlQ2FsbGVyUmVzcG9uc2USEAoIaWRlbnRpdHkYASABKAkSMgoLcGVybWlzc2lvbnMYAiADKA4yHS5taWxscmFjZS52MWFscGhhMS5QZXJtaXNzaW9uEg0KBWxhYmVsGAMgASgJEhEKCXRyYWNlX3VybBgEIAEoCRILCgNub3cYBSABKAMSDAoEbm9kZRgGIAEoDRIPCgd2ZXJzaW9uGAcgASgJEhMKC2NsaWVudF91cmxzGAggAygJIhYKFERlc2NyaWJlTm9kZXNSZXF1ZXN0Ip4BChVEZXNjcmliZU5vZGVzUmVzcG9uc2USKQoFbm9kZXMYASADKAsyGi5taWxscmFjZS52MWFscGhhMS5Ob2RlUm93EhIKCnBhcnRpdGlvbnMYAiABKA0SIQoZcGFydGl0aW9uc193aXRob3V0X2xlYWRlchgDIAEoDRIjChtwYXJ0aXRpb25zX3VuZGVyX3JlcGxpY2F0ZWQYBCABKA0iwgMKB05vZGVSb3cSDAoEbm9kZRgBIAEoDRISCgpjbGllbnRfdXJsGAIgASgJEg8KB2Fuc3dlcnMYAyABKAgSDwoHdmVyc2lvbhgEIAEoCRISCgpzdGFydF90aW1lGAUgASgDEg0KBWxlYWRzGAYgASgNEhAKCHJlcGxpY2FzGAcgASgNEhcKD2Rpc2tfZnJlZV9ieXRlcxgIIAEoBBIXCg9kaXNrX3NpemVfYnl0ZXMYCSABKAQSFwoPYWNjZXB0c19hcHBlbmRzGAogASgIEhYKDnJlc2lkZW50X2J5dGVzGAsgASgEEhwKD2NlcnRpZmljYXRlX2VuZBgMIAEoA0gAiAEBEg8KB2RyYWluZWQYDSABKAgSMAoIcHJvYmxlbXMYDiADKAsyHi5taWxscmFjZS52MWFscGhhMS5Ob2RlUHJvYmxlbRIhChlwYXJ0aXRpb25zX3dpdGhvdXRfbGVhZGVyGA8gASgNEiMKG3BhcnRpdGlvbnNfdW5kZXJfcmVwbGljYXRlZBgQIAEoDRIQCghhcHBlbmRlZBgRIAEoBBIMCgRyZWFkGBIgASgEQhIKEF9jZXJ0aWZpY2F0ZV9lbmQiRgoHUm93UGFnZRIOCgZmaWx0ZXIYASABKAkSDQoFb3JkZXIYAiABKAkSDgoGb2Zmc2V0GAMgASgNEgwKBHNpemUYBCABKA0iTwoUTGlzdFRvcGljUm93c1JlcXVlc3QSKAoEcGFnZRgBIAEoCzIaLm1pbGxyYWNlLnYxYWxwaGExLlJvd1BhZ2USDQoFdG9waWMYAiABKAkiUwoVTGlzdFRvcGljUm93c1Jlc3BvbnNlEisKBnRvcGljcxgBIAMoCzIbLm1pbGxyYWNlLnYxYWxwaGExLlRvcGljUm93Eg0KBXRvdGFsGAIgASgNIuMBCghUb3BpY1JvdxIMCgRuYW1lGAEgASgJEi4KBmNvbmZpZxgCIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLlRvcGljQ29uZmlnEg8KB3JlY29yZHMYAyABKAQSDQoFYnl0ZXMYBCABKAQSEAoIYXBwZW5kZWQYBSABKAQSGAoLbmV3ZXN0X3RpbWUYBiABKANIAIgBARIOCgZncm91cHMYByABKA0SEQoJc2NoZWR1bGVkGAggASgEEhoKEnBhcnRpdGlvbnNfbWlzc2luZxgJIAEoDUIOCgxfbmV3ZXN0X3RpbWUiaAoUTGlzdEdyb3VwUm93c1JlcXVlc3QSKAoEcGFnZRgBIAEoCzIaLm1pbGxyYWNlLnYxYWxwaGExLlJvd1BhZ2USDQoFdG9waWMYAiABKAkSFwoPbmVlZHNfYXR0ZW50aW9uGAMgASgIIlMKFUxpc3RHcm91cFJvd3NSZXNwb25zZRIrCgZncm91cHMYASADKAsyGy5taWxscmFjZS52MWFscGhhMS5Hcm91cFJvdxINCgV0b3RhbBgCIAEoDSLSAgoIR3JvdXBSb3cSLwoFZ3JvdXAYASABKAsyIC5taWxscmFjZS52MWFscGhhMS5Db25zdW1lckdyb3VwEgwKBG9wZW4YAiABKAQSGAoLb2xkZXN0X3RpbWUYAyABKANIAIgBARISCgpoYW5kZWRfb3V0GAQgASgNEhcKCmhlbGRfc2luY2UYBSABKANIAYgBARIPCgd3YWl0aW5nGAYgASgNEg4KBnBhcmtlZBgHIAEoDRIPCgdyZW1vdmVkGAggASgEEg8KB21lbWJlcnMYCSABKA0SEQoJaGVsZF9iYWNrGAogASgNEg8KB3N0b3BwZWQYCyABKA0SEAoIYXBwZW5kZWQYDCABKAQSDAoEZG9uZRgNIAEoBBIaChJwYXJ0aXRpb25zX21pc3NpbmcYDiABKA1CDgoMX29sZGVzdF90aW1lQg0KC19oZWxkX3NpbmNlIjIKElJlYWRIaXN0b3J5UmVxdWVzdBIOCgZzZXJpZXMYASADKAkSDAoEZnJvbRgCIAEoAyJ8ChNSZWFkSGlzdG9yeVJlc3BvbnNlEhIKCmZpcnN0X3RpbWUYASABKAMSDwoHc3RlcF9tcxgCIAEoDRIwCgZzZXJpZXMYAyADKAsyIC5taWxscmFjZS52MWFscGhhMS5IaXN0b3J5U2VyaWVzEg4KBmlzX2N1dBgEIAEoCCItCg1IaXN0b3J5U2VyaWVzEgwKBG5hbWUYASABKAkSDgoGdmFsdWVzGAIgAygCIpACChRTZWFyY2hSZWNvcmRzUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIQCgh0b3BpY19pZBgCIAEoBBIuCgZyYW5nZXMYAyADKAsyHi5taWxscmFjZS52MWFscGhhMS5PZmZzZXRSYW5nZRIWCglwYXJ0aXRpb24YBCABKA1IAIgBARISCgVzaW5jZRgFIAEoA0gBiAEBEhAKA2tleRgGIAEoDEgCiAEBEg0KBXRlcm1zGAcgAygJEgwKBGxpdmUYCCABKAgSEwoLcmVjb3Jkc19tYXgYCSABKA0SFwoPdmFsdWVfYnl0ZXNfbWF4GAogASgNQgwKCl9wYXJ0aXRpb25CCAoGX3NpbmNlQgYKBF9rZXkiWAoLT2Zmc2V0UmFuZ2USEQoJcGFydGl0aW9uGAEgASgNEhIKBWZpcnN0GAIgASgESACIAQESEAoDZW5kGAMgASgESAGIAQFCCAoGX2ZpcnN0QgYKBF9lbmQi7wEKFVNlYXJjaFJlY29yZHNSZXNwb25zZRIvCgdyZWNvcmRzGAEgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuRm91bmRSZWNvcmQSEQoJbG9va2VkX2F0GAIgASgEEgwKBGxlZnQYAyABKAQSEAoIbGVmdF9vdXQYBCABKAQSLgoGcmFuZ2VzGAUgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuT2Zmc2V0UmFuZ2USEQoEdGltZRgGIAEoA0gAiAEBEg8KB3JlbW92ZWQYByABKAQSFQoNbm9kZXNfbWlzc2luZxgIIAMoDUIHCgVfdGltZSJ4CgtGb3VuZFJlY29yZBIRCglwYXJ0aXRpb24YASABKA0SLQoGcmVjb3JkGAIgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuUmVhZFJlY29yZBITCgt2YWx1ZV9ieXRlcxgDIAEoDRISCgp2YWx1ZV9mcm9tGAQgASgNIpIBChFHZXRSZWNvcmRzUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIQCgh0b3BpY19pZBgCIAEoBBIxCgdyZWNvcmRzGAMgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuUmVjb3JkQWRkcmVzcxIXCg92YWx1ZV9ieXRlc19tYXgYBCABKA0SEAoIYXNfbGluZXMYBSABKAgiMgoNUmVjb3JkQWRkcmVzcxIRCglwYXJ0aXRpb24YASABKA0SDgoGb2Zmc2V0GAIgASgEIlQKEkdldFJlY29yZHNSZXNwb25zZRIvCgdyZWNvcmRzGAEgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuRm91bmRSZWNvcmQSDQoFbGluZXMYAiADKAkiSQoVRGVzY3JpYmVSZWNvcmRSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhEKCXBhcnRpdGlvbhgCIAEoDRIOCgZvZmZzZXQYAyABKAQiSgoWRGVzY3JpYmVSZWNvcmRSZXNwb25zZRIwCgZncm91cHMYASADKAsyIC5taWxscmFjZS52MWFscGhhMS5SZWNvcmRJbkdyb3VwIlQKDVJlY29yZEluR3JvdXASDQoFZ3JvdXAYASABKAkSNAoFZm91bmQYAiABKAsyJS5taWxscmFjZS52MWFscGhhMS5GaW5kUmVjb3JkUmVzcG9uc2UiIwoRTGlzdEV2ZW50c1JlcXVlc3QSDgoGZmlsdGVyGAEgASgJIlQKEkxpc3RFdmVudHNSZXNwb25zZRIvCgZldmVudHMYASADKAsyHy5taWxscmFjZS52MWFscGhhMS5DbHVzdGVyRXZlbnQSDQoFbm9kZXMYAiADKA0iigEKDENsdXN0ZXJFdmVudBIMCgR0aW1lGAEgASgDEgwKBG5vZGUYAiABKA0SDAoEY29kZRgDIAEoCRIPCgdtZXNzYWdlGAQgASgJEhAKCGlkZW50aXR5GAUgASgJEg8KB2FkZHJlc3MYBiABKAkSDQoFdG9waWMYByABKAkSDQoFZ3JvdXAYCCABKAkyuAcKDkNvbnNvbGVTZXJ2aWNlEmsKDkRlc2NyaWJlQ2FsbGVyEigubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVDYWxsZXJSZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVDYWxsZXJSZXNwb25zZSIE4OAYZRJoCg1EZXNjcmliZU5vZGVzEicubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVOb2Rlc1JlcXVlc3QaKC5taWxscmFjZS52MWFscGhhMS5EZXNjcmliZU5vZGVzUmVzcG9uc2UiBODgGAUSaAoNTGlzdFRvcGljUm93cxInLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RUb3BpY1Jvd3NSZXF1ZXN0GigubWlsbHJhY2UudjFhbHBoYTEuTGlzdFRvcGljUm93c1Jlc3BvbnNlIgTg4BhlEmgKDUxpc3RHcm91cFJvd3MSJy5taWxscmFjZS52MWFscGhhMS5MaXN0R3JvdXBSb3dzUmVxdWVzdBooLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RHcm91cFJvd3NSZXNwb25zZSIE4OAYZRJiCgtSZWFkSGlzdG9yeRIlLm1pbGxyYWNlLnYxYWxwaGExLlJlYWRIaXN0b3J5UmVxdWVzdBomLm1pbGxyYWNlLnYxYWxwaGExLlJlYWRIaXN0b3J5UmVzcG9uc2UiBODgGGUSaAoNU2VhcmNoUmVjb3JkcxInLm1pbGxyYWNlLnYxYWxwaGExLlNlYXJjaFJlY29yZHNSZXF1ZXN0GigubWlsbHJhY2UudjFhbHBoYTEuU2VhcmNoUmVjb3Jkc1Jlc3BvbnNlIgTg4BgCEl8KCkdldFJlY29yZHMSJC5taWxscmFjZS52MWFscGhhMS5HZXRSZWNvcmRzUmVxdWVzdBolLm1pbGxyYWNlLnYxYWxwaGExLkdldFJlY29yZHNSZXNwb25zZSIE4OAYAhJrCg5EZXNjcmliZVJlY29yZBIoLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlUmVjb3JkUmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlUmVjb3JkUmVzcG9uc2UiBODgGGQSXwoKTGlzdEV2ZW50cxIkLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RFdmVudHNSZXF1ZXN0GiUubWlsbHJhY2UudjFhbHBoYTEuTGlzdEV2ZW50c1Jlc3BvbnNlIgTg4BgFYgZwcm90bzM", [file_millrace_v1alpha1_access, file_millrace_v1alpha1_cluster, file_millrace_v1alpha1_groups, file_millrace_v1alpha1_log, file_millrace_v1alpha1_topics]);
+  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9jb25zb2xlLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSI1ChVEZXNjcmliZUNhbGxlclJlcXVlc3QSDQoFdG9waWMYASABKAkSDQoFZ3JvdXAYAiABKAkiwQEKFkRlc2NyaWJlQ2FsbGVyUmVzcG9uc2USEAoIaWRlbnRpdHkYASABKAkSMgoLcGVybWlzc2lvbnMYAiADKA4yHS5taWxscmFjZS52MWFscGhhMS5QZXJtaXNzaW9uEg0KBWxhYmVsGAMgASgJEhEKCXRyYWNlX3VybBgEIAEoCRILCgNub3cYBSABKAMSDAoEbm9kZRgGIAEoDRIPCgd2ZXJzaW9uGAcgASgJEhMKC2NsaWVudF91cmxzGAggAygJIhYKFERlc2NyaWJlTm9kZXNSZXF1ZXN0IvEBChVEZXNjcmliZU5vZGVzUmVzcG9uc2USKQoFbm9kZXMYASADKAsyGi5taWxscmFjZS52MWFscGhhMS5Ob2RlUm93EhIKCnBhcnRpdGlvbnMYAiABKA0SIQoZcGFydGl0aW9uc193aXRob3V0X2xlYWRlchgDIAEoDRIjChtwYXJ0aXRpb25zX3VuZGVyX3JlcGxpY2F0ZWQYBCABKA0SLwoEbG9zdBgFIAMoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkxvc3RQYXJ0aXRpb25zEiAKGGNhdGFsb2d1ZV93aXRob3V0X2xlYWRlchgGIAEoCCJKCg5Mb3N0UGFydGl0aW9ucxINCgV0b3BpYxgBIAEoCRISCgpwYXJ0aXRpb25zGAIgAygNEhUKDW5vZGVzX21pc3NpbmcYAyADKA0i4QMKB05vZGVSb3cSDAoEbm9kZRgBIAEoDRISCgpjbGllbnRfdXJsGAIgASgJEg8KB2Fuc3dlcnMYAyABKAgSDwoHdmVyc2lvbhgEIAEoCRISCgpzdGFydF90aW1lGAUgASgDEg0KBWxlYWRzGAYgASgNEhAKCHJlcGxpY2FzGAcgASgNEhcKD2Rpc2tfZnJlZV9ieXRlcxgIIAEoBBIXCg9kaXNrX3NpemVfYnl0ZXMYCSABKAQSFwoPYWNjZXB0c19hcHBlbmRzGAogASgIEhYKDnJlc2lkZW50X2J5dGVzGAsgASgEEhwKD2NlcnRpZmljYXRlX2VuZBgMIAEoA0gAiAEBEg8KB2RyYWluZWQYDSABKAgSMAoIcHJvYmxlbXMYDiADKAsyHi5taWxscmFjZS52MWFscGhhMS5Ob2RlUHJvYmxlbRIhChlwYXJ0aXRpb25zX3dpdGhvdXRfbGVhZGVyGA8gASgNEiMKG3BhcnRpdGlvbnNfdW5kZXJfcmVwbGljYXRlZBgQIAEoDRIQCghhcHBlbmRlZBgRIAEoBBIMCgRyZWFkGBIgASgEEh0KFWdyb3Vwc193aXRob3V0X2xlYWRlchgTIAMoBEISChBfY2VydGlmaWNhdGVfZW5kIkYKB1Jvd1BhZ2USDgoGZmlsdGVyGAEgASgJEg0KBW9yZGVyGAIgASgJEg4KBm9mZnNldBgDIAEoDRIMCgRzaXplGAQgASgNIk8KFExpc3RUb3BpY1Jvd3NSZXF1ZXN0EigKBHBhZ2UYASABKAsyGi5taWxscmFjZS52MWFscGhhMS5Sb3dQYWdlEg0KBXRvcGljGAIgASgJIlMKFUxpc3RUb3BpY1Jvd3NSZXNwb25zZRIrCgZ0b3BpY3MYASADKAsyGy5taWxscmFjZS52MWFscGhhMS5Ub3BpY1JvdxINCgV0b3RhbBgCIAEoDSLxAQoIVG9waWNSb3cSDAoEbmFtZRgBIAEoCRIuCgZjb25maWcYAiABKAsyHi5taWxscmFjZS52MWFscGhhMS5Ub3BpY0NvbmZpZxIPCgdyZWNvcmRzGAMgASgEEg0KBWJ5dGVzGAQgASgEEhAKCGFwcGVuZGVkGAUgASgEEhgKC25ld2VzdF90aW1lGAYgASgDSACIAQESDgoGZ3JvdXBzGAcgASgNEhEKCXNjaGVkdWxlZBgIIAEoBBIaChJwYXJ0aXRpb25zX21pc3NpbmcYCSABKA0SDAoEcmF0ZRgKIAEoAkIOCgxfbmV3ZXN0X3RpbWUiaAoUTGlzdEdyb3VwUm93c1JlcXVlc3QSKAoEcGFnZRgBIAEoCzIaLm1pbGxyYWNlLnYxYWxwaGExLlJvd1BhZ2USDQoFdG9waWMYAiABKAkSFwoPbmVlZHNfYXR0ZW50aW9uGAMgASgIIlMKFUxpc3RHcm91cFJvd3NSZXNwb25zZRIrCgZncm91cHMYASADKAsyGy5taWxscmFjZS52MWFscGhhMS5Hcm91cFJvdxINCgV0b3RhbBgCIAEoDSLxAgoIR3JvdXBSb3cSLwoFZ3JvdXAYASABKAsyIC5taWxscmFjZS52MWFscGhhMS5Db25zdW1lckdyb3VwEgwKBG9wZW4YAiABKAQSGAoLb2xkZXN0X3RpbWUYAyABKANIAIgBARISCgpoYW5kZWRfb3V0GAQgASgNEhcKCmhlbGRfc2luY2UYBSABKANIAYgBARIPCgd3YWl0aW5nGAYgASgNEg4KBnBhcmtlZBgHIAEoDRIPCgdyZW1vdmVkGAggASgEEg8KB21lbWJlcnMYCSABKA0SEQoJaGVsZF9iYWNrGAogASgNEg8KB3N0b3BwZWQYCyABKA0SEAoIYXBwZW5kZWQYDCABKAQSDAoEZG9uZRgNIAEoBBIaChJwYXJ0aXRpb25zX21pc3NpbmcYDiABKA0SDAoEcmF0ZRgUIAEoAhIPCgdkZWxheWVkGBUgASgNQg4KDF9vbGRlc3RfdGltZUINCgtfaGVsZF9zaW5jZSIyChJSZWFkSGlzdG9yeVJlcXVlc3QSDgoGc2VyaWVzGAEgAygJEgwKBGZyb20YAiABKAMifAoTUmVhZEhpc3RvcnlSZXNwb25zZRISCgpmaXJzdF90aW1lGAEgASgDEg8KB3N0ZXBfbXMYAiABKA0SMAoGc2VyaWVzGAMgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuSGlzdG9yeVNlcmllcxIOCgZpc19jdXQYBCABKAgiLQoNSGlzdG9yeVNlcmllcxIMCgRuYW1lGAEgASgJEg4KBnZhbHVlcxgCIAMoAiKuAgoUU2VhcmNoUmVjb3Jkc1JlcXVlc3QSDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQSLgoGcmFuZ2VzGAMgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuT2Zmc2V0UmFuZ2USFgoJcGFydGl0aW9uGAQgASgNSACIAQESEgoFc2luY2UYBSABKANIAYgBARIQCgNrZXkYBiABKAxIAogBARINCgV0ZXJtcxgHIAMoCRIMCgRsaXZlGAggASgIEhMKC3JlY29yZHNfbWF4GAkgASgNEhcKD3ZhbHVlX2J5dGVzX21heBgKIAEoDRISCgV1bnRpbBgLIAEoA0gDiAEBQgwKCl9wYXJ0aXRpb25CCAoGX3NpbmNlQgYKBF9rZXlCCAoGX3VudGlsIlgKC09mZnNldFJhbmdlEhEKCXBhcnRpdGlvbhgBIAEoDRISCgVmaXJzdBgCIAEoBEgAiAEBEhAKA2VuZBgDIAEoBEgBiAEBQggKBl9maXJzdEIGCgRfZW5kIosCChVTZWFyY2hSZWNvcmRzUmVzcG9uc2USLwoHcmVjb3JkcxgBIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkZvdW5kUmVjb3JkEhEKCWxvb2tlZF9hdBgCIAEoBBIMCgRsZWZ0GAMgASgEEhAKCGxlZnRfb3V0GAQgASgEEi4KBnJhbmdlcxgFIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLk9mZnNldFJhbmdlEhEKBHRpbWUYBiABKANIAIgBARIPCgdyZW1vdmVkGAcgASgEEhUKDW5vZGVzX21pc3NpbmcYCCADKA0SGgoScGFydGl0aW9uc19taXNzaW5nGAkgAygNQgcKBV90aW1lIngKC0ZvdW5kUmVjb3JkEhEKCXBhcnRpdGlvbhgBIAEoDRItCgZyZWNvcmQYAiABKAsyHS5taWxscmFjZS52MWFscGhhMS5SZWFkUmVjb3JkEhMKC3ZhbHVlX2J5dGVzGAMgASgNEhIKCnZhbHVlX2Zyb20YBCABKA0ikgEKEUdldFJlY29yZHNSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhAKCHRvcGljX2lkGAIgASgEEjEKB3JlY29yZHMYAyADKAsyIC5taWxscmFjZS52MWFscGhhMS5SZWNvcmRBZGRyZXNzEhcKD3ZhbHVlX2J5dGVzX21heBgEIAEoDRIQCghhc19saW5lcxgFIAEoCCIyCg1SZWNvcmRBZGRyZXNzEhEKCXBhcnRpdGlvbhgBIAEoDRIOCgZvZmZzZXQYAiABKAQiVAoSR2V0UmVjb3Jkc1Jlc3BvbnNlEi8KB3JlY29yZHMYASADKAsyHi5taWxscmFjZS52MWFscGhhMS5Gb3VuZFJlY29yZBINCgVsaW5lcxgCIAMoCSJJChVEZXNjcmliZVJlY29yZFJlcXVlc3QSDQoFdG9waWMYASABKAkSEQoJcGFydGl0aW9uGAIgASgNEg4KBm9mZnNldBgDIAEoBCJKChZEZXNjcmliZVJlY29yZFJlc3BvbnNlEjAKBmdyb3VwcxgBIAMoCzIgLm1pbGxyYWNlLnYxYWxwaGExLlJlY29yZEluR3JvdXAiVAoNUmVjb3JkSW5Hcm91cBINCgVncm91cBgBIAEoCRI0CgVmb3VuZBgCIAEoCzIlLm1pbGxyYWNlLnYxYWxwaGExLkZpbmRSZWNvcmRSZXNwb25zZSJsChhMaXN0TmV4dFNjaGVkdWxlZFJlcXVlc3QSDQoFdG9waWMYASABKAkSEQoJcGFydGl0aW9uGAIgASgNEhEKCWFmdGVyX2R1ZRgDIAEoAxINCgVhZnRlchgEIAEoBBIMCgRzaXplGAUgASgNImYKD1JldHJ5Tm93UmVxdWVzdBINCgV0b3BpYxgBIAEoCRINCgVncm91cBgCIAEoCRIWCglwYXJ0aXRpb24YAyABKA1IAIgBARIPCgdvZmZzZXRzGAQgAygEQgwKCl9wYXJ0aXRpb24iIwoQUmV0cnlOb3dSZXNwb25zZRIPCgdyZXRyaWVkGAEgASgNIiMKEUxpc3RFdmVudHNSZXF1ZXN0Eg4KBmZpbHRlchgBIAEoCSJUChJMaXN0RXZlbnRzUmVzcG9uc2USLwoGZXZlbnRzGAEgAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuQ2x1c3RlckV2ZW50Eg0KBW5vZGVzGAIgAygNIooBCgxDbHVzdGVyRXZlbnQSDAoEdGltZRgBIAEoAxIMCgRub2RlGAIgASgNEgwKBGNvZGUYAyABKAkSDwoHbWVzc2FnZRgEIAEoCRIQCghpZGVudGl0eRgFIAEoCRIPCgdhZGRyZXNzGAYgASgJEg0KBXRvcGljGAcgASgJEg0KBWdyb3VwGAggASgJMoUJCg5Db25zb2xlU2VydmljZRJrCg5EZXNjcmliZUNhbGxlchIoLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlQ2FsbGVyUmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlQ2FsbGVyUmVzcG9uc2UiBODgGGUSaAoNRGVzY3JpYmVOb2RlcxInLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlTm9kZXNSZXF1ZXN0GigubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVOb2Rlc1Jlc3BvbnNlIgTg4BgFEmgKDUxpc3RUb3BpY1Jvd3MSJy5taWxscmFjZS52MWFscGhhMS5MaXN0VG9waWNSb3dzUmVxdWVzdBooLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RUb3BpY1Jvd3NSZXNwb25zZSIE4OAYZRJoCg1MaXN0R3JvdXBSb3dzEicubWlsbHJhY2UudjFhbHBoYTEuTGlzdEdyb3VwUm93c1JlcXVlc3QaKC5taWxscmFjZS52MWFscGhhMS5MaXN0R3JvdXBSb3dzUmVzcG9uc2UiBODgGGUSYgoLUmVhZEhpc3RvcnkSJS5taWxscmFjZS52MWFscGhhMS5SZWFkSGlzdG9yeVJlcXVlc3QaJi5taWxscmFjZS52MWFscGhhMS5SZWFkSGlzdG9yeVJlc3BvbnNlIgTg4BhlEmgKDVNlYXJjaFJlY29yZHMSJy5taWxscmFjZS52MWFscGhhMS5TZWFyY2hSZWNvcmRzUmVxdWVzdBooLm1pbGxyYWNlLnYxYWxwaGExLlNlYXJjaFJlY29yZHNSZXNwb25zZSIE4OAYAhJfCgpHZXRSZWNvcmRzEiQubWlsbHJhY2UudjFhbHBoYTEuR2V0UmVjb3Jkc1JlcXVlc3QaJS5taWxscmFjZS52MWFscGhhMS5HZXRSZWNvcmRzUmVzcG9uc2UiBODgGAISawoORGVzY3JpYmVSZWNvcmQSKC5taWxscmFjZS52MWFscGhhMS5EZXNjcmliZVJlY29yZFJlcXVlc3QaKS5taWxscmFjZS52MWFscGhhMS5EZXNjcmliZVJlY29yZFJlc3BvbnNlIgTg4BhkEnAKEUxpc3ROZXh0U2NoZWR1bGVkEisubWlsbHJhY2UudjFhbHBoYTEuTGlzdE5leHRTY2hlZHVsZWRSZXF1ZXN0GigubWlsbHJhY2UudjFhbHBoYTEuTGlzdFNjaGVkdWxlZFJlc3BvbnNlIgTg4BgCElkKCFJldHJ5Tm93EiIubWlsbHJhY2UudjFhbHBoYTEuUmV0cnlOb3dSZXF1ZXN0GiMubWlsbHJhY2UudjFhbHBoYTEuUmV0cnlOb3dSZXNwb25zZSIE4OAYBBJfCgpMaXN0RXZlbnRzEiQubWlsbHJhY2UudjFhbHBoYTEuTGlzdEV2ZW50c1JlcXVlc3QaJS5taWxscmFjZS52MWFscGhhMS5MaXN0RXZlbnRzUmVzcG9uc2UiBODgGAViBnByb3RvMw", [file_millrace_v1alpha1_access, file_millrace_v1alpha1_cluster, file_millrace_v1alpha1_groups, file_millrace_v1alpha1_log, file_millrace_v1alpha1_topics]);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeCallerRequest
@@ -148,6 +148,20 @@ export type DescribeNodesResponse = Message<"millrace.v1alpha1.DescribeNodesResp
    * @generated from field: uint32 partitions_under_replicated = 4;
    */
   partitionsUnderReplicated: number;
+
+  /**
+   * Topics that have partitions without a leader, by name.
+   *
+   * @generated from field: repeated millrace.v1alpha1.LostPartitions lost = 5;
+   */
+  lost: LostPartitions[];
+
+  /**
+   * As the node that was asked sees it.
+   *
+   * @generated from field: bool catalogue_without_leader = 6;
+   */
+  catalogueWithoutLeader: boolean;
 };
 
 /**
@@ -156,6 +170,35 @@ export type DescribeNodesResponse = Message<"millrace.v1alpha1.DescribeNodesResp
  */
 export const DescribeNodesResponseSchema: GenMessage<DescribeNodesResponse> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_console, 3);
+
+/**
+ * @generated from message millrace.v1alpha1.LostPartitions
+ */
+export type LostPartitions = Message<"millrace.v1alpha1.LostPartitions"> & {
+  /**
+   * @generated from field: string topic = 1;
+   */
+  topic: string;
+
+  /**
+   * @generated from field: repeated uint32 partitions = 2;
+   */
+  partitions: number[];
+
+  /**
+   * Nodes with replicas of them that do not answer.
+   *
+   * @generated from field: repeated uint32 nodes_missing = 3;
+   */
+  nodesMissing: number[];
+};
+
+/**
+ * Describes the message millrace.v1alpha1.LostPartitions.
+ * Use `create(LostPartitionsSchema)` to create a new message.
+ */
+export const LostPartitionsSchema: GenMessage<LostPartitions> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_console, 4);
 
 /**
  * @generated from message millrace.v1alpha1.NodeRow
@@ -264,6 +307,13 @@ export type NodeRow = Message<"millrace.v1alpha1.NodeRow"> & {
    * @generated from field: uint64 read = 18;
    */
   read: bigint;
+
+  /**
+   * Between nodes only: the Raft groups of its partitions whose leader it does not know.
+   *
+   * @generated from field: repeated uint64 groups_without_leader = 19;
+   */
+  groupsWithoutLeader: bigint[];
 };
 
 /**
@@ -271,7 +321,7 @@ export type NodeRow = Message<"millrace.v1alpha1.NodeRow"> & {
  * Use `create(NodeRowSchema)` to create a new message.
  */
 export const NodeRowSchema: GenMessage<NodeRow> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 4);
+  messageDesc(file_millrace_v1alpha1_console, 5);
 
 /**
  * @generated from message millrace.v1alpha1.RowPage
@@ -285,7 +335,7 @@ export type RowPage = Message<"millrace.v1alpha1.RowPage"> & {
   filter: string;
 
   /**
-   * A column; `-` before it: falling. Empty: `name`.
+   * A column; `-` before it: falling. Empty: `name`. A second one after a comma orders rows that are equal in the first.
    *
    * @generated from field: string order = 2;
    */
@@ -309,7 +359,7 @@ export type RowPage = Message<"millrace.v1alpha1.RowPage"> & {
  * Use `create(RowPageSchema)` to create a new message.
  */
 export const RowPageSchema: GenMessage<RowPage> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 5);
+  messageDesc(file_millrace_v1alpha1_console, 6);
 
 /**
  * @generated from message millrace.v1alpha1.ListTopicRowsRequest
@@ -333,7 +383,7 @@ export type ListTopicRowsRequest = Message<"millrace.v1alpha1.ListTopicRowsReque
  * Use `create(ListTopicRowsRequestSchema)` to create a new message.
  */
 export const ListTopicRowsRequestSchema: GenMessage<ListTopicRowsRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 6);
+  messageDesc(file_millrace_v1alpha1_console, 7);
 
 /**
  * @generated from message millrace.v1alpha1.ListTopicRowsResponse
@@ -357,7 +407,7 @@ export type ListTopicRowsResponse = Message<"millrace.v1alpha1.ListTopicRowsResp
  * Use `create(ListTopicRowsResponseSchema)` to create a new message.
  */
 export const ListTopicRowsResponseSchema: GenMessage<ListTopicRowsResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 7);
+  messageDesc(file_millrace_v1alpha1_console, 8);
 
 /**
  * @generated from message millrace.v1alpha1.TopicRow
@@ -417,6 +467,13 @@ export type TopicRow = Message<"millrace.v1alpha1.TopicRow"> & {
    * @generated from field: uint32 partitions_missing = 9;
    */
   partitionsMissing: number;
+
+  /**
+   * Records appended in a second, over about the last minute.
+   *
+   * @generated from field: float rate = 10;
+   */
+  rate: number;
 };
 
 /**
@@ -424,7 +481,7 @@ export type TopicRow = Message<"millrace.v1alpha1.TopicRow"> & {
  * Use `create(TopicRowSchema)` to create a new message.
  */
 export const TopicRowSchema: GenMessage<TopicRow> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 8);
+  messageDesc(file_millrace_v1alpha1_console, 9);
 
 /**
  * @generated from message millrace.v1alpha1.ListGroupRowsRequest
@@ -443,7 +500,7 @@ export type ListGroupRowsRequest = Message<"millrace.v1alpha1.ListGroupRowsReque
   topic: string;
 
   /**
-   * Only groups that are stopped or held back, have parked records, or have records open for over a minute.
+   * Only groups that are stopped or held back, have parked records, or have records open for 45 s that are not delayed.
    *
    * @generated from field: bool needs_attention = 3;
    */
@@ -455,7 +512,7 @@ export type ListGroupRowsRequest = Message<"millrace.v1alpha1.ListGroupRowsReque
  * Use `create(ListGroupRowsRequestSchema)` to create a new message.
  */
 export const ListGroupRowsRequestSchema: GenMessage<ListGroupRowsRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 9);
+  messageDesc(file_millrace_v1alpha1_console, 10);
 
 /**
  * @generated from message millrace.v1alpha1.ListGroupRowsResponse
@@ -477,7 +534,7 @@ export type ListGroupRowsResponse = Message<"millrace.v1alpha1.ListGroupRowsResp
  * Use `create(ListGroupRowsResponseSchema)` to create a new message.
  */
 export const ListGroupRowsResponseSchema: GenMessage<ListGroupRowsResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 10);
+  messageDesc(file_millrace_v1alpha1_console, 11);
 
 /**
  * All partitions together.
@@ -572,6 +629,20 @@ export type GroupRow = Message<"millrace.v1alpha1.GroupRow"> & {
    * @generated from field: uint32 partitions_missing = 14;
    */
   partitionsMissing: number;
+
+  /**
+   * Records done in a second, over about the last minute.
+   *
+   * @generated from field: float rate = 20;
+   */
+  rate: number;
+
+  /**
+   * Of `waiting` and `open`: records that wait for a later time, and those of their keys behind them.
+   *
+   * @generated from field: uint32 delayed = 21;
+   */
+  delayed: number;
 };
 
 /**
@@ -579,7 +650,7 @@ export type GroupRow = Message<"millrace.v1alpha1.GroupRow"> & {
  * Use `create(GroupRowSchema)` to create a new message.
  */
 export const GroupRowSchema: GenMessage<GroupRow> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 11);
+  messageDesc(file_millrace_v1alpha1_console, 12);
 
 /**
  * @generated from message millrace.v1alpha1.ReadHistoryRequest
@@ -603,7 +674,7 @@ export type ReadHistoryRequest = Message<"millrace.v1alpha1.ReadHistoryRequest">
  * Use `create(ReadHistoryRequestSchema)` to create a new message.
  */
 export const ReadHistoryRequestSchema: GenMessage<ReadHistoryRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 12);
+  messageDesc(file_millrace_v1alpha1_console, 13);
 
 /**
  * @generated from message millrace.v1alpha1.ReadHistoryResponse
@@ -639,7 +710,7 @@ export type ReadHistoryResponse = Message<"millrace.v1alpha1.ReadHistoryResponse
  * Use `create(ReadHistoryResponseSchema)` to create a new message.
  */
 export const ReadHistoryResponseSchema: GenMessage<ReadHistoryResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 13);
+  messageDesc(file_millrace_v1alpha1_console, 14);
 
 /**
  * @generated from message millrace.v1alpha1.HistorySeries
@@ -663,7 +734,7 @@ export type HistorySeries = Message<"millrace.v1alpha1.HistorySeries"> & {
  * Use `create(HistorySeriesSchema)` to create a new message.
  */
 export const HistorySeriesSchema: GenMessage<HistorySeries> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 14);
+  messageDesc(file_millrace_v1alpha1_console, 15);
 
 /**
  * @generated from message millrace.v1alpha1.SearchRecordsRequest
@@ -710,8 +781,8 @@ export type SearchRecordsRequest = Message<"millrace.v1alpha1.SearchRecordsReque
   key?: Uint8Array | undefined;
 
   /**
-   * All must match: text that the key, the value or a header contains, in any case; or a comparison of a field of JSON, with
-   * spaces, such as `total > 100`.
+   * All must match: text that the key, the value or a header contains, in any case; or a comparison of a field of JSON, such
+   * as `total > 100`. Without the spaces it is both, and either may match.
    *
    * @generated from field: repeated string terms = 7;
    */
@@ -737,6 +808,13 @@ export type SearchRecordsRequest = Message<"millrace.v1alpha1.SearchRecordsReque
    * @generated from field: uint32 value_bytes_max = 10;
    */
   valueBytesMax: number;
+
+  /**
+   * Records that were appended at this time or later are left out. Older nodes ignore it, and so do live searches.
+   *
+   * @generated from field: optional int64 until = 11;
+   */
+  until?: bigint | undefined;
 };
 
 /**
@@ -744,7 +822,7 @@ export type SearchRecordsRequest = Message<"millrace.v1alpha1.SearchRecordsReque
  * Use `create(SearchRecordsRequestSchema)` to create a new message.
  */
 export const SearchRecordsRequestSchema: GenMessage<SearchRecordsRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 15);
+  messageDesc(file_millrace_v1alpha1_console, 16);
 
 /**
  * Offsets from `first` up to the one before `end`. Absent: as the search says, and the end of the partition.
@@ -773,7 +851,7 @@ export type OffsetRange = Message<"millrace.v1alpha1.OffsetRange"> & {
  * Use `create(OffsetRangeSchema)` to create a new message.
  */
 export const OffsetRangeSchema: GenMessage<OffsetRange> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 16);
+  messageDesc(file_millrace_v1alpha1_console, 17);
 
 /**
  * @generated from message millrace.v1alpha1.SearchRecordsResponse
@@ -809,7 +887,7 @@ export type SearchRecordsResponse = Message<"millrace.v1alpha1.SearchRecordsResp
   ranges: OffsetRange[];
 
   /**
-   * All records since then were looked at. Absent: nothing yet.
+   * All records since then were looked at, except in `partitions_missing`. Absent: nothing yet.
    *
    * @generated from field: optional int64 time = 6;
    */
@@ -826,6 +904,13 @@ export type SearchRecordsResponse = Message<"millrace.v1alpha1.SearchRecordsResp
    * @generated from field: repeated uint32 nodes_missing = 8;
    */
   nodesMissing: number[];
+
+  /**
+   * That no node could read in this call. They stay in `ranges`.
+   *
+   * @generated from field: repeated uint32 partitions_missing = 9;
+   */
+  partitionsMissing: number[];
 };
 
 /**
@@ -833,7 +918,7 @@ export type SearchRecordsResponse = Message<"millrace.v1alpha1.SearchRecordsResp
  * Use `create(SearchRecordsResponseSchema)` to create a new message.
  */
 export const SearchRecordsResponseSchema: GenMessage<SearchRecordsResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 17);
+  messageDesc(file_millrace_v1alpha1_console, 18);
 
 /**
  * @generated from message millrace.v1alpha1.FoundRecord
@@ -869,7 +954,7 @@ export type FoundRecord = Message<"millrace.v1alpha1.FoundRecord"> & {
  * Use `create(FoundRecordSchema)` to create a new message.
  */
 export const FoundRecordSchema: GenMessage<FoundRecord> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 18);
+  messageDesc(file_millrace_v1alpha1_console, 19);
 
 /**
  * @generated from message millrace.v1alpha1.GetRecordsRequest
@@ -912,7 +997,7 @@ export type GetRecordsRequest = Message<"millrace.v1alpha1.GetRecordsRequest"> &
  * Use `create(GetRecordsRequestSchema)` to create a new message.
  */
 export const GetRecordsRequestSchema: GenMessage<GetRecordsRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 19);
+  messageDesc(file_millrace_v1alpha1_console, 20);
 
 /**
  * @generated from message millrace.v1alpha1.RecordAddress
@@ -934,7 +1019,7 @@ export type RecordAddress = Message<"millrace.v1alpha1.RecordAddress"> & {
  * Use `create(RecordAddressSchema)` to create a new message.
  */
 export const RecordAddressSchema: GenMessage<RecordAddress> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 20);
+  messageDesc(file_millrace_v1alpha1_console, 21);
 
 /**
  * @generated from message millrace.v1alpha1.GetRecordsResponse
@@ -960,7 +1045,7 @@ export type GetRecordsResponse = Message<"millrace.v1alpha1.GetRecordsResponse">
  * Use `create(GetRecordsResponseSchema)` to create a new message.
  */
 export const GetRecordsResponseSchema: GenMessage<GetRecordsResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 21);
+  messageDesc(file_millrace_v1alpha1_console, 22);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeRecordRequest
@@ -987,7 +1072,7 @@ export type DescribeRecordRequest = Message<"millrace.v1alpha1.DescribeRecordReq
  * Use `create(DescribeRecordRequestSchema)` to create a new message.
  */
 export const DescribeRecordRequestSchema: GenMessage<DescribeRecordRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 22);
+  messageDesc(file_millrace_v1alpha1_console, 23);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeRecordResponse
@@ -1006,7 +1091,7 @@ export type DescribeRecordResponse = Message<"millrace.v1alpha1.DescribeRecordRe
  * Use `create(DescribeRecordResponseSchema)` to create a new message.
  */
 export const DescribeRecordResponseSchema: GenMessage<DescribeRecordResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 23);
+  messageDesc(file_millrace_v1alpha1_console, 24);
 
 /**
  * @generated from message millrace.v1alpha1.RecordInGroup
@@ -1028,7 +1113,101 @@ export type RecordInGroup = Message<"millrace.v1alpha1.RecordInGroup"> & {
  * Use `create(RecordInGroupSchema)` to create a new message.
  */
 export const RecordInGroupSchema: GenMessage<RecordInGroup> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 24);
+  messageDesc(file_millrace_v1alpha1_console, 25);
+
+/**
+ * @generated from message millrace.v1alpha1.ListNextScheduledRequest
+ */
+export type ListNextScheduledRequest = Message<"millrace.v1alpha1.ListNextScheduledRequest"> & {
+  /**
+   * @generated from field: string topic = 1;
+   */
+  topic: string;
+
+  /**
+   * @generated from field: uint32 partition = 2;
+   */
+  partition: number;
+
+  /**
+   * The page begins behind the record with this time and number. A record without `due` has the time 0.
+   *
+   * @generated from field: int64 after_due = 3;
+   */
+  afterDue: bigint;
+
+  /**
+   * @generated from field: uint64 after = 4;
+   */
+  after: bigint;
+
+  /**
+   * 0: 100. At most 1,000.
+   *
+   * @generated from field: uint32 size = 5;
+   */
+  size: number;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.ListNextScheduledRequest.
+ * Use `create(ListNextScheduledRequestSchema)` to create a new message.
+ */
+export const ListNextScheduledRequestSchema: GenMessage<ListNextScheduledRequest> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_console, 26);
+
+/**
+ * @generated from message millrace.v1alpha1.RetryNowRequest
+ */
+export type RetryNowRequest = Message<"millrace.v1alpha1.RetryNowRequest"> & {
+  /**
+   * @generated from field: string topic = 1;
+   */
+  topic: string;
+
+  /**
+   * @generated from field: string group = 2;
+   */
+  group: string;
+
+  /**
+   * Absent: all.
+   *
+   * @generated from field: optional uint32 partition = 3;
+   */
+  partition?: number | undefined;
+
+  /**
+   * Empty: all.
+   *
+   * @generated from field: repeated uint64 offsets = 4;
+   */
+  offsets: bigint[];
+};
+
+/**
+ * Describes the message millrace.v1alpha1.RetryNowRequest.
+ * Use `create(RetryNowRequestSchema)` to create a new message.
+ */
+export const RetryNowRequestSchema: GenMessage<RetryNowRequest> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_console, 27);
+
+/**
+ * @generated from message millrace.v1alpha1.RetryNowResponse
+ */
+export type RetryNowResponse = Message<"millrace.v1alpha1.RetryNowResponse"> & {
+  /**
+   * @generated from field: uint32 retried = 1;
+   */
+  retried: number;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.RetryNowResponse.
+ * Use `create(RetryNowResponseSchema)` to create a new message.
+ */
+export const RetryNowResponseSchema: GenMessage<RetryNowResponse> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_console, 28);
 
 /**
  * @generated from message millrace.v1alpha1.ListEventsRequest
@@ -1047,7 +1226,7 @@ export type ListEventsRequest = Message<"millrace.v1alpha1.ListEventsRequest"> &
  * Use `create(ListEventsRequestSchema)` to create a new message.
  */
 export const ListEventsRequestSchema: GenMessage<ListEventsRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 25);
+  messageDesc(file_millrace_v1alpha1_console, 29);
 
 /**
  * @generated from message millrace.v1alpha1.ListEventsResponse
@@ -1073,7 +1252,7 @@ export type ListEventsResponse = Message<"millrace.v1alpha1.ListEventsResponse">
  * Use `create(ListEventsResponseSchema)` to create a new message.
  */
 export const ListEventsResponseSchema: GenMessage<ListEventsResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 26);
+  messageDesc(file_millrace_v1alpha1_console, 30);
 
 /**
  * @generated from message millrace.v1alpha1.ClusterEvent
@@ -1131,7 +1310,7 @@ export type ClusterEvent = Message<"millrace.v1alpha1.ClusterEvent"> & {
  * Use `create(ClusterEventSchema)` to create a new message.
  */
 export const ClusterEventSchema: GenMessage<ClusterEvent> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 27);
+  messageDesc(file_millrace_v1alpha1_console, 31);
 
 /**
  * What people look at in the console. Any node takes these calls, asks the others where it has to, and names those that did
@@ -1213,6 +1392,26 @@ export const ConsoleService: GenService<{
     methodKind: "unary";
     input: typeof DescribeRecordRequestSchema;
     output: typeof DescribeRecordResponseSchema;
+  },
+  /**
+   * The scheduled records of one partition by the time at which they are due, and then by their numbers.
+   *
+   * @generated from rpc millrace.v1alpha1.ConsoleService.ListNextScheduled
+   */
+  listNextScheduled: {
+    methodKind: "unary";
+    input: typeof ListNextScheduledRequestSchema;
+    output: typeof ListScheduledResponseSchema;
+  },
+  /**
+   * Ends the wait of records that have failed or were given back for later. Needs feature level 9.
+   *
+   * @generated from rpc millrace.v1alpha1.ConsoleService.RetryNow
+   */
+  retryNow: {
+    methodKind: "unary";
+    input: typeof RetryNowRequestSchema;
+    output: typeof RetryNowResponseSchema;
   },
   /**
    * What somebody has done, and what has happened to nodes. Each node remembers its last 1,000 events.

@@ -1,0 +1,86 @@
+/** One page of the scheduled records of a topic in the order of time, out of such lists of its partitions. */
+import type { ListScheduledResponse, ScheduledRecord } from '@millrace/proto'
+
+/** The order is that of the fields. A record whose next time is not known yet has the time 0. */
+interface TimePlace {
+  readonly due: bigint
+  readonly partition: number
+  readonly number: bigint
+}
+
+/** Lists the records of a partition behind a time and a number. */
+export type ListNext = (request: {
+  readonly partition: number
+  readonly afterDue: bigint
+  readonly after: bigint
+  readonly size: number
+}) => Promise<Pick<ListScheduledResponse, 'records' | 'more'>>
+
+interface PartitionList {
+  readonly partition: number
+  /** Read, and not on the page yet. */
+  readonly records: ScheduledRecord[]
+  readonly more: boolean
+}
+
+const PARTITIONS_AT_ONCE = 16
+const SHARE_MIN = 4
+
+/**
+ * Each record costs its leader a read from the log. So a partition is asked for about its share first, and for more only when
+ * that is used up.
+ *
+ * @returns `next` where more records follow
+ */
+export async function mergeByTime(
+  listNext: ListNext,
+  partitions: number,
+  after: TimePlace,
+  size: number,
+): Promise<{ readonly records: readonly ScheduledRecord[]; readonly next?: TimePlace }> {
+  const share = Math.min(size, Math.max(SHARE_MIN, Math.ceil((2 * size) / partitions)))
+  const lists: PartitionList[] = []
+  for (let first = 0; first < partitions; first += PARTITIONS_AT_ONCE) {
+    const some = Array.from({ length: Math.min(PARTITIONS_AT_ONCE, partitions - first) }, (_, i) => first + i)
+    lists.push(...(await Promise.all(some.map(partition => read(listNext, partition, after, share)))))
+  }
+  const records: ScheduledRecord[] = []
+  for (let list = earliest(lists); list !== undefined; list = earliest(lists)) {
+    const { partition } = list
+    const record = list.records.shift()!
+    const place = { due: dueOf(record), partition, number: record.number }
+    records.push(record)
+    if (records.length === size)
+      return list.more || earliest(lists) !== undefined ? { records, next: place } : { records }
+    if (list.records.length === 0 && list.more)
+      lists[partition] = await read(listNext, partition, place, size - records.length)
+  }
+  return { records }
+}
+
+const LAST_NUMBER = BigInt(Number.MAX_SAFE_INTEGER)
+/** A list is empty although more follow when all its records came while it was read. */
+const ATTEMPTS_MAX = 3
+
+async function read(listNext: ListNext, partition: number, place: TimePlace, size: number): Promise<PartitionList> {
+  const ofOthers = partition < place.partition ? LAST_NUMBER : 0n
+  const after = partition === place.partition ? place.number : ofOthers
+  for (let attempt = 1; ; attempt++) {
+    const { records, more } = await listNext({ partition, afterDue: place.due, after, size: size * attempt ** 2 })
+    if (records.length > 0 || !more || attempt === ATTEMPTS_MAX) return { partition, records, more }
+  }
+}
+
+/** The list whose first record is next; undefined: all are empty. */
+function earliest(lists: readonly PartitionList[]): PartitionList | undefined {
+  let found: PartitionList | undefined
+  for (const list of lists) {
+    const [first] = list.records
+    if (first !== undefined && (found === undefined || dueOf(first) < dueOf(found.records[0]!))) found = list
+  }
+  return found
+}
+
+function dueOf({ due = 0n }: ScheduledRecord): bigint {
+  return due
+}
