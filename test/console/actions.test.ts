@@ -85,6 +85,27 @@ describe.runIf(hasChromium).each([
     await page.getByText('None. A record is parked').waitFor()
   })
 
+  test('opened while the node cannot answer, the page comes back; records that wait are retried now', async () => {
+    const { records } = (await (
+      await cluster.fetch('/v1/topics/orders/groups/packing/take?waitMs=10s', { method: 'POST' })
+    ).json()) as { records: { receipt: string }[] }
+    const nack = [{ receipt: records[0]!.receipt, delayMs: 86_400_000 }]
+    await cluster.fetch('/v1/topics/orders/groups/packing/settle', {
+      method: 'POST',
+      body: JSON.stringify({ release: nack }),
+    })
+    await page.route('**/DescribeCaller', route => route.fulfill({ status: 503, json: { code: 'unavailable' } }), {
+      times: 1,
+    })
+    await seen.open('#/groups/orders/packing')
+    await page.getByText('This page keeps asking').waitFor()
+    const waiting = page.getByRole('row', { name: /in 24 h/ })
+    await waiting.getByRole('button', { name: /^Retry now/ }).click()
+    await waiting.waitFor({ state: 'detached' })
+    const { records: later } = await client.groups.openRecords('orders', 'packing', { state: 'waiting' })
+    expect(later.filter(({ dueTime }) => dueTime! > Date.now())).toEqual([])
+  })
+
   test('a group: pause, settings, move', async () => {
     await seen.open('#/groups/orders/packing')
     await button('Pause').click()
@@ -141,8 +162,13 @@ describe.runIf(hasChromium).each([
 
   test('records: find one, see what became of it, append a copy, save', async () => {
     await seen.open('#/topics/orders')
-    await page.getByLabel('Contains').fill('express && total > 100')
+    await page.getByLabel('Contains').fill('express && total>100')
     await page.getByLabel('Key').fill('c-0024')
+    await page.getByLabel('Since').fill('60 min')
+    await page.getByLabel('Until').fill('59 min')
+    await button('Search').click()
+    await page.getByText(/^of 0 records since .* until/).waitFor()
+    await page.getByLabel('Until').fill('')
     await button('Search').click()
     await page.getByText(/found in 301 of 301 records/).waitFor()
     const rows = page.getByRole('region', { name: 'Records found' }).locator('[data-row]')

@@ -93,6 +93,12 @@ describe.runIf(hasChromium)('the console tells the cause (needs Chromium)', () =
   test('a dead node', async () => {
     await cluster.nodes[2]!.crash()
     await shows('', /^node 3 does not answer/)
+  })
+
+  test('lost partitions, by name', async () => {
+    await cluster.nodes[1]!.crash()
+    await shows('', 'no leader for partitions 0, 1, 2, so nobody can append there. No answer from nodes 2, 3.')
+    await seen.page.locator('li a[href="#/topics/orders/partitions"]').waitFor()
     expect(seen.complaints).toEqual([])
   })
 })

@@ -24,7 +24,7 @@ const VIEWS = {
 
 /** Each with a text that says that it is there. `open`: the button of a dialog. */
 const PAGES: Readonly<Record<string, { address: string; shows: string; open?: string }>> = {
-  overview: { address: '#/', shows: '/s' },
+  overview: { address: '#/', shows: 'search-index' },
   topics: { address: '#/topics', shows: 'mails' },
   'topic-new': { address: '#/topics', shows: 'Keep records', open: 'Create a topic…' },
   records: { address: '#/topics/orders?text=express&record=0:0', shows: 'What became of it' },

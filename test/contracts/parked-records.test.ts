@@ -100,7 +100,7 @@ test('records that wait until tomorrow are retried now, one or all, with their a
     seen.push(`${value} ${delivery.attempt}`)
     if (isFirst && value === 'failed') return delivery.nack({ delayMs: 86_400_000 })
     if (isFirst && value === 'later') return delivery.release({ delayMs: 86_400_000 })
-    return value === 'parked' ? delivery.park() : undefined
+    return value === 'parked' ? delivery.park('broken') : undefined
   })
   await expect
     .poll(async () => (await client.groups.describe('jobs', 'g')).partitions[0])

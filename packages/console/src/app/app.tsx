@@ -1,7 +1,7 @@
 /** The frame around all pages. */
 import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { onNews } from '../base/call.ts'
+import { type CallError, onNews } from '../base/call.ts'
 import { type Place, usePlace } from '../base/place.ts'
 import { showsUtc, showUtc } from '../base/time.ts'
 import { usePoll } from '../base/use-poll.ts'
@@ -17,7 +17,7 @@ import { Title } from '../parts/sheet.tsx'
 import { TopicPage } from '../topics/topic-page.tsx'
 import { TopicsPage } from '../topics/topics-page.tsx'
 import { FindPage } from './find-page.tsx'
-import { Header } from './header.tsx'
+import { Header, Mark } from './header.tsx'
 import { Keys } from './keys.tsx'
 import { SignIn } from './sign-in.tsx'
 
@@ -35,7 +35,7 @@ export function App(): VNode {
     })
   }, [caller, reload])
   if (error?.code === 'UNAUTHENTICATED') return <SignIn error={error} onSignedIn={reload} />
-  if (caller === undefined) return <main>{error !== undefined && <Problem error={error} onAgain={reload} />}</main>
+  if (caller === undefined) return error === undefined ? <main /> : <NoAnswer error={error} onAgain={reload} />
   const toggleUtc = (): void => {
     showUtc(!utc)
     setUtc(!utc)
@@ -49,6 +49,22 @@ export function App(): VNode {
       </main>
       <Keys />
     </SessionContext.Provider>
+  )
+}
+
+/** In place of all pages, until the node has said who calls. */
+function NoAnswer({ error, onAgain }: { readonly error: CallError; readonly onAgain: () => void }): VNode {
+  return (
+    <main class="sign-in">
+      <div class="sheet">
+        <h1>
+          <Mark />
+          Millrace
+        </h1>
+        <Problem error={error} onAgain={onAgain} />
+        {error.mayPass && <p class="soft">This page keeps asking, and opens as soon as the node answers.</p>}
+      </div>
+    </main>
   )
 }
 

@@ -5,6 +5,19 @@ import type { Answer, Method, Name, Request } from './wire.ts'
 const CALLS_MAX = 2
 const TIMEOUT_MS = 15_000
 
+/** Asking again does not change these. */
+const FINAL_CODES: readonly string[] = [
+  'UNAUTHENTICATED',
+  'PERMISSION_DENIED',
+  'INVALID_ARGUMENT',
+  'INVALID_NAME',
+  'OFFSET_OUT_OF_RANGE',
+  'UNKNOWN_TOPIC',
+  'UNKNOWN_PARTITION',
+  'TOPIC_REPLACED',
+  'UNSUPPORTED',
+]
+
 export class CallError extends Error {
   /** As in the reference of errors. */
   readonly code: string
@@ -16,6 +29,11 @@ export class CallError extends Error {
     this.name = 'CallError'
     this.code = code
     this.isUnknown = isUnknown
+  }
+
+  /** Whether the same call may succeed when the cluster has recovered. */
+  get mayPass(): boolean {
+    return !FINAL_CODES.includes(this.code)
   }
 }
 

@@ -27,6 +27,8 @@ test('what people write', () => {
   expect(['90m', ' 7 D', '1.5h', '250', '1w'].map(parseDuration)).toEqual([
     5_400_000, 604_800_000, 5_400_000, 250, 604_800_000,
   ])
+  for (const ms of [200, 10_000, 600_000, 3_600_000, 259_200_000]) expect(parseDuration(duration(ms))).toBe(ms)
+  expect(['5 mins', '2 Hours', '1 day', '5 ms'].map(parseDuration)).toEqual([300_000, 7_200_000, 86_400_000, 5])
   expect(['', 'soon', '-1h', '5x', 'h'].map(parseDuration)).toEqual(Array(5).fill(undefined))
   expect(['10GiB', '1 kib', '5', '5gb'].map(parseSize)).toEqual([10 * 2 ** 30, 1_024, 5, undefined])
   for (const ms of [1, 1_500, 90_000, 3_600_000, 604_800_000]) expect(parseDuration(shortDuration(ms))).toBe(ms)

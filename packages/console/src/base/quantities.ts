@@ -58,9 +58,11 @@ export function duration(ms: number): string {
 const MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000 }
 const BYTES: Readonly<Record<string, number>> = { kib: 2 ** 10, mib: 2 ** 20, gib: 2 ** 30, tib: 2 ** 40 }
 
-/** `90m`, `7d`, or milliseconds. */
+const LONG_UNIT = /(?<![a-z])(?:(s)ec(?:ond)?|(m)in(?:ute)?|(h)our|(d)ay|(w)eek)s?$/i
+
+/** `90m`, `7d`, milliseconds, or as {@link duration} writes it: `10 min`, `3 days`. */
 export function parseDuration(text: string): number | undefined {
-  return parse(text, MS)
+  return parse(text.trim().replace(LONG_UNIT, '$1$2$3$4$5'), MS)
 }
 
 /** `10GiB`, or bytes. */
@@ -70,12 +72,26 @@ export function parseSize(text: string): number | undefined {
 
 function parse(text: string, units: Readonly<Record<string, number>>): number | undefined {
   const [, digits, unit = ''] = /^(\d+(?:\.\d+)?) *([a-z]*)$/.exec(text.trim().toLowerCase()) ?? []
-  const factor = unit === '' ? 1 : units[unit]
+  const factor = unit === '' ? 1 : Object.hasOwn(units, unit) ? units[unit] : undefined
   return digits === undefined || factor === undefined ? undefined : Math.round(Number(digits) * factor)
+}
+
+const NAMED_MAX = 8
+
+/** `partition 2`, `nodes 2, 3`; of many the first ones. */
+export function named(noun: string, numbers: readonly number[]): string {
+  const rest = numbers.length > NAMED_MAX ? ` and ${count(numbers.length - NAMED_MAX)} more` : ''
+  return `${noun}${numbers.length === 1 ? '' : 's'} ${numbers.slice(0, NAMED_MAX).join(', ')}${rest}`
 }
 
 /** The shortest exact form, for fields: `7d`. */
 export function shortDuration(ms: number): string {
   const [unit] = Object.entries(MS).findLast(([name, length]) => name !== 'w' && ms > 0 && ms % length === 0) ?? ['ms']
   return `${ms / MS[unit]!}${unit}`
+}
+
+/** For commands, which know the short units only: `10 min` is `10m`. */
+export function durationWord(text: string): string {
+  const ms = parseDuration(text)
+  return ms === undefined ? text : shortDuration(ms)
 }

@@ -23,7 +23,7 @@ export function showUtc(utc: boolean): void {
 
 type Precision = 'minutes' | 'seconds' | 'ms'
 
-const MONTHS = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'] as const
+export const MONTHS: readonly string[] = 'Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec'.split(' ')
 
 /** `14:20:55.008`, with the day where it is not today. */
 export function clock(ms: number | string, precision: Precision = 'seconds', utc: boolean = showsUtc()): string {

@@ -12,10 +12,12 @@ export interface Polled<T> {
 }
 
 const NOTHING = { data: undefined, error: undefined, atMs: 0 }
+/** After an error that may pass, however seldom the answer is needed otherwise. */
+const AGAIN_MS = 2_000
 
 /**
  * @param subject what is asked for: another one starts from nothing
- * @param everyMs 0: once
+ * @param everyMs 0: until there is an answer
  */
 export function usePoll<T>(load: (signal: AbortSignal) => Promise<T>, subject: string, everyMs = 2_000): Polled<T> {
   const [state, setState] = useState<{ readonly subject: string } & Omit<Polled<T>, 'reload'>>({ subject, ...NOTHING })
@@ -26,17 +28,21 @@ export function usePoll<T>(load: (signal: AbortSignal) => Promise<T>, subject: s
     const stop = new AbortController()
     let timer: ReturnType<typeof setTimeout> | undefined
     const look = async (): Promise<void> => {
-      if (!document.hidden) {
-        try {
-          const data = await latest.current(stop.signal)
-          if (!stop.signal.aborted) setState({ subject, data, error: undefined, atMs: Date.now() })
-        } catch (error) {
-          if (stop.signal.aborted) return
-          const shown = error instanceof CallError ? error : new CallError('INTERNAL', String(error))
-          setState(before => ({ ...(before.subject === subject ? before : NOTHING), subject, error: shown }))
-        }
+      if (document.hidden) {
+        document.addEventListener('visibilitychange', look, { once: true, signal: stop.signal })
+        return
       }
-      if (everyMs > 0 && !stop.signal.aborted) timer = setTimeout(look, everyMs)
+      let waitMs = everyMs
+      try {
+        const data = await latest.current(stop.signal)
+        if (!stop.signal.aborted) setState({ subject, data, error: undefined, atMs: Date.now() })
+      } catch (error) {
+        if (stop.signal.aborted) return
+        const shown = error instanceof CallError ? error : new CallError('INTERNAL', String(error))
+        setState(before => ({ ...(before.subject === subject ? before : NOTHING), subject, error: shown }))
+        if (shown.mayPass) waitMs = AGAIN_MS
+      }
+      if (waitMs > 0 && !stop.signal.aborted) timer = setTimeout(look, waitMs)
     }
     void look()
     return () => {

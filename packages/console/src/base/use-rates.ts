@@ -17,9 +17,10 @@ export function useRates(totals: Totals | undefined, atMs: number): Partial<Tota
     seen.current = [...seen.current.filter(look => look.atMs >= atMs - WINDOW_MS - 500), { atMs, totals }]
   }
   const newest = seen.current.at(-1)
-  const rates: Record<string, number> = {}
+  // A topic may be called `constructor`.
+  const rates: Record<string, number> = Object.create(null)
   for (const [name, total] of Object.entries(newest?.totals ?? {})) {
-    const before = seen.current.find(look => look.totals[name] !== undefined)
+    const before = seen.current.find(look => Object.hasOwn(look.totals, name))
     if (before === undefined || before === newest) continue
     rates[name] = Math.max(0, ((total - before.totals[name]!) * 1_000) / (newest!.atMs - before.atMs))
   }

@@ -11,6 +11,7 @@ import { ACTIONS, Heads } from '../parts/heads.tsx'
 import { useHistory } from '../parts/history.ts'
 import { missingIn, useCaller } from '../parts/session.tsx'
 import { Freshness, Title } from '../parts/sheet.tsx'
+import { ProblemText } from './problem-text.tsx'
 import { inDays, type NodeRow, problemsOf } from './problems.ts'
 
 const COLUMNS = [
@@ -59,9 +60,9 @@ export function NodesPage(): VNode {
       {data !== undefined && (
         <>
           <ul class="troubles plain">
-            {problemsOf(data).map(({ text, isWarning }) => (
-              <li key={text} class={isWarning ? 'warn' : 'bad'}>
-                {text}
+            {problemsOf(data).map(problem => (
+              <li key={`${problem.subject?.href} ${problem.text}`} class={problem.isWarning ? 'warn' : 'bad'}>
+                <ProblemText problem={problem} />
               </li>
             ))}
           </ul>

@@ -6,88 +6,95 @@ import { count, counted, rate, size } from '../base/quantities.ts'
 import { nowMs } from '../base/time.ts'
 import { usePoll } from '../base/use-poll.ts'
 import { useRates } from '../base/use-rates.ts'
-import { type GroupRow, numbersOfRow, stateOf } from '../groups/group-state.ts'
+import { type GroupRow, numbersOfRow, troubleOf } from '../groups/group-state.ts'
 import { CopyButton } from '../parts/button.tsx'
 import { type Point, Spark } from '../parts/chart.tsx'
 import { useHistory } from '../parts/history.ts'
 import { missingIn, useCaller } from '../parts/session.tsx'
 import { Freshness, Sheet, Title } from '../parts/sheet.tsx'
-import { type Nodes, type Problem, problemsOf } from './problems.ts'
+import type { TopicRow } from '../topics/topics-page.tsx'
+import { Busiest } from './busiest.tsx'
+import { ProblemText } from './problem-text.tsx'
+import { lostIn, type Nodes, type Problem, problemsOf } from './problems.ts'
 
-/** Groups that are listed here; the page of groups has all. */
-const GROUPS_MAX = 10
+/** Groups and topics that are listed here; their own pages have all. */
+const TROUBLES_MAX = 10
 
 export function OverviewPage(): VNode {
   const mayMonitor = missingIn(useCaller(), '', 'monitor') === undefined
-  const polled = usePoll(async signal => {
-    const page = { order: '-parked', size: GROUPS_MAX }
-    const groups = await call('ConsoleService', 'listGroupRows', { page, needsAttention: true }, signal)
-    const topics = await call('ConsoleService', 'listTopicRows', { page: { size: 1 } }, signal)
-    const nodes = mayMonitor ? await call('ConsoleService', 'describeNodes', {}, signal) : undefined
-    return { groups, topics: topics.total, nodes }
-  }, String(mayMonitor))
-  const { data } = polled
-  const problems = data?.nodes === undefined ? [] : problemsOf(data.nodes)
-  const troubles = problems.length + (data?.groups.total ?? 0)
+  // Apart from the lists: a node without a majority may refuse those, and still say what is wrong.
+  const ofNodes = usePoll(
+    async signal => (mayMonitor ? await call('ConsoleService', 'describeNodes', {}, signal) : null),
+    String(mayMonitor),
+  )
+  const ofLists = usePoll(async signal => {
+    const page = (order: string) => ({ order, size: TROUBLES_MAX })
+    const groups = await call(
+      'ConsoleService',
+      'listGroupRows',
+      { page: page('-parked'), needsAttention: true },
+      signal,
+    )
+    return { groups, topics: await call('ConsoleService', 'listTopicRows', { page: page('-missing') }, signal) }
+  }, 'lists')
+  const nodes = ofNodes.data ?? undefined
+  const { groups, topics } = ofLists.data ?? {}
+  const shown = groups?.groups ?? []
+  const ofCluster = mayMonitor ? nodes && problemsOf(nodes) : topics?.topics.flatMap(problemsOfTopic)
+  const problems = [...(ofCluster ?? []), ...shown.map(problemOfGroup)]
+  const moreGroups = (groups?.total ?? 0) - shown.length
+  const isKnown = [ofNodes, ofLists].every(({ data, error }) => data !== undefined && error === undefined)
+  const state =
+    problems.length > 0 ? (
+      <b>{counted(problems.length + moreGroups, 'thing')} to look at.</b>
+    ) : (
+      isKnown && <b class="ok">Everything works.</b>
+    )
   return (
     <>
-      <Title
-        state={
-          data !== undefined &&
-          (troubles === 0 ? <b class="ok">Everything works.</b> : <b>{counted(troubles, 'thing')} to look at.</b>)
-        }
-      >
-        Overview
-      </Title>
-      <Freshness {...polled} />
-      {data !== undefined && troubles > 0 && <Troubles problems={problems} groups={data.groups} />}
-      {data?.topics === 0 && <FirstSteps />}
-      {data?.nodes !== undefined && <NodeSheet nodes={data.nodes} atMs={polled.atMs} />}
+      <Title state={state}>Overview</Title>
+      <Freshness {...(ofNodes.error === undefined ? ofLists : ofNodes)} />
+      {problems.length > 0 && <Troubles problems={problems} allGroups={moreGroups > 0 ? groups?.total : undefined} />}
+      {topics?.total === 0 && <FirstSteps />}
+      {nodes !== undefined && <NodeSheet nodes={nodes} atMs={ofNodes.atMs} />}
+      {topics !== undefined && topics.total > 0 && <Busiest />}
     </>
   )
 }
 
-interface TroublesProps {
-  readonly problems: readonly Problem[]
-  readonly groups: { readonly groups: readonly GroupRow[]; readonly total: number }
+/** For callers who may not ask the nodes. */
+function problemsOfTopic({ name, partitionsMissing }: TopicRow): Problem[] {
+  return partitionsMissing === 0 ? [] : [lostIn(name, counted(partitionsMissing, 'partition'))]
 }
 
-function Troubles({ problems, groups }: TroublesProps): VNode {
+function problemOfGroup(row: GroupRow): Problem {
+  const { topic, group } = row.group!
+  const subject = { name: `${topic} → ${group}`, href: link(['groups', topic, group]) }
+  return { subject, ...troubleOf(numbersOfRow(row), nowMs()) }
+}
+
+interface TroublesProps {
+  readonly problems: readonly Problem[]
+  /** How many groups need attention, where not all of them are listed. */
+  readonly allGroups: number | undefined
+}
+
+function Troubles({ problems, allGroups }: TroublesProps): VNode {
   return (
     <section class="sheet" aria-label="What needs somebody">
       <ul class="troubles">
-        {problems.map(({ text, isWarning }) => (
-          <li key={text}>
-            <span class={isWarning ? 'dot w' : 'dot b'} aria-hidden="true">
+        {problems.map(problem => (
+          <li key={problem.subject?.href ?? problem.text}>
+            <span class={problem.isWarning ? 'dot w' : 'dot b'} aria-hidden="true">
               !
             </span>
-            <span>{text}</span>
+            <ProblemText problem={problem} />
           </li>
         ))}
-        {groups.groups.map(row => {
-          const { topic, group } = row.group!
-          const numbers = numbersOfRow(row)
-          const { tone, title, text } = stateOf(numbers, {}, nowMs())
-          const isParked = numbers.parked > 0
-          return (
-            <li key={row.group!.id}>
-              <span class={tone === 'bad' || isParked ? 'dot b' : 'dot w'} aria-hidden="true">
-                !
-              </span>
-              <span>
-                <a data-row href={link(['groups', topic, group])}>
-                  {topic} → {group}
-                </a>
-                : {isParked && `${count(numbers.parked)} parked. `}
-                {tone !== 'ok' && `${title} ${text}`}
-              </span>
-            </li>
-          )
-        })}
       </ul>
-      {groups.total > groups.groups.length && (
+      {allGroups !== undefined && (
         <p class="head">
-          <a href={link(['groups'], { attention: 'yes' })}>All {count(groups.total)} groups that need attention</a>
+          <a href={link(['groups'], { attention: 'yes' })}>All {count(allGroups)} groups that need attention</a>
         </p>
       )}
     </section>

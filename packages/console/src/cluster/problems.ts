@@ -1,11 +1,14 @@
 /** What somebody should look at, the worst first. Pure. */
-import { counted, duration } from '../base/quantities.ts'
+import { link } from '../base/place.ts'
+import { counted, duration, named } from '../base/quantities.ts'
 import type { Answer } from '../base/wire.ts'
 
 export type Nodes = Answer<'ConsoleService', 'describeNodes'>
 export type NodeRow = Nodes['nodes'][number]
 
 export interface Problem {
+  /** What it is about, in front of the text. */
+  readonly subject?: { readonly name: string; readonly href: string }
   readonly text: string
   readonly isWarning: boolean
 }
@@ -15,13 +18,13 @@ const WARNINGS: readonly string[] = ['CERTIFICATE_ENDS', 'DISK_FILLS']
 /** The others say that a node cannot be reached; the page asks it itself. */
 const SAID_OTHERWISE = 'PEER_UNREACHABLE'
 
-export function problemsOf({ nodes, partitionsWithoutLeader, partitionsUnderReplicated }: Nodes): readonly Problem[] {
+/** Topics with lost partitions that get a line each. */
+const LOST_MAX = 10
+
+export function problemsOf(described: Nodes): readonly Problem[] {
+  const { nodes, partitionsUnderReplicated } = described
   const isWhole = nodes.every(({ answers }) => answers)
-  const found: Problem[] = nodes.flatMap(problemsOfNode)
-  if (partitionsWithoutLeader > 0) {
-    const text = `${counted(partitionsWithoutLeader, 'partition')} without a leader: nobody can append there`
-    found.unshift({ text, isWarning: false })
-  }
+  const found = [...nodes.flatMap(problemsOfNode), ...withoutLeader(described)]
   if (partitionsUnderReplicated > 0) {
     const why = isWhole ? 'some are behind, or missing' : 'until the node is back'
     found.push({
@@ -30,6 +33,25 @@ export function problemsOf({ nodes, partitionsWithoutLeader, partitionsUnderRepl
     })
   }
   return found.sort((a, b) => Number(a.isWarning) - Number(b.isWarning))
+}
+
+function withoutLeader({ lost, catalogueWithoutLeader }: Nodes): Problem[] {
+  const found = lost.slice(0, LOST_MAX).map(({ topic, partitions, nodesMissing }) => {
+    const why = nodesMissing.length === 0 ? '' : ` No answer from ${named('node', nodesMissing)}.`
+    return lostIn(topic, named('partition', partitions), why)
+  })
+  if (lost.length > LOST_MAX) {
+    const subject = { name: counted(lost.length, 'topic'), href: link(['topics'], { order: '-missing' }) }
+    found.push({ subject, text: 'so many have partitions without a leader.', isWarning: false })
+  }
+  const text = 'The catalogue has no leader: topics, groups and tokens cannot be changed until most nodes are back.'
+  return catalogueWithoutLeader ? [{ text, isWarning: false }, ...found] : found
+}
+
+/** @param partitions their numbers, or how many they are */
+export function lostIn(topic: string, partitions: string, why = ''): Problem {
+  const subject = { name: topic, href: link(['topics', topic, 'partitions']) }
+  return { subject, text: `no leader for ${partitions}, so nobody can append there.${why}`, isWarning: false }
 }
 
 export function problemsOfNode({ node, clientUrl, answers, acceptsAppends, problems }: NodeRow): Problem[] {

@@ -3,7 +3,7 @@ import type { ComponentChildren, VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { call, pathOf, route } from '../base/call.ts'
 import { link } from '../base/place.ts'
-import { count, counted, duration, rate } from '../base/quantities.ts'
+import { count, counted, duration, named, rate } from '../base/quantities.ts'
 import { nowMs } from '../base/time.ts'
 import { type Polled, usePoll } from '../base/use-poll.ts'
 import { useRates } from '../base/use-rates.ts'
@@ -13,9 +13,10 @@ import { type Missing, useMissing } from '../parts/session.tsx'
 import { Freshness, Title } from '../parts/sheet.tsx'
 import { GroupChart } from './group-chart.tsx'
 import { GroupSettingsDialog } from './group-settings.tsx'
-import { type GroupNumbers, LONG_MS, numbersOf, stateOf } from './group-state.ts'
+import { type GroupNumbers, type GroupRow, LONG_MS, numbersOf, stateOf } from './group-state.ts'
 import { MoveDialog } from './move-dialog.tsx'
 import { ParkedRecords } from './parked-records.tsx'
+import { WaitingRecords } from './waiting-records.tsx'
 import { Workers } from './workers.tsx'
 
 export interface GroupName {
@@ -33,12 +34,15 @@ export function GroupPage({ topic, group }: GroupName): VNode {
   )
   const { data, atMs } = polled
   const missing = useMissing(topic, group)
-  const numbers = data && numbersOf(data)
+  const row = useRow(name, data?.partitions.some(({ waiting }) => waiting > 0) === true)
+  const numbers = data && numbersOf(data, row)
   const rates = useRates(numbers?.missing === 0 ? { appended: numbers.appended, done: numbers.done } : undefined, atMs)
+  const lost = data?.partitions.flatMap(({ partition, leaderNode }) => (leaderNode === 0 ? partition : [])) ?? []
   return (
     <>
       <GroupTitle name={name} polled={polled} missing={missing}>
         {numbers !== undefined && <StateLine numbers={numbers} rates={rates} />}
+        {lost.length > 0 && <a href={link(['topics', topic, 'partitions'])}>See {named('partition', lost)}</a>}
       </GroupTitle>
       <Freshness {...polled} />
       {data !== undefined && numbers !== undefined && (
@@ -48,11 +52,25 @@ export function GroupPage({ topic, group }: GroupName): VNode {
             <GroupChart name={name} numbers={numbers} atMs={atMs} />
             <Workers name={name} described={data} atMs={atMs} missing={missing} />
           </div>
+          {numbers.waiting > 0 && (
+            <WaitingRecords name={name} waiting={numbers.waiting} missing={missing} onRetried={polled.reload} />
+          )}
           <ParkedRecords name={name} parked={numbers.parked} missing={missing} />
         </>
       )}
     </>
   )
+}
+
+/** The group as the list of groups has it. */
+function useRow({ topic, group }: GroupName, isNeeded: boolean): GroupRow | undefined {
+  const request = { topic, page: { filter: `${topic}/${group}` } }
+  const { data } = usePoll(
+    async signal => (isNeeded ? await call('ConsoleService', 'listGroupRows', request, signal) : undefined),
+    `${topic}/${group} ${isNeeded}`,
+    5_000,
+  )
+  return data?.groups.find(row => row.group!.group === group)
 }
 
 interface GroupTitleProps {
@@ -134,7 +152,7 @@ function Race({ topic, numbers, rates }: StateProps & { readonly topic: string }
         <small class="soft">Wait for a worker</small>
         <strong>{count(open)}</strong>
         <small class="soft">
-          {open > 0 && oldestTime !== undefined && `the oldest for ${duration(nowMs() - oldestTime)}`}
+          {open > 0 && waiting === 0 && oldestTime !== undefined && `the oldest for ${duration(nowMs() - oldestTime)}`}
         </small>
       </div>
       <div>
@@ -149,7 +167,7 @@ function Race({ topic, numbers, rates }: StateProps & { readonly topic: string }
       </div>
       <div class="pools">
         <span>
-          <b>{count(waiting)}</b> failed and come again
+          <b>{count(waiting)}</b> wait for another attempt
         </span>
         <span class={parked > 0 ? 'bad' : 'soft'}>
           <b>{count(parked)}</b> parked

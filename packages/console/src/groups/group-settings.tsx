@@ -5,7 +5,7 @@ import { useState } from 'preact/hooks'
 import { pathOf, route } from '../base/call.ts'
 import { editedNames } from '../base/edits.ts'
 import { go } from '../base/place.ts'
-import { parseDuration, shortDuration } from '../base/quantities.ts'
+import { durationWord, parseDuration, shortDuration } from '../base/quantities.ts'
 import { FormDialog } from '../parts/dialog.tsx'
 import { Field } from '../parts/sheet.tsx'
 import type { Described, GroupName } from './group-page.tsx'
@@ -51,6 +51,8 @@ export function GroupSettingsDialog({ name, described, missing, onClose }: Group
     onInput: (text: string) => setTexts(before => ({ ...before, [setting]: text })),
   })
   const wrong = Object.values(values).some(value => value === undefined || Number.isNaN(value))
+  const wordOf = (setting: keyof typeof SETTINGS): string =>
+    setting.endsWith('Ms') ? durationWord(texts[setting]) : texts[setting]
   if (isDeleting) return <DeleteGroupDialog name={name} missing={missing} onClose={onClose} />
   return (
     <FormDialog
@@ -62,7 +64,7 @@ export function GroupSettingsDialog({ name, described, missing, onClose }: Group
         'alter',
         topic,
         group,
-        ...edited.flatMap(setting => [SETTINGS[setting].flag, texts[setting]]),
+        ...edited.flatMap(setting => [SETTINGS[setting].flag, wordOf(setting)]),
       ]}
       onSubmit={() => route('PATCH', path, values)}
       onClose={onClose}

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { type GroupNumbers, stateOf } from './group-state.ts'
+import { type GroupNumbers, stateOf, troubleOf } from './group-state.ts'
 
 const NOW = 1_000_000_000
 const QUIET: GroupNumbers = {
@@ -9,6 +9,8 @@ const QUIET: GroupNumbers = {
   handedOut: 0,
   heldSince: undefined,
   waiting: 0,
+  delayed: 0,
+  rate: 0,
   parked: 0,
   removed: 0,
   members: 2,
@@ -25,6 +27,13 @@ test.each<[string, Partial<GroupNumbers>, { appended?: number; done?: number }]>
   ['ok: Up to date.', { parked: 3, members: 0 }, {}],
   ['ok: Keeps up.', { open: 5, oldestTime: NOW - 9_000 }, {}],
   ['ok: Keeps up.', { handedOut: 5, heldSince: NOW - 40_000 }, {}],
+  [
+    'ok: Keeps up. 1 record waits for another attempt, and 1,200 more with the same keys.',
+    { ...WAITING, waiting: 1, delayed: 1_201 },
+    {},
+  ],
+  ['ok: Keeps up. 1 record waits for another attempt.', { ...WAITING, open: 5, waiting: 1, delayed: 1 }, { done: 20 }],
+  ['warn: Behind: 1,200 records wait for a worker.', { ...WAITING, waiting: 1, delayed: 1, rate: 20 }, {}],
   ['warn: A worker may be stuck: it has had a record for 50 s.', { handedOut: 5, heldSince: NOW - 50_000 }, {}],
   ['bad: No workers: 1,200 records wait, and nobody handles them.', { ...WAITING, members: 0 }, {}],
   ['warn: Paused: 1,200 records wait until you resume it.', { ...WAITING, members: 0, isPaused: true }, {}],
@@ -46,4 +55,12 @@ test('what cannot go on comes before everything else', () => {
     numbers => stateOf({ ...QUIET, ...WAITING, ...numbers }, {}, NOW).title,
   )
   expect(titles).toEqual(['No leader answers:', 'Stopped:', 'Held back:'])
+})
+
+test.each<[string, Partial<GroupNumbers>]>([
+  ['its oldest record that is not done is 2 min old.', { handedOut: 1, heldSince: NOW, oldestTime: NOW - 120_000 }],
+  ['3 parked.', { parked: 3 }],
+  ['3 parked. Behind: 1,200 records wait for a worker.', { ...WAITING, parked: 3 }],
+])('a group that needs attention has a reason: %s', (text, numbers) => {
+  expect(troubleOf({ ...QUIET, ...numbers }, NOW).text).toBe(text)
 })

@@ -14,6 +14,10 @@ export interface GroupNumbers {
   readonly heldSince: number | undefined
   /** They failed, and come again. */
   readonly waiting: number
+  /** Of `waiting` and `open`: they wait for a later time, or behind such a record of their key. */
+  readonly delayed: number
+  /** Records done in a second, as the nodes remember it. */
+  readonly rate: number
   readonly parked: number
   readonly removed: number
   readonly members: number
@@ -32,6 +36,8 @@ export function numbersOfRow(row: GroupRow): GroupNumbers {
     handedOut: row.handedOut,
     heldSince: optional(row.heldSince),
     waiting: row.waiting,
+    delayed: row.delayed,
+    rate: row.rate,
     parked: row.parked,
     removed: Number(row.removed),
     members: row.members,
@@ -43,7 +49,8 @@ export function numbersOfRow(row: GroupRow): GroupNumbers {
   }
 }
 
-export function numbersOf({ group, partitions, kafkaMembers }: Described): GroupNumbers {
+/** @param row has what the description lacks; it is needed while records wait */
+export function numbersOf({ group, partitions, kafkaMembers }: Described, row?: GroupRow): GroupNumbers {
   const sum = (read: (partition: Described['partitions'][number]) => number): number =>
     partitions.reduce((total, partition) => total + read(partition), 0)
   const members = [...partitions.flatMap(partition => partition.members), ...kafkaMembers]
@@ -58,6 +65,8 @@ export function numbersOf({ group, partitions, kafkaMembers }: Described): Group
     handedOut,
     heldSince: least(members.map(({ heldSince }) => optional(heldSince))),
     waiting,
+    delayed: row?.delayed ?? waiting,
+    rate: row?.rate ?? 0,
     parked,
     removed: sum(({ removed }) => Number(removed)),
     members: new Set(members.flatMap(({ connected, member }) => (connected ? [member] : []))).size,
@@ -95,7 +104,8 @@ export function stateOf(
   rates: { readonly appended?: number | undefined; readonly done?: number | undefined },
   nowMs: number,
 ): GroupState {
-  const { open, handedOut, waiting, heldSince, members, oldestTime } = numbers
+  const { open, handedOut, waiting, delayed, heldSince, members, oldestTime } = numbers
+  const ready = Math.max(0, open + waiting - delayed)
   const heldMs = heldSince === undefined ? 0 : nowMs - heldSince
   if (numbers.missing > 0) {
     const text = `${counted(numbers.missing, 'partition')} of the topic cannot be asked; their numbers are missing here.`
@@ -106,24 +116,48 @@ export function stateOf(
     return { tone: 'bad', title: 'Stopped:', text }
   }
   if (numbers.isPaused)
-    return { tone: 'warn', title: 'Paused:', text: `${counted(open, 'record')} wait until you resume it.` }
+    return { tone: 'warn', title: 'Paused:', text: `${recordsWait(open)} until you resume it.` }
   if (open + handedOut + waiting === 0) return { tone: 'ok', title: 'Up to date.', text: '' }
-  if (members === 0 && open > 0)
-    return { tone: 'bad', title: 'No workers:', text: `${counted(open, 'record')} wait, and nobody handles them.` }
+  if (members === 0 && ready > 0)
+    return { tone: 'bad', title: 'No workers:', text: `${recordsWait(ready)}, and nobody handles them.` }
   if (numbers.heldBack > 0) {
     const text = 'so many records have failed, or are being handled, that no new ones are handed out.'
     return { tone: 'bad', title: 'Held back:', text }
   }
   if (heldMs > LONG_MS)
     return { tone: 'warn', title: 'A worker may be stuck:', text: `it has had a record for ${duration(heldMs)}.` }
-  if (open === 0 || oldestTime === undefined || nowMs - oldestTime < BEHIND_MS)
-    return { tone: 'ok', title: 'Keeps up.', text: '' }
-  return behind(open, rates)
+  // Where records are delayed, the oldest one probably is. Then the others count, by how long they take at this pace.
+  const readyMax = delayed > 0 ? ((rates.done ?? numbers.rate) * BEHIND_MS) / 1_000 : 0
+  if (ready <= readyMax || oldestTime === undefined || nowMs - oldestTime < BEHIND_MS)
+    return { tone: 'ok', title: 'Keeps up.', text: delayText(numbers) }
+  return behind(ready, rates)
+}
+
+function recordsWait(records: number): string {
+  return `${counted(records, 'record')} ${records === 1 ? 'waits' : 'wait'}`
+}
+
+function delayText({ waiting, delayed }: GroupNumbers): string {
+  if (waiting === 0) return ''
+  const others = delayed > waiting ? `, and ${count(delayed - waiting)} more with the same keys` : ''
+  return `${recordsWait(waiting)} for another attempt${others}.`
+}
+
+/** Why a group that needs attention does so. The text is never empty. */
+export function troubleOf(
+  numbers: GroupNumbers,
+  nowMs: number,
+): { readonly text: string; readonly isWarning: boolean } {
+  const { parked, oldestTime = nowMs } = numbers
+  const { tone, title, text } = stateOf(numbers, {}, nowMs)
+  const reasons = [...(parked > 0 ? [`${count(parked)} parked.`] : []), ...(tone === 'ok' ? [] : [`${title} ${text}`])]
+  const otherwise = `its oldest record that is not done is ${duration(nowMs - oldestTime)} old.`
+  return { text: reasons.join(' ') || otherwise, isWarning: tone !== 'bad' && parked === 0 }
 }
 
 function behind(open: number, { appended, done }: Parameters<typeof stateOf>[1]): GroupState {
   if (appended === undefined || done === undefined)
-    return { tone: 'warn', title: 'Behind:', text: `${counted(open, 'record')} wait for a worker.` }
+    return { tone: 'warn', title: 'Behind:', text: `${recordsWait(open)} for a worker.` }
   const gain = done - appended
   if (gain > 0.02 * appended && gain > 0.05) {
     const text = `done in about ${duration((open / gain) * 1_000)} at this pace.`
@@ -131,6 +165,6 @@ function behind(open: number, { appended, done }: Parameters<typeof stateOf>[1])
   }
   const more = Math.round(-gain * 60)
   const text =
-    more > 0 ? `${count(more)} more wait each minute.` : `${counted(open, 'record')} wait, and they do not get fewer.`
+    more > 0 ? `${count(more)} more wait each minute.` : `${recordsWait(open)}, and they do not get fewer.`
   return { tone: 'bad', title: 'Falling behind:', text: `${text} More workers would help.` }
 }

@@ -2,7 +2,7 @@
 import type { VNode } from 'preact'
 import { call } from '../base/call.ts'
 import { link, type Place } from '../base/place.ts'
-import { count, duration } from '../base/quantities.ts'
+import { count, duration, rate } from '../base/quantities.ts'
 import { nowMs } from '../base/time.ts'
 import { usePoll } from '../base/use-poll.ts'
 import { Spark } from '../parts/chart.tsx'
@@ -52,6 +52,7 @@ export function GroupList({ place, topic = '' }: { readonly place: Place; readon
   const columns = [
     { title: 'Group', order: 'name' },
     { title: 'State', isMinor: true },
+    { title: 'Done', order: 'rate', isNumber: true, isFalling: true, isMinor: true },
     { title: 'Open', order: 'open', isNumber: true, isFalling: true },
     { title: 'Oldest', order: 'oldest', isNumber: true, isMinor: true },
     { title: 'Parked', order: 'parked', isNumber: true, isFalling: true },
@@ -105,6 +106,7 @@ function Row({
         </a>
       </td>
       <td class={`minor ${tone}`}>{title.replace(/[.:]$/, '')}</td>
+      <td class="n minor">{rate(row.rate)}</td>
       <td class="n">{count(open + handedOut + waiting)}</td>
       <td class="n minor">{oldestTime === undefined ? '–' : duration(nowMs() - oldestTime)}</td>
       <td class={parked > 0 ? 'n bad' : 'n'}>{count(parked)}</td>

@@ -1,9 +1,10 @@
 /** Moves a group to another position, and says first what that means. */
 import type { VNode } from 'preact'
-import { useState } from 'preact/hooks'
+import { useMemo, useState } from 'preact/hooks'
 import { pathOf, route } from '../base/call.ts'
-import { counted, parseDuration } from '../base/quantities.ts'
-import { iso, nowMs } from '../base/time.ts'
+import { parseTime, TIME_FORMS } from '../base/parse-time.ts'
+import { counted } from '../base/quantities.ts'
+import { clock, iso, nowMs, showsUtc } from '../base/time.ts'
 import { usePoll } from '../base/use-poll.ts'
 import { FormDialog } from '../parts/dialog.tsx'
 import { Field, Freshness } from '../parts/sheet.tsx'
@@ -22,7 +23,9 @@ interface MoveDialogProps {
 export function MoveDialog({ name: { topic, group }, missing, onClose }: MoveDialogProps): VNode {
   const [where, setWhere] = useState('earliest')
   const [time, setTime] = useState('1h')
-  const to = where === 'time' ? timeOf(time) : where
+  // An age would be another time with each drawing.
+  const timeMs = useMemo(() => parseTime(time, { nowMs: nowMs(), utc: showsUtc() })?.fromMs, [time])
+  const to = where !== 'time' ? where : timeMs === undefined ? undefined : iso(timeMs)
   const path = `topics/${pathOf(topic)}/groups/${pathOf(group)}/seek`
   const polled = usePoll(
     signal =>
@@ -54,7 +57,7 @@ export function MoveDialog({ name: { topic, group }, missing, onClose }: MoveDia
           label="Time"
           value={time}
           onInput={setTime}
-          hint="Such as 2h for two hours ago, or 2026-01-31T12:00:00Z"
+          hint={`${timeMs === undefined ? '' : `That is ${clock(timeMs)}. `}Write ${TIME_FORMS}.`}
         />
       )}
       <Freshness {...polled} data={polled.data ?? null} />
@@ -62,13 +65,6 @@ export function MoveDialog({ name: { topic, group }, missing, onClose }: MoveDia
       <p class="soft">Records that workers have now are taken from them, and parked records are forgotten.</p>
     </FormDialog>
   )
-}
-
-function timeOf(text: string): string | undefined {
-  const ago = parseDuration(text)
-  if (ago !== undefined) return iso(nowMs() - ago)
-  const time = Date.parse(text)
-  return Number.isNaN(time) ? undefined : iso(time)
 }
 
 function consequence({ partitions }: Sought): string {

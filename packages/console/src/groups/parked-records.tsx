@@ -7,7 +7,6 @@ import { link } from '../base/place.ts'
 import { count, counted, duration } from '../base/quantities.ts'
 import { nowMs } from '../base/time.ts'
 import { usePoll } from '../base/use-poll.ts'
-import type { Answer } from '../base/wire.ts'
 import { ActionButton, Button } from '../parts/button.tsx'
 import { FormDialog } from '../parts/dialog.tsx'
 import { Heads } from '../parts/heads.tsx'
@@ -15,6 +14,7 @@ import type { Missing } from '../parts/session.tsx'
 import { Freshness, Sheet } from '../parts/sheet.tsx'
 import { type FoundRecord, keyText, nameOf, valueText } from '../records/record-text.ts'
 import type { GroupName } from './group-page.tsx'
+import { listParked, listWithoutReason, type Parked, reasonsOf } from './list-parked.ts'
 
 const COLUMNS = [
   { title: 'Select', isUnseen: true },
@@ -24,8 +24,6 @@ const COLUMNS = [
   { title: 'Attempts', isNumber: true, isMinor: true },
   { title: 'Parked', isNumber: true },
 ]
-
-type Parked = Answer<'GroupService', 'listOpenRecords'>['records'][number]
 
 interface ParkedRecordsProps {
   readonly name: GroupName
@@ -45,7 +43,12 @@ export function ParkedRecords({ name, parked, missing }: ParkedRecordsProps): VN
     async signal => {
       const seenMs = nowMs()
       const page = await listParked(name, '', signal)
-      return { ...page, seenMs, values: await valuesOf(topic, page.records, missing, signal) }
+      return {
+        ...page,
+        reasons: reasonsOf(page, parked),
+        seenMs,
+        values: await valuesOf(topic, page.records, missing, signal),
+      }
     },
     `${topic}/${group} ${parked > 0} ${missing('read')}`,
     POLL_MS,
@@ -57,7 +60,8 @@ export function ParkedRecords({ name, parked, missing }: ParkedRecordsProps): VN
   const known = data?.reasons ?? []
   const selected = new Selection(known, reasons, records)
   const release = async (how: 'retry' | 'drop', max?: number): Promise<void> => {
-    for (const body of selected.requests(data!.seenMs, max))
+    const unnamed = selected.hasUnnamed ? await listWithoutReason(name, max ?? Number.POSITIVE_INFINITY) : []
+    for (const body of selected.requests(data!.seenMs, unnamed, max))
       await route('POST', `topics/${pathOf(topic)}/groups/${pathOf(group)}/${how}`, body)
     setReasons(new Set())
     setRecords(new Set())
@@ -135,6 +139,8 @@ class Selection {
   readonly #records: readonly string[]
   readonly size: number
   readonly isLong: boolean
+  /** Whether all records without a reason are chosen. */
+  readonly hasUnnamed: boolean
 
   constructor(
     known: readonly { readonly error: string; readonly records: number }[],
@@ -142,7 +148,8 @@ class Selection {
     records: ReadonlySet<string>,
   ) {
     const chosen = known.filter(({ error }) => reasons.has(error))
-    this.#reasons = chosen.map(({ error }) => error)
+    this.#reasons = chosen.map(({ error }) => error).filter(error => error !== '')
+    this.hasUnnamed = this.#reasons.length < chosen.length
     this.#records = [...records]
     const ofReasons = chosen.reduce((sum, reason) => sum + reason.records, 0)
     this.size = ofReasons + records.size
@@ -152,15 +159,17 @@ class Selection {
   /** Of the command. Undefined: one command cannot do it. */
   get options(): readonly string[] | undefined {
     const [reason, record] = [this.#reasons[0], this.#records[0]]
-    if (this.#reasons.length + this.#records.length !== 1) return undefined
+    if (this.hasUnnamed || this.#reasons.length + this.#records.length !== 1) return undefined
     if (reason !== undefined) return ['--reason', reason]
     const [partition, offset] = record!.split(':')
     return ['--partition', partition!, '--offset', offset!]
   }
 
   /** Bodies of the routes that retry and drop. What was parked after somebody looked is left out. */
-  requests(seenMs: number, max?: number): object[] {
-    const byPartition = Map.groupBy(this.#records, record => record.split(':')[0]!)
+  requests(seenMs: number, unnamed: readonly Parked[], max?: number): object[] {
+    const seen = unnamed.filter(({ since = 0 }) => Number(since) < seenMs)
+    const names = new Set([...this.#records, ...seen.map(({ partition, record }) => nameOf(partition, record!.offset))])
+    const byPartition = Map.groupBy(names, record => record.split(':')[0]!)
     return [
       ...this.#reasons.map(reason => ({ reason, parkedBefore: Math.floor(seenMs), ...(max !== undefined && { max }) })),
       ...Array.from(byPartition, ([partition, records]) => {
@@ -182,11 +191,7 @@ function groupsOf(
   reasons: readonly { readonly error: string; readonly records: number }[],
 ): ParkedReason[] {
   const byReason = Map.groupBy(records, ({ record }) => record!.error.replaceAll(/\d+/g, '#'))
-  const without = byReason.get('') ?? []
-  return [
-    ...reasons.map(({ error, records: all }) => ({ text: error, count: all, records: byReason.get(error) ?? [] })),
-    ...(without.length === 0 ? [] : [{ text: '', count: without.length, records: without }]),
-  ]
+  return reasons.map(({ error, records: all }) => ({ text: error, count: all, records: byReason.get(error) ?? [] }))
 }
 
 interface ReasonProps {
@@ -205,22 +210,23 @@ function Reason(props: ReasonProps): VNode {
   const [isOpen, setOpen] = useState(false)
   const all = usePoll(
     async signal => {
-      if (!isOpen || reason.text === '') return undefined
-      const { records } = await listParked(name, reason.text, signal)
+      if (!isOpen) return undefined
+      const records =
+        reason.text === ''
+          ? await listWithoutReason(name, PORTION, signal)
+          : (await listParked(name, reason.text, signal)).records
       return { records, values: await valuesOf(name.topic, records, missing, signal) }
     },
     `${isOpen} ${reason.text} ${reason.count}`,
     0,
   )
   const records = isOpen ? (all.data?.records ?? reason.records) : reason.records.slice(0, SHOWN)
-  const shown = visible(reason.text) || 'no reason given'
+  const shown = visible(reason.text).trim() || 'no reason given'
   return (
     <tbody>
       <tr class="reason">
         <td>
-          {reason.text !== '' && (
-            <input type="checkbox" aria-label={`All with: ${shown}`} checked={isSelected} onChange={onReason} />
-          )}
+          <input type="checkbox" aria-label={`All with: ${shown}`} checked={isSelected} onChange={onReason} />
         </td>
         <td colSpan={5}>
           {shown} <span class="soft">· {counted(reason.count, 'record')}</span>
@@ -285,11 +291,6 @@ function ParkedRow(props: {
       <td class="n">{since === undefined ? '' : `${duration(nowMs() - Number(since))} ago`}</td>
     </tr>
   )
-}
-
-function listParked({ topic, group }: GroupName, error: string, signal: AbortSignal) {
-  const request = { topic, group, state: 'OPEN_RECORD_STATE_PARKED', error, size: 100 }
-  return call('GroupService', 'listOpenRecords', request, signal)
 }
 
 /** Keys and the beginnings of values, by the names of the records. */

@@ -213,6 +213,11 @@ function Fate({ topic, partition, offset, missing }: FateProps): VNode {
                     Retry
                   </ActionButton>
                 )}
+                {state === 'OPEN_RECORD_STATE_WAITING' && (
+                  <ActionButton missing={missing('manage')} onClick={() => act(group, 'retry-now', one)}>
+                    Retry now
+                  </ActionButton>
+                )}
                 {state === 'OPEN_RECORD_STATE_HANDED_OUT' && (
                   <ActionButton missing={missing('manage')} onClick={() => act(group, 'take-back', one)}>
                     Take back
@@ -253,8 +258,9 @@ function fateOf({ place, before, record }: Found): {
     case 'OPEN_RECORD_STATE_PARKED':
       return { sign: '!', text: `parked after ${counted(tries, 'attempt')}`, tone: 'b' }
     case 'OPEN_RECORD_STATE_WAITING': {
-      const again = dueTime === undefined ? '' : `, again in ${duration(Number(dueTime) - nowMs())}`
-      return { sign: '↻', text: `failed ${tries === 1 ? 'once' : `${tries} times`}${again}`, tone: 'w' }
+      const waitMs = Number(dueTime) - nowMs()
+      const why = tries === 0 ? 'waits' : `failed ${tries === 1 ? 'once' : `${tries} times`}`
+      return { sign: '↻', text: `${why}, ${waitMs > 0 ? `again in ${duration(waitMs)}` : 'due now'}`, tone: 'w' }
     }
     default:
       return { sign: '▸', text: `with ${record.member?.info?.name || 'a worker'}${since}`, tone: '' }

@@ -1,15 +1,17 @@
 /** Finds records of a topic, and shows them as they come. */
 import type { VNode } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
+import { TIME_FORMS } from '../base/parse-time.ts'
 import { go, link, type Place } from '../base/place.ts'
-import { about, count, counted, parseDuration, rate } from '../base/quantities.ts'
-import { clock, iso, nowMs } from '../base/time.ts'
+import { about, count, counted, named, rate } from '../base/quantities.ts'
+import { clock, iso, nowMs, showsUtc } from '../base/time.ts'
 import { Button, CopyButton, Problem } from '../parts/button.tsx'
 import type { Missing } from '../parts/session.tsx'
 import { RecordPanel } from './record-panel.tsx'
 import { RecordTable } from './record-table.tsx'
 import { SaveDialog } from './save-dialog.tsx'
 import { NO_SEARCH, Search, type SearchQuery, type SearchState } from './search.ts'
+import { queryOf } from './search-query.ts'
 
 interface RecordsViewProps {
   readonly topic: string
@@ -20,11 +22,16 @@ interface RecordsViewProps {
 
 export function RecordsView({ topic, partitions, place, missing }: RecordsViewProps): VNode {
   const { query } = place
-  const asked = JSON.stringify(['since', 'key', 'text', 'partition', 'live'].map(name => query.get(name) ?? ''))
+  const asked = JSON.stringify(
+    ['since', 'until', 'key', 'text', 'partition', 'live'].map(name => query.get(name) ?? ''),
+  )
   const [turn, setTurn] = useState(0)
   const [state, setState] = useState<SearchState>(NO_SEARCH)
   const search = useRef<Search>(undefined)
-  const parsed = useMemo(() => queryOf(topic, place), [topic, asked])
+  // The same words are another time in another zone, and `10 min` is when somebody searches again.
+  const utc = showsUtc()
+  const read = useMemo(() => queryOf(topic, query, { nowMs: nowMs(), utc }), [topic, asked, utc, turn])
+  const parsed = typeof read === 'string' ? undefined : read
   useEffect(() => {
     setState(NO_SEARCH)
     if (parsed === undefined) return
@@ -32,7 +39,7 @@ export function RecordsView({ topic, partitions, place, missing }: RecordsViewPr
     search.current = running
     void running.run()
     return () => running.stop()
-  }, [parsed, turn])
+  }, [parsed])
   const record = query.get('record') ?? ''
   const { shown, held, showAll } = useQuiet(state, parsed?.isLive === true && record !== '')
   const choose = (name: string): void => go(link(place.path, { ...Object.fromEntries(query), record: name }))
@@ -40,12 +47,12 @@ export function RecordsView({ topic, partitions, place, missing }: RecordsViewPr
     <>
       <section class="sheet" aria-label="Search">
         <SearchForm key={asked} place={place} partitions={partitions} onAgain={() => setTurn(turn + 1)} />
-        {parsed === undefined ? (
+        {typeof read === 'string' ? (
           <p class="head bad" role="alert">
-            The time cannot be read: write 2h, 2026-01-31T12:00 or milliseconds.
+            {read}
           </p>
         ) : (
-          <Progress query={parsed} state={state} place={place} search={search.current} />
+          <Progress query={read} state={state} place={place} search={search.current} />
         )}
       </section>
       <div class={record === '' ? undefined : 'found'}>
@@ -86,31 +93,6 @@ function useQuiet(
   return { shown: frozen, held: at === -1 ? state.records.length : at, showAll: () => setFrozen(state.records) }
 }
 
-/** @returns undefined where the time cannot be read */
-function queryOf(topic: string, { query }: Place): SearchQuery | undefined {
-  const since = query.get('since') ?? ''
-  const sinceMs = since === '' ? undefined : timeOf(since)
-  if (sinceMs !== undefined && Number.isNaN(sinceMs)) return undefined
-  const partition = query.get('partition') ?? ''
-  return {
-    topic,
-    sinceMs,
-    key: query.get('key') ?? '',
-    terms: (query.get('text') ?? '')
-      .split('&&')
-      .map(term => term.trim())
-      .filter(Boolean),
-    partition: partition === '' ? undefined : Number(partition),
-    isLive: query.get('live') === 'yes',
-  }
-}
-
-function timeOf(text: string): number {
-  if (/^\d{11,}$/.test(text)) return Number(text)
-  const ago = parseDuration(text)
-  return ago === undefined ? Date.parse(text) : nowMs() - ago
-}
-
 interface SearchFormProps {
   readonly place: Place
   readonly partitions: number
@@ -122,7 +104,7 @@ function SearchForm({ place, partitions, onAgain }: SearchFormProps): VNode {
   const { query, path } = place
   const search = (form: HTMLFormElement, live: string): void => {
     const values = Object.fromEntries([...new FormData(form)].map(([name, value]) => [name, String(value).trim()]))
-    const address = link(path, { ...values, live })
+    const address = link(path, { ...values, live, ...(live !== '' && { since: '', until: '' }) })
     if (address === location.hash) onAgain()
     else go(address)
   }
@@ -137,14 +119,18 @@ function SearchForm({ place, partitions, onAgain }: SearchFormProps): VNode {
     >
       <label>
         Since
-        <input name="since" defaultValue={field('since')} placeholder="the beginning" list="times" />
+        <input name="since" defaultValue={field('since')} placeholder="the beginning" title={TIME_FORMS} list="times" />
         <datalist id="times">
-          <option value="10m" />
-          <option value="1h" />
-          <option value="1d" />
+          <option value="10 min" />
+          <option value="1 h" />
+          <option value="24 h" />
         </datalist>
       </label>
       <label>
+        Until
+        <input name="until" defaultValue={field('until')} placeholder="now" title={TIME_FORMS} />
+      </label>
+      <label class="full">
         Key
         <input name="key" class="code" defaultValue={field('key')} placeholder="any" />
       </label>
@@ -191,7 +177,7 @@ interface ProgressProps {
 
 function Progress({ query, state, place, search }: ProgressProps): VNode {
   const [isSaving, setSaving] = useState(false)
-  const { records, lookedAt, left, isRunning, error, nodesMissing } = state
+  const { records, lookedAt, left, isRunning, error, partitionsMissing } = state
   const total = lookedAt + left
   return (
     <>
@@ -209,8 +195,14 @@ function Progress({ query, state, place, search }: ProgressProps): VNode {
           <CopyButton text={linkTo(query, place)}>Copy link</CopyButton>
         </div>
       </div>
-      {nodesMissing.length > 0 && (
-        <p class="head warn">Node {nodesMissing.join(', ')} does not answer: its part comes later.</p>
+      {partitionsMissing.length > 0 && (
+        <p class="head warn">
+          <span>
+            No node answers for{' '}
+            <a href={link(['topics', query.topic, 'partitions'])}>{named('partition', partitionsMissing)}</a>: that part
+            comes later.
+          </span>
+        </p>
       )}
       {error !== undefined && <Problem error={error} {...(!isRunning && { onAgain: () => void search?.run() })} />}
       {isSaving && <SaveDialog topic={query.topic} records={records} onClose={() => setSaving(false)} />}
@@ -221,8 +213,9 @@ function Progress({ query, state, place, search }: ProgressProps): VNode {
 /** With the time as it was when somebody searched. */
 function linkTo(query: SearchQuery, { path, query: asked }: Place): string {
   const since = query.sinceMs === undefined ? undefined : iso(query.sinceMs)
+  const until = query.untilMs === undefined ? undefined : iso(query.untilMs - 1)
   const base = location.href.replace(/#.*$/, '')
-  return base + link(path, { ...Object.fromEntries(asked), since })
+  return base + link(path, { ...Object.fromEntries(asked), since, until })
 }
 
 function Result({ query, state, place }: Omit<ProgressProps, 'search'>): VNode {
@@ -235,14 +228,14 @@ function Result({ query, state, place }: Omit<ProgressProps, 'search'>): VNode {
       </>
     )
   }
-  const since = query.sinceMs === undefined ? '' : ` since ${clock(query.sinceMs, 'minutes')}`
+  const range = rangeText(query)
   if (isFinished && records.length === 0) {
     return (
       <>
-        <b>None</b> <span class="soft">of {`${about(lookedAt)} records${since}`}. </span>
-        {since !== '' && (
-          <a href={link(place.path, { ...Object.fromEntries(place.query), since: undefined })}>
-            Search from the beginning
+        <b>None</b> <span class="soft">of {`${about(lookedAt)} records${range}`}. </span>
+        {range !== '' && (
+          <a href={link(place.path, { ...Object.fromEntries(place.query), since: undefined, until: undefined })}>
+            Search all times
           </a>
         )}
       </>
@@ -252,10 +245,16 @@ function Result({ query, state, place }: Omit<ProgressProps, 'search'>): VNode {
     <>
       <b>{count(records.length)} found</b>{' '}
       <span class="soft">
-        in {count(lookedAt)} of {about(lookedAt + left)} records{since}
+        in {count(lookedAt)} of {about(lookedAt + left)} records{range}
         {!isFinished && reachedMs !== undefined && reachedMs > 0 && `, back to ${clock(reachedMs, 'minutes')}`}
         {removed > 0 && `; retention removed ${about(removed)} meanwhile`}
       </span>
     </>
   )
+}
+
+/** The times as they were understood. */
+function rangeText({ sinceMs, untilMs }: SearchQuery): string {
+  const since = sinceMs === undefined ? '' : ` since ${clock(sinceMs)}`
+  return untilMs === undefined ? since : `${since} until ${clock(untilMs - 1)}`
 }

@@ -12,6 +12,8 @@ type SearchAnswer = Answer<'ConsoleService', 'searchRecords'>
 export interface SearchQuery {
   readonly topic: string
   readonly sinceMs: number | undefined
+  /** Records of this time and later are left out. */
+  readonly untilMs: number | undefined
   /** '': any. */
   readonly key: string
   readonly terms: readonly string[]
@@ -31,7 +33,8 @@ export interface SearchState {
   /** Live: records that came, and were too many to show, in the last second. */
   readonly leftOut: number
   readonly removed: number
-  readonly nodesMissing: readonly number[]
+  /** Their records come later. */
+  readonly partitionsMissing: readonly number[]
   readonly error: CallError | undefined
 }
 
@@ -44,7 +47,7 @@ export const NO_SEARCH: SearchState = {
   isFinished: false,
   leftOut: 0,
   removed: 0,
-  nodesMissing: [],
+  partitionsMissing: [],
   error: undefined,
 }
 
@@ -99,10 +102,10 @@ export class Search {
       const answer = await call('ConsoleService', 'searchRecords', this.#request(), signal)
       if (isLive) this.#addLive(answer)
       else this.#add(answer)
-      return isLive ? LIVE_MS : answer.nodesMissing.length > 0 ? AGAIN_MS : 0
+      return isLive ? LIVE_MS : answer.nodesMissing.length > 0 || isStuck(answer) ? AGAIN_MS : 0
     } catch (error) {
-      // The node may come back, and the search knows where it was.
-      if (signal.aborted || !(error instanceof CallError) || error.code !== 'UNREACHABLE') throw error
+      // The cluster may come back, and the search knows where it was.
+      if (signal.aborted || !(error instanceof CallError) || !error.mayPass) throw error
       this.#change({ error })
       return AGAIN_MS
     }
@@ -113,7 +116,7 @@ export class Search {
   }
 
   #request(): Request<'ConsoleService', 'searchRecords'> {
-    const { topic, sinceMs, key, terms, partition, isLive } = this.#query
+    const { topic, sinceMs, untilMs, key, terms, partition, isLive } = this.#query
     return {
       topic,
       ranges: this.#ranges,
@@ -123,36 +126,41 @@ export class Search {
       ...(key !== '' && { key: base64OfText(key) }),
       ...(partition !== undefined && { partition }),
       ...(sinceMs !== undefined && { since: String(Math.floor(sinceMs)) }),
+      ...(untilMs !== undefined && { until: String(Math.ceil(untilMs)) }),
     }
   }
 
-  #add({ records, lookedAt, left, ranges, time, removed, nodesMissing }: SearchAnswer): void {
+  #add(answer: SearchAnswer): void {
+    const { records, lookedAt, left, ranges, time, removed, partitionsMissing } = answer
+    const { untilMs = Number.POSITIVE_INFINITY } = this.#query
     const isFinished = ranges.length === 0
     const reachedMs = time === undefined ? undefined : Number(time)
-    const found = [...this.#early, ...records]
+    // Older nodes do not know `until`.
+    const found = [...this.#early, ...records.filter(({ record }) => Number(record!.timestamp) < untilMs)]
+    const isAll = isFinished || isStuck(answer)
     const isSettled = ({ record }: FoundRecord): boolean =>
-      isFinished || (reachedMs !== undefined && Number(record!.timestamp) >= reachedMs)
+      isAll || (reachedMs !== undefined && Number(record!.timestamp) >= reachedMs)
     this.#early = found.filter(record => !isSettled(record))
     this.#ranges = ranges
     this.#change({
-      records: [...this.#state.records, ...found.filter(isSettled).sort(newestFirst)].slice(0, RECORDS_MAX),
+      records: [...this.#state.records, ...found.filter(isSettled)].sort(newestFirst).slice(0, RECORDS_MAX),
       lookedAt: this.#state.lookedAt + Number(lookedAt),
       left: Number(left),
       removed: this.#state.removed + Number(removed),
       reachedMs,
       isFinished,
-      nodesMissing,
+      partitionsMissing,
       error: undefined,
     })
   }
 
-  #addLive({ records, lookedAt, ranges, leftOut, nodesMissing }: SearchAnswer): void {
+  #addLive({ records, lookedAt, ranges, leftOut, partitionsMissing }: SearchAnswer): void {
     this.#ranges = ranges
     this.#change({
       records: [...records.toSorted(newestFirst), ...this.#state.records].slice(0, RECORDS_MAX),
       lookedAt: this.#state.lookedAt + Number(lookedAt),
       leftOut: (Number(leftOut) * 1_000) / LIVE_MS,
-      nodesMissing,
+      partitionsMissing,
       error: undefined,
     })
   }
@@ -161,6 +169,11 @@ export class Search {
     this.#state = { ...this.#state, ...change }
     this.#onChange(this.#state)
   }
+}
+
+/** Whether only partitions are left that cannot be read now. */
+function isStuck({ ranges, partitionsMissing }: SearchAnswer): boolean {
+  return ranges.length > 0 && ranges.every(({ partition }) => partitionsMissing.includes(partition))
 }
 
 function newestFirst(a: FoundRecord, b: FoundRecord): number {

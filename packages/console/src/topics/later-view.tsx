@@ -2,7 +2,7 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { oneLine } from '../base/bytes.ts'
-import { pathOf, route } from '../base/call.ts'
+import { CallError, pathOf, route } from '../base/call.ts'
 import { duration } from '../base/quantities.ts'
 import { clock, nowMs } from '../base/time.ts'
 import { usePoll } from '../base/use-poll.ts'
@@ -25,6 +25,7 @@ interface Scheduled {
 interface Page {
   readonly schedules: readonly Scheduled[]
   readonly next?: string
+  readonly isUnordered?: boolean
 }
 
 export function LaterView({ topic, missing }: { readonly topic: string; readonly missing: Missing }): VNode {
@@ -32,10 +33,7 @@ export function LaterView({ topic, missing }: { readonly topic: string; readonly
   const needs = missing('read')
   const path = `topics/${pathOf(topic)}/schedules`
   const polled = usePoll(
-    signal =>
-      needs === undefined
-        ? route<Page>('GET', after === '' ? path : `${path}?after=${after}`, undefined, signal)
-        : Promise.resolve({ schedules: [] }),
+    signal => (needs === undefined ? readPage(path, after, signal) : Promise.resolve({ schedules: [] })),
     `${topic} ${after} ${needs}`,
     5_000,
   )
@@ -44,15 +42,18 @@ export function LaterView({ topic, missing }: { readonly topic: string; readonly
     await route('DELETE', `${path}/${pathOf(id)}${query}`)
     polled.reload()
   }
-  const { schedules = [], next }: Partial<Page> = polled.data ?? {}
+  const { schedules = [], next, isUnordered }: Partial<Page> = polled.data ?? {}
   return (
     <section class="sheet" aria-label="Records for later">
       <Freshness {...polled} />
       {needs !== undefined && <p class="empty">{needs}</p>}
-      {needs === undefined && polled.data !== undefined && schedules.length === 0 && (
+      {needs === undefined && polled.data !== undefined && schedules.length === 0 && after === '' && (
         <p class="empty">
           Nothing waits. <code>topic.schedule({'{ value, delayMs }'})</code> appends a record later.
         </p>
+      )}
+      {isUnordered && (
+        <p class="head warn">These are some of the records. All nodes need this version to list them by time.</p>
       )}
       {schedules.length > 0 && (
         <div class="scroll">
@@ -95,6 +96,18 @@ export function LaterView({ topic, missing }: { readonly topic: string; readonly
       )}
     </section>
   )
+}
+
+/** The next ones first. */
+async function readPage(path: string, after: string, signal: AbortSignal): Promise<Page> {
+  try {
+    return await route<Page>('GET', `${path}?order=due${after === '' ? '' : `&after=${after}`}`, undefined, signal)
+  } catch (error) {
+    if (!(error instanceof CallError && error.code === 'UNSUPPORTED')) throw error
+    // An older node leads a partition.
+    const { schedules, next } = await route<Page>('GET', `${path}?max=1000`, undefined, signal)
+    return { schedules: schedules.toSorted((a, b) => (a.due ?? 0) - (b.due ?? 0)), isUnordered: next !== undefined }
+  }
 }
 
 function againText({ cron, timeZone, everyMs }: Scheduled): string {

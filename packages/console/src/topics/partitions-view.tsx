@@ -50,6 +50,8 @@ export function PartitionsView({ topic, missing }: PartitionsViewProps): VNode {
             <tbody>
               {polled.data.partitions.map(partition => {
                 const { partition: number, leaderNode, nodes, logStartOffset, highWatermark } = partition
+                const isUnknown = leaderNode === 0 && highWatermark === 0
+                const known = (value: number): string => (isUnknown ? '–' : count(value))
                 return (
                   <tr key={number}>
                     <td>{number}</td>
@@ -57,12 +59,18 @@ export function PartitionsView({ topic, missing }: PartitionsViewProps): VNode {
                       {leaderNode === 0 ? 'none' : `node ${leaderNode}`}
                     </td>
                     <td>{nodes.join(', ')}</td>
-                    <td class="n">{count(highWatermark - logStartOffset)}</td>
-                    <td class="n minor">{count(logStartOffset)}</td>
-                    <td class="n minor">{count(highWatermark)}</td>
+                    <td class="n">{known(highWatermark - logStartOffset)}</td>
+                    <td class="n minor">{known(logStartOffset)}</td>
+                    <td class="n minor">{known(highWatermark)}</td>
                     <td class="n">
                       <Button
-                        missing={highWatermark === logStartOffset ? 'there are no records' : needs}
+                        missing={
+                          leaderNode === 0
+                            ? 'it has no leader'
+                            : highWatermark === logStartOffset
+                              ? 'there are no records'
+                              : needs
+                        }
                         label={`Trim partition ${number}`}
                         onClick={() => setTrimmed(partition)}
                       >

@@ -15,6 +15,7 @@ import { LaterView } from './later-view.tsx'
 import { PartitionsView } from './partitions-view.tsx'
 import { keptText } from './retention.tsx'
 import { TopicSettingsDialog } from './topic-settings.tsx'
+import { LostLink } from './topics-page.tsx'
 
 const VIEWS = { '': 'Records', partitions: 'Partitions', groups: 'Groups', later: 'Later' } as const
 
@@ -44,7 +45,7 @@ export function TopicPage({ place }: { readonly place: Place }): VNode {
   ]
   return (
     <>
-      <Title actions={row !== undefined && actions}>
+      <Title actions={row !== undefined && actions} state={row?.partitionsMissing ? <LostLink row={row} /> : undefined}>
         {topic} {facts && <small class="soft">{facts.join(' · ')}</small>}
       </Title>
       <Freshness {...polled} />

@@ -5,6 +5,7 @@ import { useState } from 'preact/hooks'
 import { pathOf, route } from '../base/call.ts'
 import { editedNames } from '../base/edits.ts'
 import { go } from '../base/place.ts'
+import { durationWord } from '../base/quantities.ts'
 import { FormDialog } from '../parts/dialog.tsx'
 import { Field } from '../parts/sheet.tsx'
 import { RetentionFields, retentionInput, retentionOf } from './retention.tsx'
@@ -58,7 +59,7 @@ export function TopicSettingsDialog({ topic, config, missing, onClose }: TopicSe
     { name: 'partitions', flag: '--partitions', text: partitions, inputs: ['partitions'] },
     { name: 'replication', flag: '--replication', text: replication, inputs: ['replication'] },
     { name: 'retention', flag: '--retention', text: kind, inputs: ['kind'] },
-    { name: 'retentionMs', flag: '--retention', text: age, inputs: ['kind', 'age'] },
+    { name: 'retentionMs', flag: '--retention', text: durationWord(age), inputs: ['kind', 'age'] },
     { name: 'retentionBytes', flag: '--retention-bytes', text: size.trim() || '0', inputs: ['kind', 'size'] },
   ].filter(({ name, inputs }) => name in values && edited.some(input => inputs.includes(input)))
   const changes = Object.fromEntries(changed.map(({ name }) => [name, values[name]]))

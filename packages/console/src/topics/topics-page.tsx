@@ -3,7 +3,7 @@ import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { call, route } from '../base/call.ts'
 import { go, link, type Place } from '../base/place.ts'
-import { about, count, duration, rate, size } from '../base/quantities.ts'
+import { about, count, counted, duration, rate, size } from '../base/quantities.ts'
 import { nowMs } from '../base/time.ts'
 import { usePoll } from '../base/use-poll.ts'
 import { useRates } from '../base/use-rates.ts'
@@ -48,7 +48,7 @@ export function TopicList({ place }: { readonly place: Place }): VNode {
     { title: 'Topic', order: 'name' },
     { title: 'Records', order: 'records', isNumber: true, isFalling: true },
     { title: 'Size', order: 'bytes', isNumber: true, isFalling: true, isMinor: true },
-    { title: 'Appended', isNumber: true },
+    { title: 'Appended', order: 'rate', isNumber: true, isFalling: true },
     { title: 'Newest', order: 'newest', isNumber: true, isFalling: true, isMinor: true },
     { title: 'Groups', order: 'groups', isNumber: true, isFalling: true, isMinor: true },
     { title: 'Kept', isMinor: true },
@@ -67,7 +67,7 @@ export function TopicList({ place }: { readonly place: Place }): VNode {
                 <a data-row href={link(['topics', row.name])}>
                   {row.name}
                 </a>
-                {row.partitionsMissing > 0 && <span class="bad"> no leader for {row.partitionsMissing}</span>}
+                <LostLink row={row} />
               </td>
               <td class="n">{about(row.records)}</td>
               <td class="n minor">{size(row.bytes)}</td>
@@ -82,6 +82,19 @@ export function TopicList({ place }: { readonly place: Place }): VNode {
         </RowTable>
       )}
       <Pages place={place} total={polled.data?.total ?? 0} />
+    </>
+  )
+}
+
+/** The way to the partitions that have no leader, behind the name of a topic. */
+export function LostLink({ row: { name, partitionsMissing } }: { readonly row: TopicRow }): VNode | null {
+  if (partitionsMissing === 0) return null
+  return (
+    <>
+      {' '}
+      <a class="bad lost" href={link(['topics', name, 'partitions'])}>
+        no leader for {counted(partitionsMissing, 'partition')}
+      </a>
     </>
   )
 }

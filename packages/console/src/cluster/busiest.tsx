@@ -1,0 +1,123 @@
+/** The topics and groups in which most happens now. */
+import type { VNode } from 'preact'
+import { call } from '../base/call.ts'
+import { link } from '../base/place.ts'
+import { about, count, rate, size } from '../base/quantities.ts'
+import { nowMs } from '../base/time.ts'
+import { usePoll } from '../base/use-poll.ts'
+import { useRates } from '../base/use-rates.ts'
+import { numbersOfRow, stateOf } from '../groups/group-state.ts'
+import { Heads } from '../parts/heads.tsx'
+import { Freshness, Sheet } from '../parts/sheet.tsx'
+
+const SHOWN = 8
+/** Nodes know the rates of the last minute. Among so many, the page sees at once which has become busy since. */
+const ASKED = 30
+const POLL_MS = 5_000
+
+const TOPIC_COLUMNS = [
+  { title: 'Topic' },
+  { title: 'Appended', isNumber: true },
+  { title: 'Records', isNumber: true },
+  { title: 'Size', isNumber: true, isMinor: true },
+]
+const GROUP_COLUMNS = [
+  { title: 'Group' },
+  { title: 'State', isMinor: true },
+  { title: 'Done', isNumber: true },
+  { title: 'Open', isNumber: true },
+]
+
+export function Busiest(): VNode {
+  return (
+    <div class="two even">
+      <BusiestTopics />
+      <BusiestGroups />
+    </div>
+  )
+}
+
+function BusiestTopics(): VNode {
+  const page = { order: '-rate,-newest', size: ASKED }
+  const polled = usePoll(signal => call('ConsoleService', 'listTopicRows', { page }, signal), 'topics', POLL_MS)
+  const rows = useBusiest(polled.data?.topics, polled.atMs, ({ name, appended }) => [name, appended])
+  const all = <a href={link(['topics'], { order: '-rate' })}>All {count(polled.data?.total ?? 0)}</a>
+  return (
+    <Sheet title="Busiest topics" note={rows.length > 0 && all}>
+      <Freshness {...polled} />
+      {rows.length > 0 && (
+        <table>
+          <Heads columns={TOPIC_COLUMNS} />
+          <tbody>
+            {rows.map(({ row, perSecond }) => (
+              <tr key={row.name}>
+                <td class="text">
+                  <a data-row href={link(['topics', row.name])}>
+                    {row.name}
+                  </a>
+                </td>
+                <td class="n">{rate(perSecond)}</td>
+                <td class="n">{about(row.records)}</td>
+                <td class="n minor">{size(row.bytes)}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      )}
+    </Sheet>
+  )
+}
+
+function BusiestGroups(): VNode {
+  const page = { order: '-rate,-open', size: ASKED }
+  const polled = usePoll(signal => call('ConsoleService', 'listGroupRows', { page }, signal), 'groups', POLL_MS)
+  const rows = useBusiest(polled.data?.groups, polled.atMs, ({ group, done }) => [group!.id, done])
+  const all = <a href={link(['groups'], { order: '-rate' })}>All {count(polled.data?.total ?? 0)}</a>
+  return (
+    <Sheet title="Busiest groups" note={rows.length > 0 && all}>
+      <Freshness {...polled} />
+      {polled.data?.total === 0 && <p class="empty">No consumer groups yet.</p>}
+      {rows.length > 0 && (
+        <table>
+          <Heads columns={GROUP_COLUMNS} />
+          <tbody>
+            {rows.map(({ row, perSecond }) => {
+              const { id, topic, group } = row.group!
+              const numbers = numbersOfRow(row)
+              const { tone, title } = stateOf(numbers, {}, nowMs())
+              return (
+                <tr key={id}>
+                  <td class="text">
+                    <a data-row href={link(['groups', topic, group])}>
+                      {topic} <span class="soft">→</span> {group}
+                    </a>
+                  </td>
+                  <td class={`minor ${tone}`}>{title.replace(/[.:]$/, '')}</td>
+                  <td class="n">{rate(perSecond)}</td>
+                  <td class="n">{count(numbers.open + numbers.handedOut + numbers.waiting)}</td>
+                </tr>
+              )
+            })}
+          </tbody>
+        </table>
+      )}
+    </Sheet>
+  )
+}
+
+/**
+ * @param totalOf the key of a row, and its total that grows
+ * @returns the first rows by the rate that this page has seen, or else by that of the nodes
+ */
+function useBusiest<Row extends { readonly rate: number; readonly partitionsMissing: number }>(
+  rows: readonly Row[] | undefined,
+  atMs: number,
+  totalOf: (row: Row) => readonly [key: string, total: string],
+): readonly { readonly row: Row; readonly perSecond: number | undefined }[] {
+  const whole = (rows ?? []).filter(({ partitionsMissing }) => partitionsMissing === 0).map(totalOf)
+  const rates = useRates(Object.fromEntries(whole.map(([key, total]) => [key, Number(total)])), atMs)
+  return (rows ?? [])
+    .map(row => ({ row, perSecond: rates[totalOf(row)[0]] ?? (row.rate || undefined) }))
+    .sort((a, b) => (b.perSecond ?? 0) - (a.perSecond ?? 0))
+    .slice(0, SHOWN)
+}

@@ -1,0 +1,46 @@
+/** Asks for the parked records of a group. Nodes take an empty reason for all reasons, so those without one are sought here. */
+import { call } from '../base/call.ts'
+import type { Answer } from '../base/wire.ts'
+
+type Page = Answer<'GroupService', 'listOpenRecords'>
+export type Parked = Page['records'][number]
+
+interface Name {
+  readonly topic: string
+  readonly group: string
+}
+
+interface ReasonCount {
+  /** '': none was given. */
+  readonly error: string
+  readonly records: number
+}
+
+const STATE = 'OPEN_RECORD_STATE_PARKED'
+/** Nodes list so many reasons at most. */
+const REASONS_MAX = 100
+
+/** The first hundred. @param error '': of any reason */
+export function listParked({ topic, group }: Name, error: string, signal: AbortSignal): Promise<Page> {
+  return call('GroupService', 'listOpenRecords', { topic, group, state: STATE, error, size: 100 }, signal)
+}
+
+export async function listWithoutReason({ topic, group }: Name, max: number, signal?: AbortSignal): Promise<Parked[]> {
+  const found: Parked[] = []
+  for (let after = {}; ; ) {
+    const request = { topic, group, state: STATE, size: 1_000, ...after }
+    const { records, more } = await call('GroupService', 'listOpenRecords', request, signal)
+    found.push(...records.filter(({ record }) => record!.error === ''))
+    const last = records.at(-1)
+    if (last === undefined || !more || found.length >= max) return found.slice(0, max)
+    after = { afterPartition: last.partition, afterOffset: last.record!.offset }
+  }
+}
+
+/** The reasons of a first page, and last the records without one, which nodes do not count. */
+export function reasonsOf({ records, reasons, more }: Page, parked: number): readonly ReasonCount[] {
+  const seen = records.filter(({ record }) => record!.error === '').length
+  const rest = parked - reasons.reduce((sum, reason) => sum + reason.records, 0)
+  const without = more && reasons.length < REASONS_MAX ? Math.max(seen, rest) : seen
+  return without === 0 ? reasons : [...reasons, { error: '', records: without }]
+}

@@ -1,0 +1,27 @@
+/** The search that an address describes. Pure. */
+import { type Present, parseTime, TIME_FORMS } from '../base/parse-time.ts'
+import type { SearchQuery } from './search.ts'
+
+/** @returns what is wrong with it, where it cannot be read */
+export function queryOf(topic: string, query: URLSearchParams, present: Present): SearchQuery | string {
+  const field = (name: string): string => query.get(name) ?? ''
+  const isLive = field('live') === 'yes'
+  const [since, until] = isLive ? ['', ''] : [field('since'), field('until')]
+  const sinceMs = parseTime(since, present)?.fromMs
+  const untilMs = parseTime(until, present, sinceMs)?.endMs
+  if (since !== '' && sinceMs === undefined) return `“Since” cannot be read: write ${TIME_FORMS}.`
+  if (until !== '' && untilMs === undefined) return `“Until” cannot be read: write ${TIME_FORMS}.`
+  if (sinceMs !== undefined && untilMs !== undefined && untilMs <= sinceMs) return '“Until” is before “Since”.'
+  return {
+    topic,
+    sinceMs,
+    untilMs,
+    key: field('key'),
+    terms: field('text')
+      .split('&&')
+      .map(term => term.trim())
+      .filter(Boolean),
+    partition: field('partition') === '' ? undefined : Number(field('partition')),
+    isLive,
+  }
+}
