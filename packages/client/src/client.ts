@@ -16,13 +16,13 @@ import { probeWhileUnanswered } from './cluster/status-probe.ts'
 import { type CallOptions, TopicAdmin } from './cluster/topic-admin.ts'
 import type { Consumption } from './consumer/consumption.ts'
 import { isCalledByHandlerOf } from './consumer/current-handler.ts'
-import type { ConsumeOptions, ConsumerScope, JoinGroup } from './consumer/join-topic.ts'
+import type { ConsumeOptions, ConsumerScope } from './consumer/join-topic.ts'
 import { LinkPool, type LinkPoolOptions } from './links/link-pool.ts'
 import { AppendBuffer } from './producer/append-buffer.ts'
 import type { AppenderContext } from './producer/partition-appender.ts'
 import { TopicProducer } from './producer/topic-producer.ts'
 import type { ReaderContext } from './reader/reader-context.ts'
-import { Topic, type TopicOptions } from './topic.ts'
+import { Topic, type TopicContext, type TopicOptions } from './topic.ts'
 import type { TokenSource } from './transport/authorized-transport.ts'
 import { ConnectionPool, type Dial } from './transport/connection.ts'
 
@@ -34,7 +34,7 @@ export interface ClientPlatform {
   readonly reads: 'frames' | 'records'
   readonly token: TokenSource | undefined
   readonly tracing: Tracing | undefined
-  readonly joinGroup: JoinGroup
+  readonly consumeTopic: TopicContext['consume']
   readonly consumeTopics: (
     scope: ConsumerScope,
     topics: readonly Topic<unknown, unknown>[],
@@ -66,7 +66,7 @@ export class Client {
   readonly #links: LinkPool
   readonly #buffer: AppendBuffer
   readonly #consumers: ConsumerScope
-  readonly #consumeTopics: ClientPlatform['consumeTopics']
+  readonly #platform: ClientPlatform
   readonly #producers = new Map<string, TopicProducer>()
   readonly #appends: AppenderContext
   readonly #reads: ReaderContext
@@ -122,15 +122,13 @@ export class Client {
       closed: this.#closed.signal,
       now: runningMs,
     }
-    const { joinGroup, consumeTopics } = platform
     this.#consumers = {
       reader: this.#reads,
       closeTimeoutMs: options.closeTimeoutMs,
       workers: new Set(),
-      joinGroup,
       tracing: platform.tracing,
     }
-    this.#consumeTopics = consumeTopics
+    this.#platform = platform
   }
 
   /** How the client is doing now. */
@@ -146,7 +144,7 @@ export class Client {
   topic<T, K = string>(name: string, options: TopicOptions<T, K>): Topic<T, K> {
     validateTopicName(name)
     const report = { status: this.#status, stallMs: this.#options.stallMs }
-    const context = { reader: this.#reads, report, consumers: this.#consumers }
+    const context = { reader: this.#reads, report, consumers: this.#consumers, consume: this.#platform.consumeTopic }
     return new Topic<T, K>({ ...context, producer: () => this.#producer(name) }, name, options)
   }
 
@@ -163,7 +161,7 @@ export class Client {
     topics: readonly AnyTopic[],
     options: ConsumeOptions<ValueOf<AnyTopic>, KeyOf<AnyTopic>>,
   ): Consumption<ValueOf<AnyTopic>, KeyOf<AnyTopic>> {
-    const consumption = this.#consumeTopics(this.#consumers, topics, options as ConsumeOptions)
+    const consumption = this.#platform.consumeTopics(this.#consumers, topics, options as ConsumeOptions)
     return consumption as Consumption<ValueOf<AnyTopic>, KeyOf<AnyTopic>>
   }
 

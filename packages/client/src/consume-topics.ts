@@ -1,9 +1,18 @@
-/** `client.consume()`: one worker for several topics. Browsers have no workers, and leave this out. */
+/** `topic.consume()`, and `client.consume()` for several topics. Browsers have no workers, and leave this out. */
 import { MillraceError } from '@millrace/record'
 import { Consumption } from './consumer/consumption.ts'
-import { type ConsumeOptions, type ConsumerScope, joinTopic } from './consumer/join-topic.ts'
+import { type ConsumedTopic, type ConsumeOptions, type ConsumerScope, joinTopic } from './consumer/join-topic.ts'
 import { joinTopics } from './consumer/join-topics.ts'
 import { Topic } from './topic.ts'
+
+/** @throws INVALID_NAME, INVALID_ARGUMENT naming the option */
+export function consumeTopic<T, K>(
+  scope: ConsumerScope,
+  topic: ConsumedTopic<T, K>,
+  options: ConsumeOptions<T, K>,
+): Consumption<T, K> {
+  return new Consumption(scope, joinTopic(scope, topic, options), options)
+}
 
 /** @throws INVALID_NAME, INVALID_ARGUMENT naming what is wrong in the list, or the option */
 export function consumeTopics(

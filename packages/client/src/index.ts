@@ -10,9 +10,8 @@ import { hostname } from 'node:os'
 import { MillraceError, zstdSupported } from '@millrace/record'
 import { Client } from './client.ts'
 import { type ConnectOptions, resolveOptions, type Target, targetOf } from './client-options.ts'
-import { consumeTopics } from './consume-topics.ts'
+import { consumeTopic, consumeTopics } from './consume-topics.ts'
 import { AppendStream } from './links/append-stream.ts'
-import { GroupMember } from './member/group-member.ts'
 import { nodeCredentials } from './transport/node-credentials.ts'
 import { nodeDial } from './transport/node-dial.ts'
 
@@ -41,7 +40,7 @@ export function connect(target: Target, options: ConnectOptions = {}): Client {
     tracing: options.tracing,
     appendStream: (...link: ConstructorParameters<typeof AppendStream>) => new AppendStream(...link),
     reads: 'frames',
-    joinGroup: (...member: ConstructorParameters<typeof GroupMember>) => new GroupMember(...member),
+    consumeTopic,
     consumeTopics,
     memberName: `${hostname()}:${process.pid}`,
     fewConnections: false,

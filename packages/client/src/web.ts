@@ -8,7 +8,7 @@ import { createConnectTransport } from '@connectrpc/connect-web'
 import { MillraceError } from '@millrace/record'
 import { Client } from './client.ts'
 import { type ConnectOptions, resolveOptions, type Target, targetOf } from './client-options.ts'
-import { noMember } from './consumer/no-member.ts'
+import { noConsumption } from './consumer/no-consumption.ts'
 import type { Wire } from './transport/connection.ts'
 
 export * from './api.ts'
@@ -34,7 +34,7 @@ export function connect(target: Target, options: ConnectOptions = {}): Client {
     tracing: options.tracing,
     appendStream: undefined,
     reads: 'records',
-    joinGroup: noMember,
+    consumeTopic: noConsumption,
     consumeTopics: () => {
       throw new MillraceError('UNSUPPORTED', 'browsers cannot consume as a member of a group')
     },

@@ -4,7 +4,7 @@ import type { Codec } from '../base/codec.ts'
 import { checkOptions } from '../base/known-options.ts'
 import type { Tracing } from '../base/tracing.ts'
 import { checkGroup, groupOptions, memberName, type NewGroupOptions } from '../cluster/consume-options.ts'
-import type { GroupMember, GroupMemberOptions, Membership } from '../member/group-member.ts'
+import { GroupMember, type GroupMemberOptions, type Membership } from '../member/group-member.ts'
 import type { HandedOutRecord } from '../member/handed-out-record.ts'
 import type { MemberPartition } from '../member/member-partition.ts'
 import { positionToken } from '../reader/read-position.ts'
@@ -23,9 +23,6 @@ export interface ConsumeOptions<T = unknown, K = unknown> extends NewGroupOption
   readonly window?: number
 }
 
-/** Takes part in a group, where that is possible. */
-export type JoinGroup = (context: ReaderContext, options: GroupMemberOptions) => GroupMember
-
 /** What a consumption needs of its client. */
 export interface ConsumerScope {
   readonly reader: ReaderContext
@@ -33,7 +30,6 @@ export interface ConsumerScope {
   readonly closeTimeoutMs: number
   /** Workers that are to be stopped when the client is closed. */
   readonly workers: Set<GroupWorker>
-  readonly joinGroup: JoinGroup
   readonly tracing: Tracing | undefined
 }
 
@@ -77,7 +73,7 @@ const CONSUME_OPTIONS: Readonly<Record<keyof ConsumeOptions, true>> = {
 
 /** @throws INVALID_NAME, INVALID_ARGUMENT naming the option */
 export function joinTopic<T, K>(
-  { reader, joinGroup }: ConsumerScope,
+  { reader }: ConsumerScope,
   topic: ConsumedTopic<T, K>,
   options: ConsumeOptions<T, K>,
 ): Join<T, K> {
@@ -105,7 +101,7 @@ export function joinTopic<T, K>(
       const record = new ReceivedRecord(source.origin, columns, held.offset - baseOffset, held.offset, timestamp)
       deliver(new GroupDelivery(record, held, source), held, ended)
     }
-    const member: GroupMember = joinGroup(reader, {
+    const member: GroupMember = new GroupMember(reader, {
       topic: topic.name,
       group,
       name,

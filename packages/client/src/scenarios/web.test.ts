@@ -51,6 +51,8 @@ test('a worker ends at once, and says what works instead', async () => {
   const message = expect.stringContaining('POST /v1/topics/single/groups/billing/take')
   await expect(worker.finished).rejects.toMatchObject({ code: 'UNSUPPORTED', message })
   await worker.stop()
+  const deliveries = topic.consume({ group: 'billing' })
+  await expect(deliveries.forEach(() => {})).rejects.toMatchObject({ code: 'UNSUPPORTED', message })
   expect(() => client.consume([topic], { group: 'billing' })).toThrow(expect.objectContaining({ code: 'UNSUPPORTED' }))
 })
 
