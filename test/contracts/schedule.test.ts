@@ -45,6 +45,20 @@ describe('schedule', () => {
     await Promise.all(Array.from({ length: 150 }, (_, i) => crons.schedule({ value: 'a', cron: cronOf(i) })))
   })
 
+  test.each([
+    ['0 10 * * ?', /T10:00:00/],
+    ['0 15 10 ? * FRI#3', /^Fri.*T10:15:00/],
+    ['0 15 10 ? * FRIL *', /^Fri.*T10:15:00/],
+    ['0 15 10 ? * 0', /^Sun.*T10:15:00/],
+    ['0 15 10 * * 1', /^Mon.*T10:15:00/],
+    ['0 15 10 L * ?', /-(28|29|30|31)T10:15:00/],
+    ['@weekly', /^Sun.*T00:00:00/],
+  ])('takes the expression %s', async (cron, expected) => {
+    await client.topics.ensure('forms', { partitions: 1 })
+    const due = new Date((await client.topic('forms', { value: text }).schedule({ value: 'x', cron })).due)
+    expect(due.toUTCString() + due.toISOString()).toMatch(expected)
+  })
+
   test('a page of waiting records ends early where their keys are long', async () => {
     await client.topics.create('keys', { partitions: 1 })
     const keys = client.topic('keys', { value: text })
@@ -128,6 +142,13 @@ describe('schedule', () => {
     [{ value: 'x' }, 'schedule() takes one of delayMs, at, cron and everyMs, not nothing'],
     [{ value: 'x', delayMs: 5, at: 7 }, 'schedule() takes one of delayMs, at, cron and everyMs, not delayMs and at'],
     [{ value: 'x', cron: 'nonsense' }, 'cron "nonsense"'],
+    [{ value: 'x', cron: '0 10 * * ? *' }, 'For a rule of EventBridge, leave out the year'],
+    [{ value: 'x', cron: '0 18 ? * 2-6 *' }, 'For a rule of EventBridge, leave out the year'],
+    [{ value: 'x', cron: 'cron(0 10 * * ? *)' }, "EventBridge's form"],
+    [{ value: 'x', cron: '? 10 * * *' }, '? stands only for the day'],
+    [{ value: 'x', cron: '0 15 10 ? * 2-6' }, 'write days of the week as SUN to SAT'],
+    [{ value: 'x', cron: '0 15 10 ? * 6#3 *' }, 'write days of the week as SUN to SAT'],
+    [{ value: 'x', cron: '0 15 10 ? * 6L' }, 'write days of the week as SUN to SAT'],
     [{ value: 'x', cron: '0 0 31 2 *' }, 'there is no such time'],
     [{ value: 'x', cron: '* * * * *', timeZone: 'Mars/Base' }, 'Mars/Base'],
     [{ value: 'x', everyMs: 10 }, 'everyMs: 10 is no whole number from 1000'],

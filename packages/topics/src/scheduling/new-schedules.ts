@@ -4,6 +4,7 @@ import { decodePartitionCommand } from '@millrace/proto'
 import { checkRecordId, FrameCodec, LIMITS, MillraceError, recordSetIndex } from '@millrace/record'
 import { recordHash } from '../schedules/record-hash.ts'
 import { BatchTimes } from './batch-times.ts'
+import { foreignCron } from './cron-dialects.ts'
 
 export interface NewSchedules {
   readonly schedules: readonly Schedule[]
@@ -75,6 +76,8 @@ function checkTime(schedule: Schedule, timeMs: number, times: BatchTimes): void 
   if (timeZone !== '' && cron === '') throw invalid(`timeZone ${timeZone}: it belongs to a cron expression`)
   if (everyMs > 0n && everyMs < LIMITS.everyMsMin)
     throw invalid(`everyMs ${everyMs}: must be at least ${LIMITS.everyMsMin}`)
+  const foreign = foreignCron(cron)
+  if (foreign !== undefined) throw invalid(`cron ${JSON.stringify(cron)}: ${foreign}`)
   const dueMs = cron === '' ? Number(atMs ?? BigInt(timeMs) + (delayMs ?? everyMs)) : times.next(schedule, timeMs)
   if (cron !== '' && dueMs === 0) throw invalid(`cron ${JSON.stringify(cron)}: there is no such time`)
   if (dueMs < 0 || dueMs > timeMs + LIMITS.scheduleMsMax)

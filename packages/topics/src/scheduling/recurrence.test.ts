@@ -46,3 +46,30 @@ test('an expression that never comes again, or is wrong, is named', () => {
   expect(() => next('61 * * * *', '', '2026-01-01')).toThrow(/cron "61 \* \* \* \*"/)
   expect(() => next('0 3 * * *', 'Europe/Nowhere', '2026-01-01')).toThrow(/Europe\/Nowhere/)
 })
+
+const FORWARD = '2026-03-28T23:00:00Z'
+const BACK = '2026-10-24T22:00:00Z'
+
+test.for([
+  ['30 2,14 * * *', FORWARD, '01:00 12:30 00:30'],
+  ['30 2,14 * * *', BACK, '00:30 13:30 01:30'],
+  ['30 2-14/12 * * *', FORWARD, '01:00 12:30 00:30'],
+  ['0 30 2-14/12 * * *', BACK, '00:30 13:30 01:30'],
+  ['30 1-3 * * *', FORWARD, '00:30 01:00 01:30'],
+  ['30 1-3 * * *', BACK, '23:30 00:30 02:30'],
+  ['15,45 2 * * *', FORWARD, '01:00 00:15 00:45'],
+  ['15,45 2 * * *', BACK, '00:15 00:45 01:15'],
+  ['30 * * * *', FORWARD, '23:30 00:30 01:30 02:30'],
+  ['30 * * * *', BACK, '22:30 23:30 00:30 01:30 02:30'],
+] as const)('%s in Berlin, from %s on, when the clocks change', ([cron, midnight, expected]) => {
+  let time: string = midnight
+  const times = expected.split(' ').map(() => {
+    time = next(cron, 'Europe/Berlin', time)
+    return time.slice(11, 16)
+  })
+  expect(times.join(' ')).toBe(expected)
+})
+
+test('a record that waits goes on, although its expression would be refused now', () => {
+  expect(next('0 10 * * ? *', '', '2026-05-01T02:00:00Z')).toBe('2026-05-01T02:10:00.000Z')
+})

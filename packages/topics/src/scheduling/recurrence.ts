@@ -1,8 +1,9 @@
 /**
  * When a repeated record comes next. Only the leader works that out, since time zones differ between versions of Node.
  *
- * A time that the change to summer time leaves out comes when the clocks have changed, and one that the change back repeats
- * comes once.
+ * Summer time is handled as by cron(8). If an expression names its times of day, one that the change leaves out comes when
+ * the clocks have changed, and one that the change back repeats comes once. An expression with `*` in its seconds, minutes
+ * or hours follows the time that passes.
  */
 import type { Schedule } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
@@ -51,11 +52,25 @@ function cronOf({ cron, timeZone }: Repetition): Known {
 function parse(cron: string, timeZone: string): Cron {
   try {
     // Only a look at the next time finds out that a zone does not exist.
-    const parsed = new Cron(cron, { timezone: timeZone })
+    const options = { timezone: timeZone, fixedTimeRule: 'no-wildcard' } as const
+    const parsed = new Cron(cron, options)
     parsed.nextRun()
-    return parsed
+    const listed = withListedTimes(cron)
+    return listed === cron ? parsed : new Cron(listed, options)
   } catch (cause) {
     const why = cause instanceof Error ? cause.message : String(cause)
     throw new MillraceError('INVALID_ARGUMENT', `cron ${JSON.stringify(cron)} in ${timeZone}: ${why}`, { cause })
   }
+}
+
+/** Writes the hours `2-14/12` as `2,14`, and so minutes and seconds: croner takes every step for a `*`. */
+function withListedTimes(valid: string): string {
+  if (!/\d\//.test(valid)) return valid
+  const fields = valid.trim().split(/\s+/)
+  const times = fields.splice(0, fields.length === 5 ? 2 : 3).join(' ')
+  const listed = times.replace(/(\d+)-(\d+)\/(\d+)/g, (_, first: string, last: string, step: string) => {
+    const length = Math.floor((Number(last) - Number(first)) / Number(step)) + 1
+    return Array.from({ length }, (_, i) => Number(first) + i * Number(step)).join()
+  })
+  return [listed, ...fields].join(' ')
 }
