@@ -1,15 +1,16 @@
 /** Waits that end when their caller gives up. */
-import { MillraceError } from '@millrace/record'
+import { MillraceError, type Outcome } from '@millrace/record'
 import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
 
 /** The error of a call whose signal fired: the reason itself where it is one of ours. */
-export function cancelled(signal: AbortSignal): MillraceError {
+export function cancelled(signal: AbortSignal, outcome: Outcome = 'not_stored'): MillraceError {
   if (signal.reason instanceof MillraceError) return signal.reason
-  return new MillraceError('CANCELLED', 'the caller gave up', { cause: signal.reason, outcome: 'not_stored' })
+  return new MillraceError('CANCELLED', 'the caller gave up', { cause: signal.reason, outcome })
 }
 
 /** The promise, or CANCELLED as soon as the signal fires. */
-export async function untilAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
+export async function untilAborted<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  if (signal === undefined) return await promise
   const { promise: aborted, reject } = Promise.withResolvers<never>()
   const abort = (): void => reject(cancelled(signal))
   if (signal.aborted) abort()
@@ -28,7 +29,7 @@ export async function sleep(ms: number, signal?: AbortSignal): Promise<void> {
     timer = setTimeout(resolve, ms)
   })
   try {
-    await (signal === undefined ? over : untilAborted(over, signal))
+    await untilAborted(over, signal)
   } finally {
     clearTimeout(timer)
   }

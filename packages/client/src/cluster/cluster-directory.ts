@@ -10,6 +10,7 @@ import { runningMs } from '../base/running-clock.ts'
 import type { Connection, ConnectionPool } from '../transport/connection.ts'
 import { NotProcessedError } from '../transport/not-processed-error.ts'
 import { isRefusal, rpcError, type Sent } from '../transport/rpc-error.ts'
+import { CallQueues } from './call-queues.ts'
 import { NodeAddresses, type NodeRoute } from './node-addresses.ts'
 
 /** How calls find their node: leaders directly, or any given URL (behind a load balancer), where nodes pass calls on. */
@@ -54,6 +55,7 @@ export class ClusterDirectory {
   readonly #replaced = new Map<string, number>()
   /** Number of times that a replica was asked for the leader, by topic and partition. */
   readonly #turns = new Map<string, number>()
+  readonly #queues = new CallQueues()
   /** URLs to ask: given ones first, then those of nodes. The one that answered last is asked first. */
   #urls: string[]
   #closed: MillraceError | undefined
@@ -214,6 +216,12 @@ export class ClusterDirectory {
     return this.#callAny(makeOnce, 'sent', signal)
   }
 
+  /** Makes a call about one record of a partition when it is its turn. @throws what `call` throws; CANCELLED */
+  inTurn<T>(topic: string, partition: number, call: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+    const node = this.#topics.get(topic)?.leaderNodes[partition] ?? 0
+    return this.#queues.run({ topic, partition, node }, call, signal)
+  }
+
   async #callAny<T>(make: AnyCall<T>, sent: Sent, signal: AbortSignal = new AbortController().signal): Promise<T> {
     if (this.#closed !== undefined) throw this.#closed
     const tried: string[] = []
@@ -231,7 +239,7 @@ export class ClusterDirectory {
         return result
       } catch (reason) {
         last = rpcError(reason, sent)
-        if (signal.aborted) throw cancelled(signal)
+        if (signal.aborted) throw cancelled(signal, sent === 'sent' ? last.outcome : 'not_stored')
         if (this.#closed !== undefined) throw this.#closed
         if (isRefusal(last)) this.#answered()
         if (!ERRORS[last.code].otherNodeMayHelp) throw last
@@ -276,7 +284,7 @@ export class ClusterDirectory {
       lookup = this.#describe(topic, mayLag).finally(() => this.#lookups.delete(topic))
       this.#lookups.set(topic, lookup)
     }
-    return signal === undefined ? lookup : untilAborted(lookup, signal)
+    return untilAborted(lookup, signal)
   }
 
   async #describe(name: string, mayLag: boolean): Promise<TopicView> {

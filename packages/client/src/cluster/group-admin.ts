@@ -304,7 +304,8 @@ export class GroupAdmin {
     checkOptions('groups.cancel()', options, SIGNAL)
     const request = { topic, group, ...wireName(record) }
     const { signal } = options
-    return (await this.#directory.callOnce(({ groups }, call) => groups.cancelRecord(request, call), signal)).cancelled
+    const cancel = () => this.#directory.callOnce(({ groups }, call) => groups.cancelRecord(request, call), signal)
+    return (await this.#directory.inTurn(topic, request.partition, cancel, signal)).cancelled
   }
 
   /** Where a record is for the group. @throws OFFSET_OUT_OF_RANGE for one that is not there yet */
@@ -312,7 +313,8 @@ export class GroupAdmin {
     checkOptions('groups.find()', options, SIGNAL)
     const request = { topic, group, ...wireName(record) }
     const { signal } = options
-    return foundRecord(await this.#directory.call(({ groups }, call) => groups.findRecord(request, call), signal))
+    const find = () => this.#directory.call(({ groups }, call) => groups.findRecord(request, call), signal)
+    return foundRecord(await this.#directory.inTurn(topic, request.partition, find, signal))
   }
 
   /** @deprecated use `retry` or `drop` */

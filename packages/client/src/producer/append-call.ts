@@ -10,19 +10,28 @@ export class AppendOne implements AppendWaiter {
   #resolve!: (place: StoredRecord | Promise<never>) => void
   #hasFailed = false
   #forget: (() => void) | null = null
+  readonly #ended: (() => void) | undefined
 
-  constructor() {
+  /** @param ended is called when the record is not under way any more, which may be after its caller has given up */
+  constructor(ended?: () => void) {
+    this.#ended = ended
     this.promise = new Promise(resolve => {
       this.#resolve = resolve
     })
   }
 
   stored(_index: number, place: StoredRecord): void {
+    this.#ended?.()
     this.#forget?.()
     this.#resolve(place)
   }
 
   failed(_index: number, error: MillraceError): void {
+    this.#ended?.()
+    this.#fail(error)
+  }
+
+  #fail(error: MillraceError): void {
     this.#forget?.()
     // A caller that gave up has its error, and what the cluster says later is nobody's.
     if (this.#hasFailed) return
@@ -36,7 +45,10 @@ export class AppendOne implements AppendWaiter {
    * @param drop takes records back, and returns the indexes of those that are certainly not stored
    */
   watch(signal: AbortSignal, drop: (waiter: AppendWaiter) => readonly number[]): void {
-    const abort = (): void => this.failed(0, gaveUp(signal, drop(this).length > 0))
+    const abort = (): void => {
+      if (drop(this).length > 0) this.failed(0, gaveUp(signal, true))
+      else this.#fail(gaveUp(signal, false))
+    }
     signal.addEventListener('abort', abort, { once: true })
     this.#forget = () => signal.removeEventListener('abort', abort)
   }

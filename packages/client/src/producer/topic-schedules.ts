@@ -1,10 +1,12 @@
 /** The records of a topic that wait. */
 import type { ScheduledRecord as WireRecord } from '@millrace/proto'
-import { checkRecordId } from '@millrace/record'
+import { checkRecordId, schedulePartitionOf } from '@millrace/record'
+import { untilAborted } from '../base/cancellation.ts'
 import type { Codec } from '../base/codec.ts'
 import { checkOptions } from '../base/known-options.ts'
 import type { ClusterDirectory } from '../cluster/cluster-directory.ts'
 import { encodeKey } from './append-input.ts'
+import type { ScheduleOrder } from './schedule-order.ts'
 
 export interface ScheduledRecord<K = string> {
   readonly id: string
@@ -28,18 +30,19 @@ export class TopicSchedules<K = string> {
   readonly #topic: string
   readonly #directory: ClusterDirectory
   readonly #key: Codec<K>
-  readonly #flush: () => Promise<void>
+  readonly #order: () => ScheduleOrder
 
-  /** @param flush resolves when what was scheduled before is stored */
-  constructor(topic: string, directory: ClusterDirectory, key: Codec<K>, flush: () => Promise<void>) {
+  /** Use `topic.schedules`. */
+  constructor(topic: string, directory: ClusterDirectory, key: Codec<K>, order: () => ScheduleOrder) {
     this.#topic = topic
     this.#directory = directory
     this.#key = key
-    this.#flush = flush
+    this.#order = order
   }
 
   /**
-   * Ends the waiting of a record, also of one that repeats. Afterwards none comes.
+   * Ends the waiting of a record, also of one that repeats. Afterwards none comes. Calls may overlap: those for one
+   * record, also of `schedule`, count in their order.
    *
    * @returns whether one waited
    * @throws MillraceError UNKNOWN_TOPIC, UNSUPPORTED, INVALID_ARGUMENT
@@ -49,11 +52,21 @@ export class TopicSchedules<K = string> {
     const { id, key, signal } = input
     checkRecordId(id)
     // A copy: the caller may use its array again while this waits.
-    const keyBytes = key == null ? {} : { key: new Uint8Array(encodeKey(this.#key, key)) }
-    const request = { topic: this.#topic, id, ...keyBytes }
-    await this.#flush()
-    const { cancelled } = await this.#directory.callOnce(({ log }, call) => log.cancelScheduled(request, call), signal)
-    return cancelled
+    const keyBytes = key == null ? null : new Uint8Array(encodeKey(this.#key, key))
+    const topic = this.#topic
+    const directory = this.#directory
+    const request = { topic, id, ...(keyBytes && { key: keyBytes }) }
+    const cancel = () => directory.callOnce(({ log }, call) => log.cancelScheduled(request, call), signal)
+    const { turn, end } = this.#order().begin('cancel', id, keyBytes)
+    try {
+      if (turn !== undefined) await untilAborted(turn, signal)
+      const { schedulePartitions } = await directory.topic(topic, signal)
+      // A cluster that takes none says so.
+      const partition = schedulePartitionOf(id, keyBytes, Math.max(1, schedulePartitions))
+      return (await directory.inTurn(topic, partition, cancel, signal)).cancelled
+    } finally {
+      end()
+    }
   }
 
   /**

@@ -91,7 +91,7 @@ export class UnroutedRecords {
 }
 
 /** `slice` would copy arrays, and be a view of Buffers. */
-function owned(record: RecordInput): RecordInput {
+export function owned(record: RecordInput): RecordInput {
   const { key, value, headers } = record
   return {
     ...record,
