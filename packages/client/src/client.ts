@@ -4,6 +4,7 @@
  */
 import { LIMITS, MillraceError, validateTopicName } from '@millrace/record'
 import { distinctUntilChanged, type Observable } from 'rxjs'
+import { toCaller } from './base/caller-error.ts'
 import { checkOptions } from './base/known-options.ts'
 import { runningMs, timeLimit } from './base/running-clock.ts'
 import type { Tracing } from './base/tracing.ts'
@@ -126,6 +127,7 @@ export class Client {
       reader: this.#reads,
       closeTimeoutMs: options.closeTimeoutMs,
       workers: new Set(),
+      leaving: new Set(),
       tracing: platform.tracing,
     }
     this.#platform = platform
@@ -180,7 +182,7 @@ export class Client {
   /** Resolves when every append so far has its result, good or bad. @throws APPEND_TIMEOUT */
   async flush(options: { readonly timeoutMs?: number } = {}): Promise<void> {
     checkOptions('flush()', options, ['timeoutMs'])
-    await Promise.all([...this.#producers.values()].map(producer => producer.flush(options.timeoutMs)))
+    await Promise.all([...this.#producers.values()].map(producer => producer.flush(options.timeoutMs))).catch(toCaller)
   }
 
   /**
@@ -227,6 +229,7 @@ export class Client {
       // What is left is settled below, each with its own outcome.
       if (!(reason instanceof MillraceError && reason.code === 'APPEND_TIMEOUT')) throw reason
     }
+    await Promise.all(this.#consumers.leaving)
     for (const producer of this.#producers.values()) producer.close(error)
     this.#directory.close(error)
     this.#links.close()

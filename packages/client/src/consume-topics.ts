@@ -36,5 +36,5 @@ export function consumeTopics(
     names.add(name)
     return joinTopic(scope, consumed.topic, options)
   })
-  return new Consumption(scope, joinTopics(joins), options)
+  return new Consumption(scope, joinTopics(joins, scope.closeTimeoutMs), options)
 }

@@ -24,6 +24,21 @@ export async function toCaller(reason: unknown): Promise<never> {
   throw error
 }
 
+/**
+ * Remembers who calls now, for what fails long after and is not awaited by one caller: observables and workers.
+ *
+ * @returns what makes an error like the given one, with the stack of this moment
+ */
+export function callSite(): (reason: unknown) => unknown {
+  const { stack = '' } = new Error()
+  return reason => {
+    if (!(reason instanceof MillraceError)) return reason
+    const error = copyOf(reason)
+    error.stack = stack.replace(/^.*/, () => String(error))
+    return error
+  }
+}
+
 function copyOf({ code, message, cause, ...options }: MillraceError): MillraceError {
   return new MillraceError(code, message, { ...options, cause })
 }

@@ -5,6 +5,7 @@
  */
 import type { Partition } from '@millrace/proto'
 import { ERRORS, MillraceError } from '@millrace/record'
+import { toCaller } from '../base/caller-error.ts'
 import { cancelled, untilAborted } from '../base/cancellation.ts'
 import { runningMs } from '../base/running-clock.ts'
 import type { Connection, ConnectionPool } from '../transport/connection.ts'
@@ -200,7 +201,7 @@ export class ClusterDirectory {
    * @throws the broker's error; UNREACHABLE, naming the URLs, where none answers
    */
   call<T>(make: AnyCall<T>, signal?: AbortSignal): Promise<T> {
-    return this.#callAny(make, 'not-sent', signal)
+    return this.#callAny(make, 'not-sent', signal).catch(toCaller)
   }
 
   /**
@@ -213,13 +214,13 @@ export class ClusterDirectory {
       await checkAnswers(connection, options)
       return make(connection, options)
     }
-    return this.#callAny(makeOnce, 'sent', signal)
+    return this.#callAny(makeOnce, 'sent', signal).catch(toCaller)
   }
 
   /** Makes a call about one record of a partition when it is its turn. @throws what `call` throws; CANCELLED */
   inTurn<T>(topic: string, partition: number, call: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     const node = this.#topics.get(topic)?.leaderNodes[partition] ?? 0
-    return this.#queues.run({ topic, partition, node }, call, signal)
+    return this.#queues.run({ topic, partition, node }, call, signal).catch(toCaller)
   }
 
   async #callAny<T>(make: AnyCall<T>, sent: Sent, signal: AbortSignal = new AbortController().signal): Promise<T> {

@@ -1,3 +1,5 @@
+import { toCaller } from '../base/caller-error.ts'
+
 /**
  * The answer to a settlement. Settlements are sent together with others after a while; waiting for one (`await`) has
  * them sent at once.
@@ -16,7 +18,7 @@ export class Confirmation implements PromiseLike<undefined> {
     rejected?: ((reason: unknown) => B | PromiseLike<B>) | null,
   ): Promise<A | B> {
     return this.#committed()
-      .then(() => undefined)
+      .then(() => undefined, toCaller)
       .then(fulfilled, rejected)
   }
 }

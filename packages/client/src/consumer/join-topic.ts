@@ -30,6 +30,8 @@ export interface ConsumerScope {
   readonly closeTimeoutMs: number
   /** Workers that are to be stopped when the client is closed. */
   readonly workers: Set<GroupWorker>
+  /** Members whose subscriptions have ended, until they have left: they need the connections of the client. */
+  readonly leaving: Set<Promise<void>>
   readonly tracing: Tracing | undefined
 }
 

@@ -3,14 +3,17 @@ import type { Membership } from '../member/group-member.ts'
 import { HandlerPlaces } from '../member/handler-places.ts'
 import type { Join } from './join-topic.ts'
 
-/** @param joins in order of preference. If one of them cannot go on, none does: its records would be missed. */
-export function joinTopics<T, K>(joins: readonly Join<T, K>[]): Join<T, K> {
+/**
+ * @param joins in order of preference. If one of them cannot go on, none does: its records would be missed.
+ * @param closeTimeoutMs how long the others then wait for the answers to what they have settled
+ */
+export function joinTopics<T, K>(joins: readonly Join<T, K>[], closeTimeoutMs: number): Join<T, K> {
   return ({ joined, failed, ...limits }) => {
     const places = new HandlerPlaces(limits.concurrency)
     const missing = new Set(joins)
     let hasFailed = false
-    const close = async (): Promise<void> => {
-      await Promise.all(members.map(member => member.close()))
+    const leave = async (limitMs: number): Promise<void> => {
+      await Promise.all(members.map(member => member.leave(limitMs)))
     }
     const members: readonly Membership[] = joins.map(join =>
       join({
@@ -22,13 +25,16 @@ export function joinTopics<T, K>(joins: readonly Join<T, K>[]): Join<T, K> {
         failed: error => {
           if (hasFailed) return
           hasFailed = true
-          void close()
+          void leave(closeTimeoutMs)
           failed(error)
         },
       }),
     )
     return {
-      close,
+      leave,
+      async close() {
+        await Promise.all(members.map(member => member.close()))
+      },
       async stop(times) {
         const stopped = await Promise.allSettled(members.map(member => member.stop(times)))
         for (const result of stopped) if (result.status === 'rejected') throw result.reason

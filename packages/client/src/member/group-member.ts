@@ -46,7 +46,7 @@ export interface GroupMemberOptions {
 }
 
 /** What is left to do with members that take part. */
-export type Membership = Pick<GroupMember, 'stop' | 'close'>
+export type Membership = Pick<GroupMember, 'stop' | 'leave' | 'close'>
 
 /** Quick handlers begin so many records with one message. */
 const BEGIN_RECORDS = 512
@@ -86,6 +86,7 @@ export class GroupMember implements PlaceUser, RoomUser {
   /** Whether a search for partitions is under way. */
   #isSearching = false
   #isStopping = false
+  #leaving: Promise<void> | undefined
   readonly #progress = new Condition()
   /** With which less preferred topics wait. */
   readonly #patience = new Patience()
@@ -174,14 +175,47 @@ export class GroupMember implements PlaceUser, RoomUser {
    * @throws MillraceError CANCELLED when that takes longer than `limitMs` after the last handler
    */
   async stop({ limitMs, graceMs }: { readonly limitMs: number; readonly graceMs: number }): Promise<void> {
-    this.#isStopping = true
-    for (const link of this.#links.values()) link.stopping()
-    this.#giveAllBack()
+    this.#beginToStop()
     const grace = timeLimit(graceMs, () => {
       for (const partition of this.#partitions) partition.interrupt('the worker is being stopped')
     })
     await this.#until(() => this.#running === 0)
     grace.cancel()
+    if (await this.#closeWhenAnswered(limitMs)) return
+    const message = `settlements of group ${this.#options.group} were not confirmed within ${limitMs} ms: their records may come again`
+    throw new MillraceError('CANCELLED', message, { outcome: 'unknown' })
+  }
+
+  /**
+   * Does not wait for handlers: their records go to other members. Leaves when what was settled before is answered, or after
+   * `limitMs`, so that whoever waits for a result hears whether it counts.
+   */
+  leave(limitMs: number): Promise<void> {
+    this.#leaving ??= this.#leave(limitMs)
+    return this.#leaving
+  }
+
+  async #leave(limitMs: number): Promise<void> {
+    this.#isStopping = true
+    // An operator may end the subscription just before it settles its last delivery. Handlers that end by their signal come later.
+    const taken = Promise.resolve().then(async () => {
+      if (this.#partitions.every(partition => partition.isAnswered)) return await this.close()
+      for (const partition of this.#partitions) partition.takeFromHandlers()
+      this.#beginToStop()
+      await this.#closeWhenAnswered(limitMs)
+    })
+    for (const partition of this.#partitions) partition.interrupt('the record was taken away')
+    await taken
+  }
+
+  #beginToStop(): void {
+    this.#isStopping = true
+    for (const link of this.#links.values()) link.stopping()
+    this.#giveAllBack()
+  }
+
+  /** @returns false where `limitMs` was over before */
+  async #closeWhenAnswered(limitMs: number): Promise<boolean> {
     for (const link of this.#links.values()) link.commitNow()
     let isLate = false
     const limit = timeLimit(limitMs, () => {
@@ -192,9 +226,7 @@ export class GroupMember implements PlaceUser, RoomUser {
     limit.cancel()
     const isUnconfirmed = isLate && !this.#over.signal.aborted
     await this.close()
-    if (!isUnconfirmed) return
-    const message = `settlements of group ${this.#options.group} were not confirmed within ${limitMs} ms: their records may come again`
-    throw new MillraceError('CANCELLED', message, { outcome: 'unknown' })
+    return !isUnconfirmed
   }
 
   /** Leaves at once. What was not settled goes to other members. Resolves when the nodes know. */

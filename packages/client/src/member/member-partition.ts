@@ -134,6 +134,17 @@ export class MemberPartition {
   /** The member leaves: what its handlers have not settled goes to others. */
   abandon(): void {
     for (const record of this.#held.all) record.abandon()
+    // A handler that was told so must not get its result into the last message.
+    this.link = undefined
+  }
+
+  /** Takes records from the handlers that run, and gives them back. What was settled still waits for its answer. */
+  takeFromHandlers(): void {
+    for (const record of [...this.#held.all]) {
+      if (record.state !== 'running') continue
+      record.lose()
+      this.settle(record, 'returned')
+    }
   }
 
   /** Resolves when what was said about a record counts. @throws RECORD_TAKEN_BACK */

@@ -1,6 +1,7 @@
 /** The records of a topic that wait. */
 import type { ScheduledRecord as WireRecord } from '@millrace/proto'
 import { checkRecordId, schedulePartitionOf } from '@millrace/record'
+import { toCaller } from '../base/caller-error.ts'
 import { untilAborted } from '../base/cancellation.ts'
 import type { Codec } from '../base/codec.ts'
 import { checkOptions } from '../base/known-options.ts'
@@ -64,6 +65,8 @@ export class TopicSchedules<K = string> {
       // A cluster that takes none says so.
       const partition = schedulePartitionOf(id, keyBytes, Math.max(1, schedulePartitions))
       return (await directory.inTurn(topic, partition, cancel, signal)).cancelled
+    } catch (reason) {
+      return await toCaller(reason)
     } finally {
       end()
     }
@@ -77,7 +80,7 @@ export class TopicSchedules<K = string> {
   async *list(options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<ScheduledRecord<K>, void, undefined> {
     checkOptions('schedules.list()', options, ['signal'])
     const { signal } = options
-    const { schedulePartitions } = await this.#directory.refresh(this.#topic, signal)
+    const { schedulePartitions } = await this.#directory.refresh(this.#topic, signal).catch(toCaller)
     // A cluster that takes none says so.
     for (let partition = 0; partition < Math.max(1, schedulePartitions); partition++) {
       for (let after = 0n, more = true; more; ) {
