@@ -1,7 +1,7 @@
 /** Options of a client, with their defaults; docs/concepts/append.md has a table of them, checked against this. */
 import { mayBeSecret } from '@millrace/credentials/secret-text'
 import type { TlsSources } from '@millrace/credentials/tls-sources'
-import { isInRange, MillraceError, type NumberName, rangeText } from '@millrace/record'
+import { checkOptions, isInRange, MillraceError, type NumberName, rangeText } from '@millrace/record'
 import { checkTracing, type Tracing } from './base/tracing.ts'
 import type { Routing } from './cluster/cluster-directory.ts'
 import type { Compression } from './producer/append-batch.ts'
@@ -10,25 +10,25 @@ import type { Dial } from './transport/connection.ts'
 
 export interface ClientOptions {
   /** `leader`: go to each partition's leader. `any`: the given URLs only, as through a load balancer. */
-  readonly routing?: Routing
+  readonly routing?: Routing | undefined
   /** An append without an acknowledgement after this time is rejected with APPEND_TIMEOUT. */
-  readonly appendTimeoutMs?: number
+  readonly appendTimeoutMs?: number | undefined
   /** Bytes of appends that may be unacknowledged; above that they are refused with BUFFER_FULL. */
-  readonly bufferBytesMax?: number
+  readonly bufferBytesMax?: number | undefined
   /** Bytes to which a batch may grow while as many as possible are in flight; before, 256 KiB are sent as they are. */
-  readonly batchBytesMax?: number
+  readonly batchBytesMax?: number | undefined
   /** How values are compressed. `zstd` needs Node 22.15 or newer, for readers too. */
-  readonly compression?: Compression
+  readonly compression?: Compression | undefined
   /** How long a read may look for its first connection; a connection that is lost later is retried indefinitely. */
-  readonly connectTimeoutMs?: number
+  readonly connectTimeoutMs?: number | undefined
   /** Time limit of one attempt at one node, for appends and calls. */
-  readonly attemptTimeoutMs?: number
+  readonly attemptTimeoutMs?: number | undefined
   /** Age at which the client asks again how many partitions a topic has. */
-  readonly topicAgeMaxMs?: number
+  readonly topicAgeMaxMs?: number | undefined
   /** How long `close` waits for appends to be acknowledged. */
-  readonly closeTimeoutMs?: number
+  readonly closeTimeoutMs?: number | undefined
   /** Time without a settlement after which a full window of deliveries is reported as stalled. */
-  readonly stallMs?: number
+  readonly stallMs?: number | undefined
 }
 
 /** What `connect` takes: the options that have a default, and who the client is. */
@@ -44,7 +44,7 @@ export interface ConnectOptions extends ClientOptions {
   readonly tracing?: Tracing | undefined
 }
 
-export type ResolvedOptions = Readonly<Required<ClientOptions>>
+export type ResolvedOptions = { readonly [name in keyof ClientOptions]-?: Exclude<ClientOptions[name], undefined> }
 
 export const CLIENT_DEFAULTS: ResolvedOptions = {
   routing: 'leader',
@@ -76,7 +76,7 @@ export const CALL_DEFAULTS: {
 export interface ConnectTarget {
   readonly urls: readonly string[]
   /** Default: HTTP/2 in Node, fetch in browsers. */
-  readonly dial?: Dial
+  readonly dial?: Dial | undefined
 }
 
 /** Where to connect to: URLs of any nodes (more than one: any may be down), or a broker in this process. */
@@ -86,7 +86,9 @@ export type Target = string | readonly string[] | { readonly url: string } | Con
 const UNLIMITED = Number.MAX_SAFE_INTEGER
 
 /** @throws INVALID_ARGUMENT naming the option */
-export function resolveOptions({ tls: _, token, tracing, ...others }: ConnectOptions): ResolvedOptions {
+export function resolveOptions(options: ConnectOptions): ResolvedOptions {
+  checkOptions('connect()', options, [...Object.keys(CLIENT_DEFAULTS), 'tls', 'token', 'tracing'])
+  const { tls: _, token, tracing, ...others } = options
   checkTracing(tracing)
   if (token !== undefined && typeof token !== 'function') checkedToken(token)
   const given = Object.fromEntries(
@@ -97,10 +99,6 @@ export function resolveOptions({ tls: _, token, tracing, ...others }: ConnectOpt
   const resolved: ResolvedOptions = { ...CLIENT_DEFAULTS, ...given }
   for (const [name, value] of Object.entries(resolved)) {
     const rule = ruleOf(name)
-    if (rule === undefined) {
-      const known = [...Object.keys(CLIENT_DEFAULTS), 'tls', 'token', 'tracing'].join(', ')
-      throw new MillraceError('INVALID_ARGUMENT', `option ${name} does not exist; there are ${known}`)
-    }
     if (rule.holds(value)) continue
     throw new MillraceError('INVALID_ARGUMENT', `option ${name}: ${shown(value)} is not ${rule.text}`)
   }
@@ -117,10 +115,9 @@ const CHOICES: Readonly<Record<string, readonly unknown[]>> = {
   compression: ['none', 'zstd'],
 }
 
-function ruleOf(name: string): Rule | undefined {
+function ruleOf(name: string): Rule {
   const choices = Object.hasOwn(CHOICES, name) ? CHOICES[name] : undefined
   if (choices !== undefined) return { text: `one of ${choices.join(', ')}`, holds: value => choices.includes(value) }
-  if (!Object.hasOwn(CLIENT_DEFAULTS, name)) return undefined
   const number = name as NumberName
   return { text: `a ${rangeText(number)}`, holds: value => isInRange(number, value) }
 }

@@ -2,10 +2,9 @@
  * A client of a cluster: owns its connections, producers and status. Closing it settles every append and ends every
  * read; a closed client refuses everything.
  */
-import { LIMITS, MillraceError, validateTopicName } from '@millrace/record'
+import { checkOptions, LIMITS, MillraceError, validateTopicName } from '@millrace/record'
 import { distinctUntilChanged, type Observable } from 'rxjs'
 import { toCaller } from './base/caller-error.ts'
-import { checkOptions } from './base/known-options.ts'
 import { runningMs, timeLimit } from './base/running-clock.ts'
 import type { Tracing } from './base/tracing.ts'
 import type { ResolvedOptions } from './client-options.ts'
@@ -180,7 +179,7 @@ export class Client {
   }
 
   /** Resolves when every append so far has its result, good or bad. @throws APPEND_TIMEOUT */
-  async flush(options: { readonly timeoutMs?: number } = {}): Promise<void> {
+  async flush(options: { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
     checkOptions('flush()', options, ['timeoutMs'])
     await Promise.all([...this.#producers.values()].map(producer => producer.flush(options.timeoutMs))).catch(toCaller)
   }

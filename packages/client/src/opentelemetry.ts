@@ -3,6 +3,7 @@
  * each run of a worker's handler. Names follow the conventions for messaging, which are in development and may change, and
  * these spans with them.
  */
+import { checkOptions } from '@millrace/record'
 import {
   type Attributes,
   context,
@@ -38,7 +39,8 @@ const headerGetter: TextMapGetter<HandledRecord['headers']> = {
  * const client = connect('http://127.0.0.1:7070', { tracing: openTelemetry() })
  * @param options `tracer`: default is one of the registered provider
  */
-export function openTelemetry(options: { readonly tracer?: Tracer } = {}): Tracing {
+export function openTelemetry(options: { readonly tracer?: Tracer | undefined } = {}): Tracing {
+  checkOptions('openTelemetry()', options, ['tracer'])
   const { tracer = trace.getTracer('millrace') } = options
   return {
     send({ topic, count }, send) {

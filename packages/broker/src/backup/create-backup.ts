@@ -10,7 +10,7 @@
 import { createReadStream } from 'node:fs'
 import { join } from 'node:path'
 import { Credentials, readMaterial, type TlsSources } from '@millrace/credentials'
-import { MillraceError } from '@millrace/record'
+import { checkOptions, MillraceError } from '@millrace/record'
 import { sleep } from '@millrace/record/real-timers'
 import { type CatalogueContents, catalogueOf, readState } from '@millrace/topics/offline'
 import { secureUrl } from '../config/node-tls.ts'
@@ -42,16 +42,16 @@ export interface CreateBackupOptions {
   /** Client addresses of one or more nodes. The other nodes are found through them. */
   readonly urls: readonly string[]
   /** For `https://` URLs: the CA, and a client certificate. PEM text or paths of files. */
-  readonly tls?: TlsSources
+  readonly tls?: TlsSources | undefined
   /** Who makes the backup, in clusters that ask. */
-  readonly token?: string
+  readonly token?: string | undefined
   /** The folder to create; it must not exist. */
   readonly out: string
   /** Topics to back up. Default: all topics. */
-  readonly topics?: readonly string[]
-  readonly onProgress?: (progress: BackupProgress) => void
+  readonly topics?: readonly string[] | undefined
+  readonly onProgress?: ((progress: BackupProgress) => void) | undefined
   /** Cancels the backup and removes what was written. */
-  readonly signal?: AbortSignal
+  readonly signal?: AbortSignal | undefined
 }
 
 /** How often all nodes of a group are tried. With the pauses, this takes longer than two elections. */
@@ -64,6 +64,7 @@ const ROUND_PAUSE_MS = 1_000
  *   then
  */
 export async function createBackup(options: CreateBackupOptions): Promise<BackupManifest> {
+  checkOptions('createBackup()', options, ['urls', 'tls', 'token', 'out', 'topics', 'onProgress', 'signal'])
   const folder = await PartialFolder.make(options.out)
   try {
     await folder.makeFolder(GROUPS_FOLDER)

@@ -9,6 +9,7 @@
  *
  * Invariant: while not everything in the folder is durable, it is marked as unfinished, and no node runs in it.
  */
+import { checkOptions } from '@millrace/record'
 import { createReadStream } from 'node:fs'
 import { join } from 'node:path'
 import type { GroupLog } from '@millrace/log-store'
@@ -31,7 +32,7 @@ import { readBackup, type VerifyBackupOptions } from './verify-backup.ts'
 
 export interface RestoreOptions extends VerifyBackupOptions {
   /** Id of the new cluster, the same on all of its nodes. Default: a new id. */
-  readonly clusterId?: string
+  readonly clusterId?: string | undefined
 }
 
 export interface Restored {
@@ -48,6 +49,7 @@ export interface Restored {
  *   If writing fails, the folder stays marked as unfinished
  */
 export async function restoreBackup(dir: string, config: NodeConfig, options: RestoreOptions = {}): Promise<Restored> {
+  checkOptions('restoreBackup()', options, ['clusterId', 'onProgress'])
   const { dataDir, node, storage } = config
   const nodes = foundingNodes(config)
   const { clusterId = newClusterId(nodes) } = options

@@ -1,4 +1,5 @@
 /** `millrace backup verify`: reads a complete backup and reports all damage. Changes nothing. */
+import { checkOptions } from '@millrace/record'
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { BackupError } from './backup-error.ts'
@@ -29,11 +30,12 @@ export interface BackupReport {
 
 export interface VerifyBackupOptions {
   /** Called with the bytes read so far, and their total according to the manifest. */
-  readonly onProgress?: (bytesRead: number, bytesTotal: number) => void
+  readonly onProgress?: ((bytesRead: number, bytesTotal: number) => void) | undefined
 }
 
 /** @throws BackupError NOT_A_BACKUP if there is no folder, or no finished backup in it */
 export async function verifyBackup(dir: string, options: VerifyBackupOptions = {}): Promise<BackupReport> {
+  checkOptions('verifyBackup()', options, ['onProgress'])
   return (await readBackup(dir, options)).report
 }
 

@@ -2,6 +2,7 @@
  * Builds the configuration of a node from one file, MILLRACE_* variables and flags; the later take precedence. An
  * unknown name and an invalid value are errors that name their source, and the setting that was probably meant.
  */
+import { checkOptions } from '@millrace/record'
 import { isUtf8 } from 'node:buffer'
 import { existsSync, readFileSync } from 'node:fs'
 import { mayBeSecret } from '@millrace/credentials'
@@ -21,11 +22,11 @@ import { checkTls } from './tls-rules.ts'
 
 export interface ConfigSources {
   /** Path of a YAML or JSON file. Default: the variable MILLRACE_CONFIG, else no file. */
-  readonly file?: string
+  readonly file?: string | undefined
   /** Default: none. Pass `process.env` to read MILLRACE_* variables. */
-  readonly env?: Readonly<Record<string, string | undefined>>
+  readonly env?: Readonly<Record<string, string | undefined>> | undefined
   /** By dotted name: `{ 'listen.client': '127.0.0.1:0' }`. Undefined values are absent. */
-  readonly flags?: Readonly<Record<string, unknown>>
+  readonly flags?: Readonly<Record<string, unknown>> | undefined
 }
 
 /** Variables with the prefix that are not settings of a node. */
@@ -49,6 +50,7 @@ interface Given {
  * @throws StartError CONFIG_INVALID naming the setting, its source, its rule and the nearest valid name
  */
 export function loadConfig(sources: ConfigSources = {}): NodeConfig {
+  checkOptions('loadConfig()', sources, ['file', 'env', 'flags'])
   const given = new Map<string, Given>()
   const named = sources.env?.MILLRACE_CONFIG
   const file = sources.file ?? (named === undefined ? undefined : variableText(named))

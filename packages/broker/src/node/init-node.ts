@@ -3,6 +3,7 @@
  * its cluster or the intent to join an existing one. Continues an interrupted `init` of the same node, and refuses any
  * other folder. Creates no replicas: the founding nodes do that together when they serve.
  */
+import { checkOptions } from '@millrace/record'
 import { randomUUID } from 'node:crypto'
 import { hashToken, newToken } from '@millrace/credentials'
 import pino from 'pino'
@@ -31,7 +32,7 @@ export interface InitOptions {
    * the list of nodes that it was generated for. Default: the id of an interrupted `init` in the folder, else the one in
    * the certificate of the node, else a new one.
    */
-  readonly clusterId?: string
+  readonly clusterId?: string | undefined
 }
 
 export interface InitResult {
@@ -47,6 +48,7 @@ export interface InitResult {
  * @throws StartError FOLDER_NOT_EMPTY, FOLDER_IN_USE, FOLDER_NOT_WRITABLE, DISK_FULL, CONFIG_INVALID
  */
 export async function initNode(config: NodeConfig, options: InitOptions = {}): Promise<InitResult> {
+  checkOptions('initNode()', options, ['clusterId'])
   const nodes = foundingNodes(config)
   const clusterId = clusterIdOf([await foundingOf(config.dataDir)], nodes, options, certifiedClusterId(config))
   const adminToken = config.auth.enabled && nodes[0] === config.node ? newToken() : undefined
@@ -73,8 +75,10 @@ export interface JoinOptions {
  */
 export async function initJoiningNode(
   config: NodeConfig,
-  { urls }: JoinOptions,
+  options: JoinOptions,
 ): Promise<{ readonly clusterId: string }> {
+  checkOptions('initJoiningNode()', options, ['urls'])
+  const { urls } = options
   // Before the cluster is asked.
   const founding = await foundingOf(config.dataDir)
   const clusterId = await clusterToJoin(config, urls)
@@ -133,6 +137,7 @@ async function prepare(
  * @throws StartError as {@link initNode}
  */
 export async function initCluster(configs: readonly NodeConfig[], options: InitOptions = {}): Promise<InitResult> {
+  checkOptions('initCluster()', options, ['clusterId'])
   const foundings = await Promise.all(configs.map(({ dataDir }) => foundingOf(dataDir)))
   const [first] = configs
   const certified = first && certifiedClusterId(first)

@@ -8,7 +8,7 @@ import { randomBytes } from 'node:crypto'
 import { createServer } from 'node:net'
 import { inspectDataFolder, type LogError } from '@millrace/log-store'
 import { createGrpcTransport, type GrpcTransport } from '@millrace/raft-node'
-import { FEATURE_LEVEL } from '@millrace/record'
+import { checkOptions, FEATURE_LEVEL } from '@millrace/record'
 import type { Logger } from 'pino'
 import { type Address, formatAddress } from '../config/address.ts'
 import type { ClusterNodeConfig, NodeConfig } from '../config/node-config.ts'
@@ -34,11 +34,11 @@ export interface ServeHooks {
    * The node was removed from its cluster and started by mistake. Print the message and exit. Default: it is only
    * logged.
    */
-  readonly onRemoved?: (error: StartError) => void
+  readonly onRemoved?: ((error: StartError) => void) | undefined
   /** Ends the wait for other nodes while the cluster is founded or joined. Has no effect once the node serves. */
-  readonly signal?: AbortSignal
+  readonly signal?: AbortSignal | undefined
   /** Default: pino on stdout at `log.level`. */
-  readonly log?: Logger
+  readonly log?: Logger | undefined
 }
 
 /**
@@ -47,6 +47,7 @@ export interface ServeHooks {
  * @throws StartError with a message of one line; nothing is open or changed then. The reason of `hooks.signal`
  */
 export async function serveNode(config: NodeConfig, hooks: ServeHooks): Promise<RunningNode> {
+  checkOptions('serveNode()', hooks, ['onFatal', 'onRemoved', 'signal', 'log'])
   const log = hooks.log ?? nodeLog(config.log.level, config.node)
   for (const warning of checkPlaintext(config)) log.warn(warning)
   checkListed(config)

@@ -4,7 +4,7 @@ import { hashToken, newToken } from '@millrace/credentials'
 import type { LogError } from '@millrace/log-store'
 import type { NodeTiming } from '@millrace/raft-node'
 import { createMemoryNetwork } from '@millrace/raft-node/memory'
-import {
+import { checkOptions, TOPIC_FIELDS,
   checkNumber,
   MillraceError,
   otherTopicSettings,
@@ -34,24 +34,29 @@ import { initNode } from './init-node.ts'
 import { type NodePorts, openPorts } from './ports.ts'
 import { type RunningNode, runNode } from './running-node.ts'
 
+/** What the catalogue keeps of a topic beside its settings. */
+type StoredSettings = {
+  readonly [name in Exclude<keyof TopicConfig, keyof TopicSettings>]?: TopicConfig[name] | undefined
+}
+
 export interface StartBrokerOptions {
   /** Folder for all data, which is created if it is missing. Default: memory. */
-  readonly dataDir?: string
+  readonly dataDir?: string | undefined
   /** Topics to create before the promise resolves. Existing topics are not changed. */
-  readonly topics?: Readonly<Record<string, TopicSettings & Partial<TopicConfig>>>
+  readonly topics?: Readonly<Record<string, TopicSettings & StoredSettings>> | undefined
   /** Port on 127.0.0.1. Default 0: any free one. */
-  readonly port?: number
+  readonly port?: number | undefined
   /**
    * Whether Kafka clients may connect, to `broker.kafka`. Topics are created when they are first used. Default: no. The port
    * is any free one if none is given.
    */
-  readonly kafka?: boolean | { readonly port?: number }
+  readonly kafka?: boolean | { readonly port?: number | undefined } | undefined
   /** Settings by dotted name, as docs/reference/settings.md lists them: `{ 'limits.readBufferBytesMax': '2MiB' }`. */
-  readonly settings?: Readonly<Record<string, unknown>>
+  readonly settings?: Readonly<Record<string, unknown>> | undefined
   /** Default: silent. */
-  readonly log?: Logger
+  readonly log?: Logger | undefined
   /** Called if the disk fails, with `dataDir`. Default: throws the error, which ends the process. */
-  readonly onFatal?: (error: LogError) => void
+  readonly onFatal?: ((error: LogError) => void) | undefined
 }
 
 export interface Broker {
@@ -86,9 +91,10 @@ export const ALONE_TIMING: NodeTiming = { heartbeatMs: 20, electionTimeoutMinMs:
  *     await using broker = await startBroker({ topics: { orders: { partitions: 3 } } })
  *     const client = connect(broker)
  *
- * @throws StartError PORT_IN_USE, FOLDER_IN_USE, FOLDER_NOT_WRITABLE and the like; MillraceError for bad topics
+ * @throws StartError PORT_IN_USE, FOLDER_IN_USE, FOLDER_NOT_WRITABLE and the like; MillraceError for unknown options and bad topics
  */
 export async function startBroker(options: StartBrokerOptions = {}): Promise<Broker> {
+  checkStartOptions(options)
   const { port = 0, settings = {} } = options
   const flags = { 'listen.client': `127.0.0.1:${port}`, ...kafkaSettings(options.kafka), ...settings }
   const config = loadConfig({ flags })
@@ -117,6 +123,14 @@ export async function startBroker(options: StartBrokerOptions = {}): Promise<Bro
   const token = adminToken === undefined ? {} : { adminToken }
   const advanceTime = (ms: number): Promise<void> => advance(node.context, clock, ms)
   return { url, address, kafka, clusterId, ...token, advanceTime, close, [Symbol.asyncDispose]: close }
+}
+
+/** Before anything is opened. @throws MillraceError INVALID_ARGUMENT */
+function checkStartOptions(options: StartBrokerOptions): void {
+  checkOptions('startBroker()', options, ['dataDir', 'topics', 'port', 'kafka', 'settings', 'log', 'onFatal'])
+  if (typeof options.kafka !== 'boolean') checkOptions('kafka', options.kafka, ['port'])
+  for (const [name, config] of Object.entries(options.topics ?? {}))
+    checkOptions(`topic ${name}`, config, Object.keys(TOPIC_FIELDS), ['untilConsumed', 'replicationBy'])
 }
 
 function kafkaSettings(kafka: StartBrokerOptions['kafka'] = false): Readonly<Record<string, unknown>> {

@@ -14,6 +14,7 @@
  * record of the recovery; change the cluster id; remove the mark. After an interruption no node runs in the folder
  * until the recovery is repeated, which only adds entries.
  */
+import { checkOptions } from '@millrace/record'
 import { randomUUID } from 'node:crypto'
 import type { GroupLog } from '@millrace/log-store'
 import type { GroupConfiguration } from '@millrace/raft-node'
@@ -54,8 +55,10 @@ const WORK = { what: 'a recovery', advice: 'run millrace cluster recover again t
  */
 export async function recoverNode(
   config: Pick<NodeConfig, 'dataDir' | 'storage' | 'snapshots'>,
-  { acceptDataLoss }: RecoverOptions,
+  options: RecoverOptions,
 ): Promise<Recovery> {
+  checkOptions('recoverNode()', options, ['acceptDataLoss'])
+  const { acceptDataLoss } = options
   const { dataDir, storage: limits, snapshots } = config
   if ((await foundingOf(dataDir)).state !== 'founded') throw nothingThere(dataDir)
   const disk = new OfflineLogWriter()

@@ -1,7 +1,7 @@
 /** How a topic is consumed as a member of a group. */
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import { CONSUMER_ORDERS, type GroupOptionsSchema, type StartPosition } from '@millrace/proto'
-import { checkField, fieldsIn, GROUP_FIELDS, MillraceError, otherValues, validateGroupName } from '@millrace/record'
+import { checkOptions, checkField, fieldsIn, GROUP_FIELDS, MillraceError, otherValues, validateGroupName } from '@millrace/record'
 import { warnOnce } from '../base/warning.ts'
 
 /** Where a group begins that does not exist yet. */
@@ -10,22 +10,22 @@ export type GroupStart = 'earliest' | 'latest' | { readonly time: number | Date 
 /** What counts only if this call creates the group; `client.groups.alter` changes the rest later. */
 export interface GroupSettings {
   /** Failures after which a record is parked. Default 10. */
-  readonly attemptsMax?: number
+  readonly attemptsMax?: number | undefined
   /** Wait after the first failure, in ms; doubles with each one. Default 1,000. */
-  readonly backoffMinMs?: number
+  readonly backoffMinMs?: number | undefined
   /** Default 300,000. */
-  readonly backoffMaxMs?: number
+  readonly backoffMaxMs?: number | undefined
   /** Workers that may be lost while they handle a record, until it is parked. Default 3. */
-  readonly deathsMax?: number
+  readonly deathsMax?: number | undefined
   /** Records handed out in a second, of all partitions together. Default 0: any number. */
-  readonly ratePerSecond?: number
+  readonly ratePerSecond?: number | undefined
 }
 
 export interface NewGroupOptions extends GroupSettings {
   /** Default `earliest`. */
-  readonly start?: GroupStart
+  readonly start?: GroupStart | undefined
   /** What is handled one after the other: records of one `key` (default), all of a `partition`, or `none`. */
-  readonly order?: 'key' | 'none' | 'partition'
+  readonly order?: 'key' | 'none' | 'partition' | undefined
 }
 
 /** @throws INVALID_NAME, INVALID_ARGUMENT naming the option */
@@ -35,7 +35,7 @@ export function groupOptions(options: NewGroupOptions): MessageInitShape<typeof 
   return { order: CONSUMER_ORDERS[order], start: startPosition(start), settings: groupSettings(options) }
 }
 
-export function groupSettings(options: GroupSettings & { readonly paused?: boolean }): GroupSettings {
+export function groupSettings(options: GroupSettings & { readonly paused?: boolean | undefined }): GroupSettings {
   const { order: _, ...fields } = GROUP_FIELDS
   const given = fieldsIn(fields, options)
   for (const [name, value] of Object.entries(given)) checkField(name, fields[name as keyof typeof fields], value)
@@ -79,7 +79,10 @@ export function startPosition(start: GroupStart): Position {
   if (start === 'earliest') return { position: { case: 'earliest', value: true } }
   if (start === 'latest') return { position: { case: 'latest', value: true } }
   const time = typeof start === 'object' && start !== null && 'time' in start ? Number(start.time) : Number.NaN
-  if (Number.isSafeInteger(time) && time >= 0) return { position: { case: 'time', value: BigInt(time) } }
+  if (Number.isSafeInteger(time) && time >= 0) {
+    checkOptions('a position', start, ['time'])
+    return { position: { case: 'time', value: BigInt(time) } }
+  }
   throw new MillraceError(
     'INVALID_ARGUMENT',
     `start: ${JSON.stringify(start)} is neither 'earliest' nor 'latest' nor { time }`,

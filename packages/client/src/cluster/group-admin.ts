@@ -5,8 +5,7 @@ import {
   type ConsumerGroup as WireGroup,
   type GroupPartition as WirePartition,
 } from '@millrace/proto'
-import { checkNumber, defaultsOf, fieldsIn, GROUP_FIELDS, MillraceError, numbersOf } from '@millrace/record'
-import { checkOptions } from '../base/known-options.ts'
+import { checkOptions, checkNumber, defaultsOf, fieldsIn, GROUP_FIELDS, MillraceError, numbersOf } from '@millrace/record'
 import type { ClusterDirectory } from './cluster-directory.ts'
 import {
   checkGroup,
@@ -33,7 +32,7 @@ import {
 } from './open-records.ts'
 import type { CallOptions } from './topic-admin.ts'
 
-export interface ConsumerGroup extends Required<GroupSettings> {
+export interface ConsumerGroup extends Readonly<Record<keyof GroupSettings, number>> {
   readonly topic: string
   readonly group: string
   /** What is handled one after the other. */
@@ -85,9 +84,9 @@ export interface GroupDescription extends ConsumerGroup {
 
 export interface SeekOptions extends CallOptions {
   /** Default: all. */
-  readonly partitions?: readonly number[]
+  readonly partitions?: readonly number[] | undefined
   /** Only says what would happen. */
-  readonly dryRun?: boolean
+  readonly dryRun?: boolean | undefined
 }
 
 export interface SoughtPartition {
@@ -98,32 +97,33 @@ export interface SoughtPartition {
 
 export interface ParkedOptions extends CallOptions {
   /** Default: all. */
-  readonly partition?: number
+  readonly partition?: number | undefined
   /** Default: all. */
-  readonly offsets?: readonly number[]
+  readonly offsets?: readonly number[] | undefined
 }
 
 /** Chooses parked records by why and when they were parked, instead of by `offsets`. */
 export interface MatchingOptions extends Omit<ParkedOptions, 'offsets'> {
   /** Only what failed for this reason; numbers in it do not count. */
-  readonly reason?: string
+  readonly reason?: string | undefined
   /** Only what was parked before this time, in milliseconds since 1970 or as a `Date`. */
-  readonly parkedBefore?: number | Date
+  readonly parkedBefore?: number | Date | undefined
   /** At most so many, the first ones. Default: all. */
-  readonly max?: number
+  readonly max?: number | undefined
 }
 
 export interface TakeBackOptions extends ParkedOptions {
   /** Only from this member. */
-  readonly member?: number
+  readonly member?: number | undefined
 }
 
 export interface ReleaseOptions extends ParkedOptions {
   /** Never hand them out again. */
-  readonly drop?: boolean
+  readonly drop?: boolean | undefined
 }
 
 const SETTINGS = Object.keys(numbersOf(GROUP_FIELDS))
+const PARKED = ['partition', 'offsets', 'reason', 'parkedBefore', 'max', 'signal']
 const SIGNAL = ['signal']
 
 export class GroupAdmin {
@@ -174,7 +174,7 @@ export class GroupAdmin {
   async openRecords(
     topic: string,
     group: string,
-    options: OpenRecordsOptions & { readonly after?: OpenRecordsPage['next']; readonly max?: number } = {},
+    options: OpenRecordsOptions & { readonly after?: OpenRecordsPage['next']; readonly max?: number | undefined } = {},
   ): Promise<OpenRecordsPage> {
     checkOptions('groups.openRecords()', options, ['state', 'reason', 'member', 'after', 'max', 'signal'])
     const { state, reason = '', member = 0, after, max = 0, signal } = options
@@ -214,6 +214,7 @@ export class GroupAdmin {
     group: string,
     options: OpenRecordsOptions = {},
   ): AsyncGenerator<OpenRecord, void, undefined> {
+    checkOptions('groups.allOpenRecords()', options, ['state', 'reason', 'member', 'signal'])
     let next: OpenRecordsPage['next']
     do {
       const page = await this.openRecords(topic, group, { ...options, max: 1_000, ...(next && { after: next }) })
@@ -230,7 +231,7 @@ export class GroupAdmin {
   async alter(
     topic: string,
     group: string,
-    settings: GroupSettings & { readonly paused?: boolean },
+    settings: GroupSettings & { readonly paused?: boolean | undefined },
     options: CallOptions = {},
   ): Promise<ConsumerGroup> {
     checkOptions('groups.alter()', settings, [...SETTINGS, 'paused'])
@@ -243,27 +244,30 @@ export class GroupAdmin {
 
   /** Hands out nothing until `resume`. Members keep what they have. */
   async pause(topic: string, group: string, options: CallOptions = {}): Promise<void> {
+    checkOptions('groups.pause()', options, SIGNAL)
     await this.alter(topic, group, { paused: true }, options)
   }
 
   async resume(topic: string, group: string, options: CallOptions = {}): Promise<void> {
+    checkOptions('groups.resume()', options, SIGNAL)
     await this.alter(topic, group, { paused: false }, options)
   }
 
   /**
    * Continues elsewhere, backwards too. Records that members hold are taken from them.
    *
-   * @param to also an offset, which then counts in each of the partitions
+   * @param to also an offset, which then counts in each of the partitions; or a record, for its partition
    * @returns where the group was, and where it is
    */
   async seek(
     topic: string,
     group: string,
-    to: GroupStart | { readonly offset: number },
+    to: GroupStart | { readonly offset: number } | RecordName,
     options: SeekOptions = {},
   ): Promise<SoughtPartition[]> {
     checkOptions('groups.seek()', options, ['partitions', 'dryRun', 'signal'])
-    const { partitions = [], dryRun = false, signal } = options
+    const named = typeof to === 'object' && 'partition' in to && to.partition !== undefined ? [to.partition] : []
+    const { partitions = named, dryRun = false, signal } = options
     for (const partition of partitions) checkNumber('partition', partition)
     const request = { topic, group, to: seekPosition(to), partitions: [...partitions], dryRun }
     const answer = await this.#directory.call(({ groups }, call) => groups.seekGroup(request, call), signal)
@@ -319,6 +323,7 @@ export class GroupAdmin {
 
   /** @deprecated use `retry` or `drop` */
   async releaseParked(topic: string, group: string, options: ReleaseOptions = {}): Promise<number> {
+    checkOptions('groups.releaseParked()', options, [...PARKED, 'drop'])
     const { drop = false, ...others } = options
     return await this.#release('releaseParked', { topic, group, drop }, others)
   }
@@ -328,7 +333,7 @@ export class GroupAdmin {
     what: { readonly topic: string; readonly group: string; readonly drop: boolean },
     options: ParkedOptions | MatchingOptions,
   ): Promise<number> {
-    checkOptions(`groups.${name}()`, options, ['partition', 'offsets', 'reason', 'parkedBefore', 'max', 'signal'])
+    checkOptions(`groups.${name}()`, options, PARKED)
     const { signal } = options
     const { reason, parkedBefore, max }: MatchingOptions = options
     if (reason !== undefined || parkedBefore !== undefined || max !== undefined) {
@@ -343,6 +348,7 @@ export class GroupAdmin {
 
   /** Its members end with GROUP_DELETED. */
   async delete(topic: string, group: string, options: CallOptions = {}): Promise<void> {
+    checkOptions('groups.delete()', options, SIGNAL)
     await this.#directory.callOnce(({ groups }, call) => groups.deleteGroup({ topic, group }, call), options.signal)
   }
 }
@@ -380,6 +386,8 @@ function wireMatching(options: MatchingOptions & Pick<ParkedOptions, 'offsets'>)
 
 function seekPosition(to: GroupStart | { readonly offset: number }): { position: StartPosition['position'] } {
   if (typeof to !== 'object' || !('offset' in to)) return startPosition(to)
+  // A record has further members.
+  if (!('partition' in to)) checkOptions('a position', to, ['offset'])
   return { position: { case: 'offset', value: BigInt(checkNumber('offset', to.offset)) } }
 }
 

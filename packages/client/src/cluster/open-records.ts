@@ -49,11 +49,11 @@ export interface OpenRecord extends FailedRecord {
 
 export interface OpenRecordsOptions extends CallOptions {
   /** Default: all. */
-  readonly state?: OpenRecord['state']
+  readonly state?: OpenRecord['state'] | undefined
   /** Only what failed for this reason; numbers in it do not count. */
-  readonly reason?: string
+  readonly reason?: string | undefined
   /** Only what this member has. */
-  readonly member?: number
+  readonly member?: number | undefined
 }
 
 export interface OpenRecordsPage {

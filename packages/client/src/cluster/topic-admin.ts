@@ -7,7 +7,7 @@ import {
   type TopicConfig as WireConfig,
   type Topic as WireTopic,
 } from '@millrace/proto'
-import {
+import { checkOptions,
   checkField,
   definedOnly,
   type Fields,
@@ -18,7 +18,6 @@ import {
   topicSettings,
   validateTopicName,
 } from '@millrace/record'
-import { checkOptions } from '../base/known-options.ts'
 import { warnOnce } from '../base/warning.ts'
 import type { AnyCall, ClusterDirectory } from './cluster-directory.ts'
 
@@ -57,7 +56,7 @@ export interface TopicDescription {
 }
 
 export interface CallOptions {
-  readonly signal?: AbortSignal
+  readonly signal?: AbortSignal | undefined
 }
 
 /**
@@ -165,14 +164,8 @@ function present(topic: WireTopic | undefined): WireTopic {
 /** @throws INVALID_ARGUMENT naming the setting. On the wire, 0 is the default of numbers that cannot be 0. */
 function wireConfig(config: TopicConfig): WireConfig {
   const fields: Fields = TOPIC_FIELDS
-  for (const [name, value] of Object.entries(definedOnly(config))) {
-    const field = Object.hasOwn(fields, name) ? fields[name] : undefined
-    if (field === undefined) {
-      const known = Object.keys(fields).join(', ')
-      throw new MillraceError('INVALID_ARGUMENT', `a topic has no setting ${name}; there are ${known}`)
-    }
-    checkField(name, field, value)
-  }
+  checkOptions('a topic', config, Object.keys(fields))
+  for (const [name, value] of Object.entries(definedOnly(config))) checkField(name, fields[name]!, value)
   return fromJson(TopicConfigSchema, topicConfigJson(config))
 }
 

@@ -1,5 +1,5 @@
 /** A record that a consumer group has given to this member. */
-import { isInRange, type MillraceError, outOfRange } from '@millrace/record'
+import { optionsError, isInRange, type MillraceError, outOfRange } from '@millrace/record'
 import type { HandedOutRecord } from '../member/handed-out-record.ts'
 import type { HandledAs, SettleDetails } from '../member/held-record.ts'
 import type { Processable } from '../observe/delivery.ts'
@@ -10,14 +10,14 @@ import { failureReason } from './failure-reason.ts'
 
 export interface NackOptions {
   /** When the record comes again, in ms, up to 49.7 days. Default: by the backoff of the group. */
-  readonly delayMs?: number
+  readonly delayMs?: number | undefined
   /** Shown where the group is described. */
-  readonly reason?: string
+  readonly reason?: string | undefined
 }
 
 export interface LaterOptions {
   /** When the record comes again, in ms, up to 49.7 days. Default: 1 s; at once where the worker is being stopped. */
-  readonly delayMs?: number
+  readonly delayMs?: number | undefined
 }
 
 const LATER_MS = 1_000
@@ -83,20 +83,22 @@ export class GroupDelivery<T, K = string> implements Processable<T, K> {
   /**
    * Failed: the record comes again, and later records of its key wait for it.
    *
-   * A `delayMs` that is no number, negative, or above 2^32 - 1 (49.7 days) is refused: the record comes again by the backoff
-   * of the group, its reason says why, `onFailure` gets the error, and waiting for the result rejects with it. Nothing is
+   * A `delayMs` that is no number, negative, or above 2^32 - 1 (49.7 days) is refused, as is an unknown option: the record
+   * comes again by the backoff of the group,
+   * its reason says why, `onFailure` gets the error, and waiting for the result rejects with it. Nothing is
    * thrown here, since this may be a callback, where an error would end the program.
    */
-  nack({ delayMs, reason }: NackOptions = {}): Confirmation {
+  nack(options: NackOptions = {}): Confirmation {
+    const { delayMs, reason } = options ?? {}
+    const refusal = optionsError('nack()', options, ['delayMs', 'reason']) ?? delayError(delayMs)
     const error = reason === undefined ? undefined : failureReason(reason)
-    if (delayMs === undefined || isInRange('delayMs', delayMs))
+    if (refusal === undefined)
       return this.#end('failed', { ...(delayMs !== undefined && { delayMs }), ...(error !== undefined && { error }) })
-    const refusal = outOfRange('delayMs', delayMs)
     if (!this.settled) this.#refusal = refusal
     return refused(refusal, this.#end('failed', { error: [refusal.message, error ?? []].flat().join('; ') }))
   }
 
-  /** Why `nack` has not taken its delay. */
+  /** Why `nack` has not taken its options. */
   get refusal(): MillraceError | undefined {
     return this.#refusal
   }
@@ -110,9 +112,10 @@ export class GroupDelivery<T, K = string> implements Processable<T, K> {
    * Gives the record back as it was, to come again later: that counts no attempt. Later records of its key wait for it. A
    * delay is refused as that of `nack`; the record comes again after 1 s then.
    */
-  release({ delayMs = this.#held.isInterrupted ? 0 : LATER_MS }: LaterOptions = {}): Confirmation {
-    if (isInRange('delayMs', delayMs)) return this.#end('returned', delayMs > 0 ? { delayMs } : {})
-    const refusal = outOfRange('delayMs', delayMs)
+  release(options: LaterOptions = {}): Confirmation {
+    const { delayMs = this.#held.isInterrupted ? 0 : LATER_MS } = options ?? {}
+    const refusal = optionsError('release()', options, ['delayMs']) ?? delayError(delayMs)
+    if (refusal === undefined) return this.#end('returned', delayMs > 0 ? { delayMs } : {})
     if (!this.settled) this.#refusal = refusal
     return refused(refusal, this.#end('returned', { delayMs: LATER_MS }))
   }
@@ -144,6 +147,10 @@ export class GroupDelivery<T, K = string> implements Processable<T, K> {
     }
     return this.#confirmation
   }
+}
+
+function delayError(delayMs: unknown): MillraceError | undefined {
+  return delayMs === undefined || isInRange('delayMs', delayMs) ? undefined : outOfRange('delayMs', delayMs)
 }
 
 function refused(refusal: MillraceError, settled: Confirmation): Confirmation {

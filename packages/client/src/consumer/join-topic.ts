@@ -1,7 +1,6 @@
 /** Takes part in the consumer group of one topic, and makes deliveries of its records. */
-import { checkNumber } from '@millrace/record'
+import { checkOptions, checkNumber } from '@millrace/record'
 import type { Codec } from '../base/codec.ts'
-import { checkOptions } from '../base/known-options.ts'
 import type { Tracing } from '../base/tracing.ts'
 import { checkGroup, groupOptions, memberName, type NewGroupOptions } from '../cluster/consume-options.ts'
 import { GroupMember, type GroupMemberOptions, type Membership } from '../member/group-member.ts'
@@ -18,9 +17,9 @@ export interface ConsumeOptions<T = unknown, K = unknown> extends NewGroupOption
   /** Members with the same name share the work. */
   readonly group: string
   /** Who this member is, for people who look at the group. Default: host name and process id. */
-  readonly name?: string
+  readonly name?: string | undefined
   /** Records that an observable may have unsettled at a time. Default 32. */
-  readonly window?: number
+  readonly window?: number | undefined
 }
 
 /** What a consumption needs of its client. */

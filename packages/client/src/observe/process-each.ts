@@ -1,21 +1,20 @@
 /** Runs a handler per delivery, several at a time, in order per key, and settles each when its handler is done. */
-import { checkNumber } from '@millrace/record'
+import { checkField, GROUP_FIELDS, checkOptions, checkNumber } from '@millrace/record'
 import { Observable, type OperatorFunction } from 'rxjs'
-import { checkOptions } from '../base/known-options.ts'
 import type { ReceivedRecord } from '../reader/received-record.ts'
 import type { Processable } from './delivery.ts'
 import { decodingError, type UndecodableHandler } from './undecodable.ts'
 
 export interface ProcessEachOptions<T = unknown, K = unknown> {
   /** Handlers at a time. Default 1. */
-  readonly concurrency?: number
+  readonly concurrency?: number | undefined
   /** What stays in order: records of one key (default; those without one in any order), of one partition, or nothing. */
-  readonly by?: 'key' | 'partition' | 'none'
+  readonly by?: 'key' | 'partition' | 'none' | undefined
   /**
    * Gets each record whose key or value cannot be decoded, instead of `handler`; when it is done, the record is settled and
    * not emitted. Default: `handler` gets it, and looking at its value throws.
    */
-  readonly undecodable?: UndecodableHandler<T, K>
+  readonly undecodable?: UndecodableHandler<T, K> | undefined
 }
 
 /**
@@ -40,6 +39,7 @@ export function processEach<T, K>(
   checkOptions('processEach()', options, ['concurrency', 'by', 'undecodable'])
   const { concurrency = 1, by = 'key', undecodable } = options
   checkNumber('concurrency', concurrency)
+  checkField('by', GROUP_FIELDS.order, by)
   return source =>
     new Observable(subscriber => {
       /** Not begun, in the order of arrival. */

@@ -1,12 +1,12 @@
 /** Unwraps deliveries at the end of a pipe. */
+import { checkOptions } from '@millrace/record'
 import { Observable, type OperatorFunction } from 'rxjs'
-import { checkOptions } from '../base/known-options.ts'
 import type { Delivery } from './delivery.ts'
 import { isUndecodable, type UndecodableHandler } from './undecodable.ts'
 
 export interface ValuesOptions<T> {
   /** Gets each record whose value cannot be decoded, which is then passed over. Default: the observable ends with the error. */
-  readonly undecodable?: UndecodableHandler<T, unknown>
+  readonly undecodable?: UndecodableHandler<T, unknown> | undefined
 }
 
 /**

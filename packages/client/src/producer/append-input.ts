@@ -1,5 +1,5 @@
 /** What a caller appends, and how it becomes a record. */
-import { MillraceError, type RecordHeader, type RecordInput } from '@millrace/record'
+import { checkOptions, MillraceError, type RecordHeader, type RecordInput } from '@millrace/record'
 import type { Codec } from '../base/codec.ts'
 import type { Expectation } from '../links/append-link.ts'
 import { RECORD_OVERHEAD_BYTES } from './append-batch.ts'
@@ -56,6 +56,22 @@ export interface RecordCodecs<T, K> {
 
 const utf8 = new TextEncoder()
 
+const MEMBERS = ['value', 'key', 'headers', 'id', 'partition', 'contentType', 'createTime', 'expect', 'signal'] as const
+const OF_READ_RECORDS = ['topic', 'partition', 'offset', 'timestamp', 'createTime', 'scheduledFor']
+
+/** A record that was read may be passed on as it is, or as a copy: what says where it was is no option. */
+export function passedMembers(input: unknown): readonly string[] | undefined {
+  return typeof input === 'object' && input !== null && 'offset' in input ? OF_READ_RECORDS : undefined
+}
+
+/** @throws INVALID_ARGUMENT */
+export function checkRecord(call: string, input: AppendInput<unknown, unknown>): void {
+  if (typeof input !== 'object' || input === null) {
+    throw new MillraceError('INVALID_ARGUMENT', `append takes an object such as { key, value }, not ${String(input)}`)
+  }
+  checkOptions(call, input, MEMBERS, passedMembers(input))
+}
+
 /**
  * Encodes.
  *
@@ -65,9 +81,6 @@ export function encodeInput<T, K>(
   input: AppendInput<T, K>,
   { value, key, idWindowMs }: RecordCodecs<T, K>,
 ): RecordInput {
-  if (typeof input !== 'object' || input === null) {
-    throw new MillraceError('INVALID_ARGUMENT', `append takes an object such as { key, value }, not ${String(input)}`)
-  }
   const { id, expect } = input
   if (expect !== undefined) checkExpectation(expect)
   return {

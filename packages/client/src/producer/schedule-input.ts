@@ -1,6 +1,6 @@
 /** What a caller wants to come later. */
-import { checkNumber, checkRecordId, MillraceError } from '@millrace/record'
-import type { AppendInput } from './append-input.ts'
+import { checkOptions, checkNumber, checkRecordId, MillraceError } from '@millrace/record'
+import { type AppendInput, passedMembers } from './append-input.ts'
 import type { RecordSchedule } from './route.ts'
 
 /** A record for later. It needs one of `delayMs`, `at`, `cron` and `everyMs`. */
@@ -26,8 +26,11 @@ export interface Scheduled {
   readonly due: number
 }
 
+const MEMBERS = ['value', 'key', 'headers', 'contentType', 'id', 'delayMs', 'at', 'cron', 'timeZone', 'everyMs', 'signal'] as const
+
 /** @throws INVALID_ARGUMENT, RECORD_TOO_LARGE */
 export function scheduleOf(input: ScheduleInput<unknown, unknown>): RecordSchedule {
+  checkOptions('schedule()', input, MEMBERS, passedMembers(input))
   const { id = crypto.randomUUID(), delayMs, at, cron, timeZone, everyMs } = input ?? {}
   const given = Object.entries({ delayMs, at, cron, everyMs }).filter(([, value]) => value !== undefined)
   if (given.length !== 1) {

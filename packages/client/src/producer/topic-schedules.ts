@@ -1,10 +1,9 @@
 /** The records of a topic that wait. */
 import type { ScheduledRecord as WireRecord } from '@millrace/proto'
-import { checkRecordId, schedulePartitionOf } from '@millrace/record'
+import { checkOptions, checkRecordId, schedulePartitionOf } from '@millrace/record'
 import { toCaller } from '../base/caller-error.ts'
 import { untilAborted } from '../base/cancellation.ts'
 import type { Codec } from '../base/codec.ts'
-import { checkOptions } from '../base/known-options.ts'
 import type { ClusterDirectory } from '../cluster/cluster-directory.ts'
 import { encodeKey } from './append-input.ts'
 import type { ScheduleOrder } from './schedule-order.ts'
@@ -26,6 +25,9 @@ export interface CancelInput<K = string> {
   readonly key?: K | null | undefined
   readonly signal?: AbortSignal | undefined
 }
+
+/** What `schedule` and `list` give may be passed to `cancel`. */
+const OF_RESULTS = ['due', 'cron', 'timeZone', 'everyMs']
 
 export class TopicSchedules<K = string> {
   readonly #topic: string
@@ -49,7 +51,7 @@ export class TopicSchedules<K = string> {
    * @throws MillraceError UNKNOWN_TOPIC, UNSUPPORTED, INVALID_ARGUMENT
    */
   async cancel(input: CancelInput<K>): Promise<boolean> {
-    checkOptions('schedules.cancel()', input, ['id', 'key', 'signal'])
+    checkOptions('schedules.cancel()', input, ['id', 'key', 'signal'], OF_RESULTS)
     const { id, key, signal } = input
     checkRecordId(id)
     // A copy: the caller may use its array again while this waits.
@@ -77,7 +79,7 @@ export class TopicSchedules<K = string> {
    *
    * @throws MillraceError UNKNOWN_TOPIC, UNSUPPORTED, CANCELLED
    */
-  async *list(options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<ScheduledRecord<K>, void, undefined> {
+  async *list(options: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<ScheduledRecord<K>, void, undefined> {
     checkOptions('schedules.list()', options, ['signal'])
     const { signal } = options
     const { schedulePartitions } = await this.#directory.refresh(this.#topic, signal).catch(toCaller)

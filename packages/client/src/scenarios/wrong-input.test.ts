@@ -38,8 +38,8 @@ async function message(run: () => unknown): Promise<string> {
 }
 
 test.each([
-  [{ constructor: 5 }, 'option constructor does not exist; there are routing, appendTimeoutMs'],
-  [{ appendTimeout: 5 }, 'option appendTimeout does not exist; there are routing, appendTimeoutMs'],
+  [{ constructor: 5 }, 'option constructor of connect() does not exist; there are routing, appendTimeoutMs'],
+  [{ appendTimeout: 5 }, 'option appendTimeout of connect() does not exist; there are routing, appendTimeoutMs'],
   [{ appendTimeoutMs: '5s' }, 'option appendTimeoutMs: "5s" is not a number above 0'],
   [{ attemptTimeoutMs: Number.NaN }, 'option attemptTimeoutMs: NaN is not a number above 0'],
   [{ routing: 'all' }, 'option routing: "all" is not one of leader, any'],
@@ -58,7 +58,7 @@ test.each([
   [{ token: 'sécret' }, 'or other characters that no token has'],
   [{ token: { secret: 1 } }, 'option token: a token is text, not object'],
   [{ tls: 'ca.pem' }, 'option tls is no object like'],
-  [{ tls: { certificate: 'secret' } }, 'option tls.certificate does not exist; there are ca, cert, key'],
+  [{ tls: { certificate: 'secret' } }, 'option certificate of tls does not exist; there are ca, cert, key'],
   [{ tls: { ca: 5 } }, 'option tls.ca is neither PEM text nor the path of a file'],
   [{ tls: { ca: '/nowhere/ca.pem' } }, 'option tls.ca: there is no such file: cannot read /nowhere/ca.pem'],
   [{ tls: { cert: ca.cert } }, 'option tls.key is missing'],
@@ -105,7 +105,7 @@ test.each([undefined, {}, { value: 'json' }])('a topic with %j for a codec', asy
 test.each([
   [undefined, 'append takes an object'],
   ['x', 'append takes an object'],
-  [{ vale: 'x' }, 'value: undefined'],
+  [{ key: 'x' }, 'value: undefined'],
   [{ value: 5 }, 'value: the codec takes no number'],
   [{ value: 'x', headers: { a: 5 } }, 'headers: the value of a is neither text nor bytes'],
   [{ value: 'x', headers: [{ name: 'a' }] }, 'headers: the value of a is neither text nor bytes'],
@@ -128,23 +128,18 @@ test.each<[string, (topic: Topic<string>) => unknown, string]>([
   ['append', topic => loose(topic)({ value: 'x' }, { partition: 0 }), 'option partition: append() takes it as'],
   ['appendMany', topic => topic.appendMany([], untyped({ partitions: 0 })), 'option partitions of appendMany()'],
   ['appendMany', topic => topic.appendMany([untyped({ value: 'x', signal: {} })]), 'signal: appendMany() takes one'],
-  ['read', topic => topic.read(untyped({ from: 'earliest', form: 1 })), 'there are from, live, partitions, signal'],
-  ['observe', topic => topic.observe(untyped({ signal: {} })), 'option signal of observe() does not exist'],
-  ['observe', topic => topic.observe({ window: untyped({ size: 5 }) }), 'option size of window does not exist'],
-  ['flush', topic => topic.flush(untyped({ timeout: 5 })), 'option timeout of flush() does not exist'],
-  ['topic', () => client.topic('demo', untyped({ value: text, codec: text })), 'option codec of topic() does not'],
-  ['topics', () => client.topics.list(untyped({ timeoutMs: 5 })), 'option timeoutMs of topics.list() does not'],
-  ['groups', () => client.groups.ensure('demo', 'g', untyped({ attempts: 5 })), 'option attempts of groups.ensure()'],
-  ['groups', () => client.groups.alter('demo', 'g', untyped({ start: 'latest' })), 'option start of groups.alter()'],
-  ['groups', () => client.groups.retry('demo', 'g', untyped({ offset: 5 })), 'option offset of groups.retry()'],
-  ['processEach', () => processEach(() => 1, untyped({ concurency: 5 })), 'option concurency of processEach()'],
+  ['append', topic => topic.append(untyped({ value: 'x', timestamp: 5 })), 'option timestamp of append()'],
+  ['schedule', topic => topic.schedule(untyped({ value: 'x', cron: '0 3 * * *', tz: 'UTC' })), 'there are value, key'],
+  ['processEach', () => processEach(() => 1, untyped({ by: 'keys' })), 'by: "keys" is none of'],
 ])('an option that %s does not have there', async (_, call, expected) => {
   expect(await message(() => call(client.topic('demo', { value: text })))).toContain(expected)
 })
 
-test('a record may have further members, and come with its index', async () => {
+test('a record that was read may be appended, also as a copy, and with its index', async () => {
   const topic = client.topic('demo', { value: text })
-  const records = [{ value: 'x', offset: 5, note: 'mine' }]
+  const { value: batch } = await topic.read({ from: await topic.append({ value: 'x' }) }).next()
+  const [read] = batch!.records
+  const records = [read!, { ...read!, value: 'y' }, { ...read!.toJSON(), value: 'z', headers: {} }]
   await Promise.all(records.map((record, ...others) => loose(topic)(record, ...others)))
   await topic.appendMany(records)
 })
@@ -166,7 +161,7 @@ test.each([
 })
 
 test.each([
-  [{ partition: 3 }, 'a topic has no setting partition; there are partitions,'],
+  [{ partition: 3 }, 'option partition of a topic does not exist; there are partitions,'],
   [{ partitions: 0 }, 'partitions: 0 is no whole number from 1 to 1024'],
   [{ partitions: '3' }, 'partitions: 3 is no whole number from 1 to 1024'],
   [{ retentionMs: 1.5 }, 'retentionMs: 1.5 is no whole number from 0 on'],

@@ -1,6 +1,6 @@
 /** The TLS files that a program names for its client. */
 import { Credentials, readMaterial, type TlsSources } from '@millrace/credentials'
-import { MillraceError } from '@millrace/record'
+import { checkOptions, MillraceError } from '@millrace/record'
 import type { Dial } from './connection.ts'
 
 interface DialTarget {
@@ -8,8 +8,6 @@ interface DialTarget {
   /** Of the program's own. */
   readonly dial: Dial | undefined
 }
-
-const SOURCES = ['ca', 'cert', 'key']
 
 /**
  * Reads the files once, so that wrong ones are noticed at once, and again for each connection.
@@ -20,8 +18,8 @@ export function nodeCredentials({ urls, dial }: DialTarget, tls: TlsSources | un
   if (tls === undefined) return new Credentials()
   if (dial !== undefined) throw wrong('tls: the connections are made by `dial`, which has to know the certificates')
   if (typeof tls !== 'object' || tls === null) throw wrong('tls is no object like { ca: "ca.pem" }')
+  checkOptions('tls', tls, ['ca', 'cert', 'key'])
   for (const [name, source] of Object.entries(tls)) {
-    if (!SOURCES.includes(name)) throw wrong(`tls.${name} does not exist; there are ${SOURCES.join(', ')}`)
     if (source === undefined || typeof source === 'string' || source instanceof Uint8Array) continue
     throw wrong(`tls.${name} is neither PEM text nor the path of a file`)
   }
