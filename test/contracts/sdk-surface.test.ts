@@ -1,8 +1,19 @@
 /** What programs see of the SDK beside results: errors, headers, status. Against a broker in this process. */
 import { inspect } from 'node:util'
 import { type Broker, startBroker } from '@millrace/broker'
-import { AppendManyError, type Client, connect, json, type Topic, text } from '@millrace/client'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import {
+  AppendManyError,
+  type Client,
+  connect,
+  type GroupDelivery,
+  json,
+  processEach,
+  type Topic,
+  text,
+  values,
+} from '@millrace/client'
+import { firstValueFrom, lastValueFrom, type Observable, take } from 'rxjs'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 
 let broker: Broker
 let client: Client
@@ -33,6 +44,32 @@ test.each<[string, () => Promise<unknown>]>([
   expect(printed).toContain("{ code: 'UNKNOWN_TOPIC', outcome: 'not_stored', retryable: false")
   expect(printed.split('\n').length).toBeLessThan(12)
 })
+
+test.each<[string, (own: Client, topic: Topic<string>) => unknown]>([
+  ['flush of a topic', (_, topic) => late(topic, () => topic.flush({ timeoutMs: 0 }))],
+  ['flush of a client', (own, topic) => late(topic, () => own.flush({ timeoutMs: 0 }))],
+  ['schedule', () => none.schedule({ value: 'x', delayMs: 1 })],
+  ['cancel', () => none.schedules.cancel({ id: 'x' })],
+  ['a list of what waits', () => none.schedules.list().next()],
+  ['describe', own => own.groups.describe('none', 'g')],
+  ['find', own => own.groups.find('none', 'g', { partition: 0, offset: 0 })],
+  ['a call of a closed client', own => own.close().then(() => own.topics.list())],
+  ['an observable', () => lastValueFrom(none.observe())],
+  ['an observable of a group', () => lastValueFrom(none.consume({ group: 'g' }))],
+  ['a worker', () => none.consume({ group: 'g' }).run(() => {}).finished],
+])('the late error of %s names its caller', async (_, call) => {
+  await using own = connect(broker)
+  const chargeTheCustomer = async (): Promise<void> => {
+    await call(own, own.topic('orders', { value: text }))
+  }
+  await expect(chargeTheCustomer()).rejects.toMatchObject({ stack: expect.stringContaining('chargeTheCustomer') })
+})
+
+/** A flush without time, behind the first append of a client. */
+function late(topic: Topic<string>, flush: () => Promise<void>): Promise<void> {
+  void topic.schedule({ value: 'x', delayMs: 3_600_000 })
+  return flush()
+}
 
 test('headers of a request are stored as they come', async () => {
   const orders = client.topic('orders', { value: text })
@@ -85,4 +122,111 @@ test('the status is there without an observable', async () => {
   expect(other.status).toEqual({ state: 'connected' })
   await other.close()
   expect(other.status).toEqual({ state: 'closed' })
+})
+
+let topics = 0
+async function newTopic(partitions: number, records: number): Promise<Topic<string>> {
+  const { name } = await client.topics.create(`new-${topics++}`, { partitions })
+  const topic = client.topic(name, { value: text })
+  await topic.appendMany(Array.from({ length: records }, (_, i) => ({ key: `${i}`, value: 'old' })))
+  return topic
+}
+
+test('a seek to a record moves its partition only', async () => {
+  const { name } = await newTopic(2, 0)
+  await client.groups.ensure(name, 'g')
+  expect(await client.groups.seek(name, 'g', { partition: 1, offset: 0 })).toMatchObject([{ partition: 1 }])
+})
+
+describe('a reader', () => {
+  test.for(['observe', 'consume'] as const)('by %s that is ready gets what is appended then', async kind => {
+    const topic = await newTopic(3, 3)
+    await using own = connect(broker)
+    const read = own.topic(topic.name, { value: text })
+    const source: Observable<{ readonly record: { readonly value: string } }> & { readonly ready: Promise<void> } =
+      kind === 'observe' ? read.observe() : read.consume({ group: 'g', start: 'latest' })
+    const seen: string[] = []
+    const subscription = source.forEach(({ record }) => void seen.push(record.value))
+    expect(source.ready).toBeInstanceOf(Promise)
+    await source.ready
+    await topic.appendMany([0, 1, 2].map(partition => ({ partition, value: 'new' })))
+    await expect.poll(() => seen).toEqual(['new', 'new', 'new'])
+    await own.close()
+    await subscription
+  })
+
+  test.for([0, 1, 20])('has caught up when %i old records are handled, each time anew', async count => {
+    const source = (await newTopic(3, count)).observe({ from: 'earliest', window: { count: 4 } })
+    for (let again = 0; again < 2; again++) {
+      let handled = 0
+      const handle = async (): Promise<void> => {
+        await new Promise(setImmediate)
+        handled++
+      }
+      const subscription = source.pipe(processEach(handle)).subscribe()
+      await source.caughtUp
+      expect(handled).toBe(count)
+      subscription.unsubscribe()
+    }
+  })
+
+  test('in a loop says the same', async () => {
+    const read = (await newTopic(3, 5)).read({ from: 'earliest', live: true })
+    let handled = 0
+    const loop = (async () => {
+      for await (const { records } of read) handled += await new Promise<number>(go => setImmediate(go, records.length))
+    })()
+    await Promise.all([read.ready, read.caughtUp])
+    expect(handled).toBe(5)
+    await read.return()
+    await loop
+  })
+
+  test('that fails or ends has not caught up', async () => {
+    const missing = none.observe()
+    missing.subscribe({ error: () => {} })
+    await expect(missing.ready).rejects.toMatchObject({ code: 'UNKNOWN_TOPIC' })
+    const source = (await newTopic(1, 1)).observe({ from: 'earliest' })
+    source.subscribe().unsubscribe()
+    await expect(source.ready).rejects.toMatchObject({ code: 'CANCELLED' })
+    const failLate = (): Promise<void> => source.ready.then(() => new Promise((_, fail) => setImmediate(fail)))
+    source.pipe(processEach(failLate)).subscribe({ error: () => {} })
+    await expect(source.caughtUp).rejects.toMatchObject({ code: 'CANCELLED' })
+  })
+})
+
+describe('when the observable of a group ends', () => {
+  const unsettled = async ({ name }: Topic<string>) =>
+    (await client.groups.describe(name, 'g')).partitions[0]!.unsettled
+
+  test.for(['unsubscribe', 'close'])('by %s, what was settled counts and what was not goes to others', async end => {
+    const topic = await newTopic(1, 2)
+    await using own = connect(broker)
+    const deliveries: GroupDelivery<string>[] = []
+    const source = own.topic(topic.name, { value: text }).consume({ group: 'g' })
+    const subscription = source.subscribe(delivery => deliveries.push(delivery))
+    await expect.poll(() => deliveries.length).toBe(2)
+    const [first, second] = deliveries as [GroupDelivery<string>, GroupDelivery<string>]
+    const stopped = new Promise(resolve => second.signal.addEventListener('abort', resolve))
+    const sendTheParcel = async (): Promise<void> => {
+      await stopped
+      await second.ack()
+    }
+    const tooLate = sendTheParcel().catch((error: unknown) => error)
+    const confirmed = first.ack()
+    if (end === 'close') void own.close()
+    else subscription.unsubscribe()
+    await confirmed
+    expect(await tooLate).toMatchObject({ code: 'RECORD_TAKEN_BACK', stack: expect.stringContaining('sendTheParcel') })
+    const again = await firstValueFrom(topic.consume({ group: 'g' }))
+    expect([again.record.offset, again.attempt, await unsettled(topic)]).toEqual([1, 1, 1])
+  })
+
+  test('by an operator, its last delivery may still be settled', async () => {
+    const topic = await newTopic(1, 2)
+    const source = topic.consume({ group: 'g', window: 1 })
+    await (await firstValueFrom(source)).ack()
+    await lastValueFrom(source.pipe(values() as never, take(1)))
+    await expect.poll(() => unsettled(topic)).toBe(0)
+  })
 })

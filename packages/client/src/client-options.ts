@@ -1,7 +1,7 @@
 /** Options of a client, with their defaults; docs/concepts/append.md has a table of them, checked against this. */
 import { mayBeSecret } from '@millrace/credentials/secret-text'
 import type { TlsSources } from '@millrace/credentials/tls-sources'
-import { checkOptions, isInRange, MillraceError, type NumberName, rangeText } from '@millrace/record'
+import { checkOptions, definedOnly, isInRange, MillraceError, type NumberName, rangeText } from '@millrace/record'
 import { checkTracing, type Tracing } from './base/tracing.ts'
 import type { Routing } from './cluster/cluster-directory.ts'
 import type { Compression } from './producer/append-batch.ts'
@@ -85,16 +85,24 @@ export type Target = string | readonly string[] | { readonly url: string } | Con
 /** Stands for infinity: 285,000 years, or 8 PiB. Differences of times remain numbers. */
 const UNLIMITED = Number.MAX_SAFE_INTEGER
 
-/** @throws INVALID_ARGUMENT naming the option */
-export function resolveOptions(options: ConnectOptions): ResolvedOptions {
-  checkOptions('connect()', options, [...Object.keys(CLIENT_DEFAULTS), 'tls', 'token', 'tracing'])
+/**
+ * @param target may be any object with a URL, and must not hold options that would go unnoticed
+ * @throws INVALID_ARGUMENT naming the option
+ */
+export function resolveOptions(options: ConnectOptions, target: Target): ResolvedOptions {
+  const known = [...Object.keys(CLIENT_DEFAULTS), 'tls', 'token', 'tracing']
+  checkOptions('connect()', options, known)
+  const misplaced = Object.keys(definedOnly(Object(target))).find(name => known.includes(name) && !(name in options))
+  if (misplaced !== undefined)
+    throw new MillraceError('INVALID_ARGUMENT', `option ${misplaced}: connect() takes it in its second argument`)
   const { tls: _, token, tracing, ...others } = options
   checkTracing(tracing)
   if (token !== undefined && typeof token !== 'function') checkedToken(token)
   const given = Object.fromEntries(
-    Object.entries(others)
-      .filter(([, value]) => value !== undefined)
-      .map(([name, value]) => [name, value === Number.POSITIVE_INFINITY ? UNLIMITED : value]),
+    Object.entries(definedOnly(others)).map(([name, value]) => [
+      name,
+      value === Number.POSITIVE_INFINITY ? UNLIMITED : value,
+    ]),
   )
   const resolved: ResolvedOptions = { ...CLIENT_DEFAULTS, ...given }
   for (const [name, value] of Object.entries(resolved)) {

@@ -28,7 +28,7 @@ export * from './api.ts'
  */
 export function connect(target: Target, options: ConnectOptions = {}): Client {
   const { urls, dial } = targetOf(target)
-  const resolved = resolveOptions(options)
+  const resolved = resolveOptions(options, target)
   if (resolved.compression === 'zstd' && !zstdSupported) {
     const message = `option compression: zstd needs Node 22.15 or newer, and this is ${process.version}`
     throw new MillraceError('UNSUPPORTED', message)

@@ -21,7 +21,7 @@ export * from './api.ts'
  */
 export function connect(target: Target, options: ConnectOptions = {}): Client {
   const { urls, dial } = targetOf(target)
-  const resolved = resolveOptions(options)
+  const resolved = resolveOptions(options, target)
   if (resolved.compression !== 'none') {
     throw new MillraceError('UNSUPPORTED', `compression ${resolved.compression}: there is none in browsers`)
   }

@@ -9,10 +9,11 @@
  *
  * Invariant: while not everything in the folder is durable, it is marked as unfinished, and no node runs in it.
  */
-import { checkOptions } from '@millrace/record'
+
 import { createReadStream } from 'node:fs'
 import { join } from 'node:path'
 import type { GroupLog } from '@millrace/log-store'
+import { checkOptions } from '@millrace/record'
 import { type CatalogueContents, catalogueOf, readState } from '@millrace/topics/offline'
 import pino from 'pino'
 import type { NodeConfig } from '../config/node-config.ts'

@@ -1,7 +1,8 @@
 /** `millrace backup verify`: reads a complete backup and reports all damage. Changes nothing. */
-import { checkOptions } from '@millrace/record'
+
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { checkOptions } from '@millrace/record'
 import { BackupError } from './backup-error.ts'
 import { type BackupDamage, type GroupScan, type MovedRecord, scanGroup } from './group-scan.ts'
 import {

@@ -2,10 +2,11 @@
  * Builds the configuration of a node from one file, MILLRACE_* variables and flags; the later take precedence. An
  * unknown name and an invalid value are errors that name their source, and the setting that was probably meant.
  */
-import { checkOptions } from '@millrace/record'
+
 import { isUtf8 } from 'node:buffer'
 import { existsSync, readFileSync } from 'node:fs'
 import { mayBeSecret } from '@millrace/credentials'
+import { checkOptions } from '@millrace/record'
 import * as v from 'valibot'
 import { parse as parseYaml } from 'yaml'
 import { StartError } from '../support/start-error.ts'

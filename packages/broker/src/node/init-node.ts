@@ -3,9 +3,10 @@
  * its cluster or the intent to join an existing one. Continues an interrupted `init` of the same node, and refuses any
  * other folder. Creates no replicas: the founding nodes do that together when they serve.
  */
-import { checkOptions } from '@millrace/record'
+
 import { randomUUID } from 'node:crypto'
 import { hashToken, newToken } from '@millrace/credentials'
+import { checkOptions } from '@millrace/record'
 import pino from 'pino'
 import type { NodeConfig } from '../config/node-config.ts'
 import { certifiedClusterId, NodeTls } from '../config/node-tls.ts'

@@ -4,10 +4,12 @@ import { hashToken, newToken } from '@millrace/credentials'
 import type { LogError } from '@millrace/log-store'
 import type { NodeTiming } from '@millrace/raft-node'
 import { createMemoryNetwork } from '@millrace/raft-node/memory'
-import { checkOptions, TOPIC_FIELDS,
+import {
   checkNumber,
+  checkOptions,
   MillraceError,
   otherTopicSettings,
+  TOPIC_FIELDS,
   type TopicSettings,
   topicConfigJson,
   topicSettings,

@@ -14,10 +14,11 @@
  * record of the recovery; change the cluster id; remove the mark. After an interruption no node runs in the folder
  * until the recovery is repeated, which only adds entries.
  */
-import { checkOptions } from '@millrace/record'
+
 import { randomUUID } from 'node:crypto'
 import type { GroupLog } from '@millrace/log-store'
 import type { GroupConfiguration } from '@millrace/raft-node'
+import { checkOptions } from '@millrace/record'
 import { StateStoreError } from '@millrace/topics'
 import { LogContinuation, loadState } from '@millrace/topics/offline'
 import pino from 'pino'

@@ -240,7 +240,7 @@ export class ClusterDirectory {
         return result
       } catch (reason) {
         last = rpcError(reason, sent)
-        if (signal.aborted) throw cancelled(signal, sent === 'sent' ? last.outcome : 'not_stored')
+        if (signal.aborted) throw cancelled(signal, last.outcome)
         if (this.#closed !== undefined) throw this.#closed
         if (isRefusal(last)) this.#answered()
         if (!ERRORS[last.code].otherNodeMayHelp) throw last

@@ -1,7 +1,15 @@
 /** How a topic is consumed as a member of a group. */
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import { CONSUMER_ORDERS, type GroupOptionsSchema, type StartPosition } from '@millrace/proto'
-import { checkOptions, checkField, fieldsIn, GROUP_FIELDS, MillraceError, otherValues, validateGroupName } from '@millrace/record'
+import {
+  checkField,
+  checkOptions,
+  fieldsIn,
+  GROUP_FIELDS,
+  MillraceError,
+  otherValues,
+  validateGroupName,
+} from '@millrace/record'
 import { warnOnce } from '../base/warning.ts'
 
 /** Where a group begins that does not exist yet. */

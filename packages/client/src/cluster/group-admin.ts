@@ -5,7 +5,15 @@ import {
   type ConsumerGroup as WireGroup,
   type GroupPartition as WirePartition,
 } from '@millrace/proto'
-import { checkOptions, checkNumber, defaultsOf, fieldsIn, GROUP_FIELDS, MillraceError, numbersOf } from '@millrace/record'
+import {
+  checkNumber,
+  checkOptions,
+  defaultsOf,
+  fieldsIn,
+  GROUP_FIELDS,
+  MillraceError,
+  numbersOf,
+} from '@millrace/record'
 import type { ClusterDirectory } from './cluster-directory.ts'
 import {
   checkGroup,

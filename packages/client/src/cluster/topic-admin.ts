@@ -7,8 +7,9 @@ import {
   type TopicConfig as WireConfig,
   type Topic as WireTopic,
 } from '@millrace/proto'
-import { checkOptions,
+import {
   checkField,
+  checkOptions,
   definedOnly,
   type Fields,
   MillraceError,

@@ -1,5 +1,5 @@
 /** A record that a consumer group has given to this member. */
-import { optionsError, isInRange, type MillraceError, outOfRange } from '@millrace/record'
+import { isInRange, type MillraceError, optionsError, outOfRange } from '@millrace/record'
 import type { HandedOutRecord } from '../member/handed-out-record.ts'
 import type { HandledAs, SettleDetails } from '../member/held-record.ts'
 import type { Processable } from '../observe/delivery.ts'

@@ -1,5 +1,5 @@
 /** Takes part in the consumer group of one topic, and makes deliveries of its records. */
-import { checkOptions, checkNumber } from '@millrace/record'
+import { checkNumber, checkOptions } from '@millrace/record'
 import type { Codec } from '../base/codec.ts'
 import type { Tracing } from '../base/tracing.ts'
 import { checkGroup, groupOptions, memberName, type NewGroupOptions } from '../cluster/consume-options.ts'

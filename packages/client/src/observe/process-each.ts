@@ -1,5 +1,5 @@
 /** Runs a handler per delivery, several at a time, in order per key, and settles each when its handler is done. */
-import { checkField, GROUP_FIELDS, checkOptions, checkNumber } from '@millrace/record'
+import { checkField, checkNumber, checkOptions, GROUP_FIELDS } from '@millrace/record'
 import { Observable, type OperatorFunction } from 'rxjs'
 import type { ReceivedRecord } from '../reader/received-record.ts'
 import type { Processable } from './delivery.ts'

@@ -1,5 +1,5 @@
 /** What a caller wants to come later. */
-import { checkOptions, checkNumber, checkRecordId, MillraceError } from '@millrace/record'
+import { checkNumber, checkOptions, checkRecordId, MillraceError } from '@millrace/record'
 import { type AppendInput, passedMembers } from './append-input.ts'
 import type { RecordSchedule } from './route.ts'
 
@@ -26,7 +26,19 @@ export interface Scheduled {
   readonly due: number
 }
 
-const MEMBERS = ['value', 'key', 'headers', 'contentType', 'id', 'delayMs', 'at', 'cron', 'timeZone', 'everyMs', 'signal'] as const
+const MEMBERS = [
+  'value',
+  'key',
+  'headers',
+  'contentType',
+  'id',
+  'delayMs',
+  'at',
+  'cron',
+  'timeZone',
+  'everyMs',
+  'signal',
+] as const
 
 /** @throws INVALID_ARGUMENT, RECORD_TOO_LARGE */
 export function scheduleOf(input: ScheduleInput<unknown, unknown>): RecordSchedule {

@@ -79,7 +79,9 @@ export class TopicSchedules<K = string> {
    *
    * @throws MillraceError UNKNOWN_TOPIC, UNSUPPORTED, CANCELLED
    */
-  async *list(options: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<ScheduledRecord<K>, void, undefined> {
+  async *list(
+    options: { readonly signal?: AbortSignal | undefined } = {},
+  ): AsyncGenerator<ScheduledRecord<K>, void, undefined> {
     checkOptions('schedules.list()', options, ['signal'])
     const { signal } = options
     const { schedulePartitions } = await this.#directory.refresh(this.#topic, signal).catch(toCaller)

@@ -53,7 +53,7 @@ const PEM_BODY = 'MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQg'.repeat(4)
 test.each([
   [{ token: '' }, 'option token: the token is empty'],
   [{ token: ' \n' }, 'option token: the token is empty'],
-  [{ token: 'Bearer secret' }, 'option token: the token contains spaces'],
+  [{ token: 'secret secret' }, 'option token: the token contains spaces'],
   [{ token: 'secret\nsecret' }, 'option token: the token contains spaces, line breaks'],
   [{ token: 'sécret' }, 'or other characters that no token has'],
   [{ token: { secret: 1 } }, 'option token: a token is text, not object'],

@@ -5,7 +5,8 @@
 
 /** @returns why the expression is refused, and what to write instead; undefined: it is not one of those */
 export function foreignCron(cron: string): string | undefined {
-  if (/^\s*(cron|rate|at)\(/i.test(cron)) return "this is EventBridge's form: write five fields without the year, or use everyMs or at"
+  if (/^\s*(cron|rate|at)\(/i.test(cron))
+    return "this is EventBridge's form: write five fields without the year, or use everyMs or at"
   if (!cron.includes('?')) return undefined
   const fields = cron.trim().split(/\s+/)
   if (fields.length < 5) return undefined
