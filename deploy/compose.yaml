@@ -32,7 +32,7 @@ x-init: &init
     certs: { condition: service_completed_successfully }
   entrypoint: [sh, -c]
   command:
-    - "[ -e /data/node/founding ] || [ -e /data/node/joining ] || [ -e /data/node/served ] || exec millrace init > /dev/null"
+    - "[ -e /data/node/founding ] || [ -e /data/node/joining ] || [ -e /data/node/served ] || exec millrace init --or-join > /dev/null"
 
 x-node: &node
   <<: *container

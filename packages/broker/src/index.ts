@@ -9,7 +9,14 @@ export { type ConfigSources, loadConfig } from './config/load-config.ts'
 export { type MachineNode, machineNodes } from './config/machine-nodes.ts'
 export { nearestName } from './config/nearest-name.ts'
 export type { ClusterNodeConfig, LimitsConfig, LogLevel, NodeConfig } from './config/node-config.ts'
-export { type InitOptions, initCluster, initJoiningNode, initNode, type JoinOptions } from './node/init-node.ts'
+export {
+  type InitOptions,
+  initCluster,
+  initJoiningNode,
+  initNode,
+  initOrJoin,
+  type JoinOptions,
+} from './node/init-node.ts'
 export type { RunningNode } from './node/running-node.ts'
 export { type ServeHooks, serveNode } from './node/serve-node.ts'
 export { type Broker, type StartBrokerOptions, startBroker } from './node/start-broker.ts'

@@ -10,20 +10,21 @@ import { checkOptions } from '@millrace/record'
 import pino from 'pino'
 import type { NodeConfig } from '../config/node-config.ts'
 import { certifiedClusterId, NodeTls } from '../config/node-tls.ts'
-import { checkClusterId, newClusterId } from '../storage/cluster-id.ts'
+import { checkClusterId, mayBeFoundedBy, newClusterId } from '../storage/cluster-id.ts'
 import {
   type Founding,
   foundingNodes,
   foundingOf,
+  markMayJoin,
   type NodeIdentity,
   writeIntent,
   writeJoining,
 } from '../storage/founding.ts'
-import { lockStorage } from '../storage/node-storage.ts'
+import { lockStorage, type StorageOptions } from '../storage/node-storage.ts'
 import { NOTES } from '../storage/notes-file.ts'
 import { writeDurably } from '../support/durable-file.ts'
 import { StartError } from '../support/start-error.ts'
-import { clusterIdAt } from './join-cluster.ts'
+import { clusterIdAt, otherUrls, runningClusters } from './join-cluster.ts'
 
 const SILENT = pino({ level: 'silent' })
 
@@ -50,12 +51,17 @@ export interface InitResult {
  */
 export async function initNode(config: NodeConfig, options: InitOptions = {}): Promise<InitResult> {
   checkOptions('initNode()', options, ['clusterId'])
+  return await prepareFounding(config, options, false)
+}
+
+async function prepareFounding(config: NodeConfig, options: InitOptions, mayJoin: boolean): Promise<InitResult> {
   const nodes = foundingNodes(config)
   const clusterId = clusterIdOf([await foundingOf(config.dataDir)], nodes, options, certifiedClusterId(config))
   const adminToken = config.auth.enabled && nodes[0] === config.node ? newToken() : undefined
   await prepare(config, clusterId, async dataDir => {
     if (adminToken !== undefined)
       await writeDurably(dataDir, NOTES.firstIdentity, hashToken(adminToken).toString('hex'))
+    if (mayJoin) await markMayJoin(dataDir)
     await writeIntent(dataDir, nodes)
   })
   return { clusterId, ...(adminToken !== undefined && { adminToken }) }
@@ -82,18 +88,65 @@ export async function initJoiningNode(
   const { urls } = options
   // Before the cluster is asked.
   const founding = await foundingOf(config.dataDir)
-  const clusterId = await clusterToJoin(config, urls)
+  const clusterId = await withTls(config, tls => clusterIdAt(urls, tls))
   checkOwn(config.dataDir, founding, { clusterId, nodeId: config.node })
   await prepare(config, clusterId, dataDir => writeJoining(dataDir, { folder: randomUUID(), urls }))
   return { clusterId }
 }
 
-async function clusterToJoin(config: NodeConfig, urls: readonly string[]): Promise<string> {
+export interface InitOrJoinResult extends InitResult {
+  /** Why the folder was prepared to join; absent if it founds the cluster, unless `serve` finds that it exists. */
+  readonly joins?: 'clusterRuns' | 'otherFounders'
+}
+
+/**
+ * Prepares a node of which nobody says whether its cluster is new, as in a container with an empty volume. It joins if a
+ * node of `cluster.nodes` serves, or if these nodes cannot be the founders. Otherwise it tries the founding, which needs
+ * all nodes and so finds a cluster that is only down; see {@link joinInstead}.
+ *
+ * @throws StartError as {@link initNode}
+ */
+export async function initOrJoin(config: NodeConfig, options: InitOptions = {}): Promise<InitOrJoinResult> {
+  checkOptions('initOrJoin()', options, ['clusterId'])
+  const urls = otherUrls(config)
+  if (urls.length === 0) return initNode(config, options)
+  const nodes = foundingNodes(config)
+  const running = await withTls(config, tls => runningClusters(urls, tls))
+  const clusterId = options.clusterId ?? certifiedClusterId(config) ?? running[0]
+  if (clusterId === undefined) {
+    throw new StartError(
+      'CONFIG_INVALID',
+      `no node serves at ${urls.join(', ')}, and the nodes of a new cluster need a common id: give all of them the same --cluster-id, or certificates. Nothing was changed`,
+    )
+  }
+  const isRunning = running.includes(clusterId)
+  if (!isRunning && mayBeFoundedBy(clusterId, nodes)) return prepareFounding(config, { clusterId }, true)
+  await prepare(config, clusterId, dataDir => writeJoining(dataDir, { folder: randomUUID(), urls }))
+  return { clusterId, joins: isRunning ? 'clusterRuns' : 'otherFounders' }
+}
+
+/**
+ * Makes a folder join its cluster after its founding was refused with CLUSTER_EXISTS. It has no replica then.
+ *
+ * @throws StartError FOLDER_IN_USE, FOLDER_NOT_WRITABLE, DISK_FULL
+ */
+export async function joinInstead(config: NodeConfig): Promise<void> {
+  const { dataDir } = config
+  await whileLocked(config, { expected: { nodeId: config.node } }, async () => {
+    // Another process may have come first, and the id of its folder may be admitted already.
+    if ((await foundingOf(dataDir)).state !== 'prepared') return
+    await writeDurably(dataDir, NOTES.firstIdentity, '')
+    await writeJoining(dataDir, { folder: randomUUID(), urls: otherUrls(config) })
+  })
+}
+
+/** For calls to other nodes, before the folder has an identity. */
+async function withTls<T>(config: NodeConfig, call: (tls: NodeTls | undefined) => Promise<T>): Promise<T> {
   const certified = certifiedClusterId(config)
-  if (certified === undefined) return clusterIdAt(urls, undefined)
+  if (certified === undefined) return call(undefined)
   const tls = NodeTls.open(config, { clusterId: certified, nodeId: config.node }, SILENT)
   try {
-    return await clusterIdAt(urls, tls)
+    return await call(tls)
   } finally {
     tls?.close()
   }
@@ -111,19 +164,29 @@ async function prepare(
   // Refuses the certificate of another node.
   NodeTls.open(config, identity, SILENT)?.close()
   checkOwn(dataDir, founding, identity)
+  await whileLocked(config, { expected: identity, create: identity }, async () => {
+    // Checked again, now that no other process can change the folder.
+    checkOwn(dataDir, await foundingOf(dataDir), identity)
+    await write(dataDir)
+  })
+}
+
+async function whileLocked(
+  config: NodeConfig,
+  owner: Pick<StorageOptions, 'expected' | 'create'>,
+  change: () => Promise<void>,
+): Promise<void> {
+  const { dataDir } = config
   const folder = await lockStorage({
     dataDir,
     storage: config.storage,
     snapshotsRetained: config.snapshots.retained,
-    expected: identity,
-    create: identity,
+    ...owner,
     onFatal: () => undefined,
     log: SILENT,
   })
   try {
-    // Checked again, now that no other process can change the folder.
-    checkOwn(dataDir, await foundingOf(dataDir), identity)
-    await write(dataDir)
+    await change()
   } catch (error) {
     throw StartError.from(error, `data folder ${dataDir}`)
   } finally {

@@ -15,7 +15,7 @@ import { MillraceError } from '@millrace/record'
 import { sleep } from '@millrace/record/real-timers'
 import type { Logger } from 'pino'
 import { peerClient } from '../cluster/single-calls.ts'
-import type { ClusterNodeConfig } from '../config/node-config.ts'
+import type { ClusterNodeConfig, NodeConfig } from '../config/node-config.ts'
 import type { NodeTls } from '../config/node-tls.ts'
 import type { Joining, NodeIdentity } from '../storage/founding.ts'
 import { toMillraceError } from '../support/connect-error.ts'
@@ -39,6 +39,7 @@ const CATALOGUE = 0
 const RETRY_MS = 1_000
 const LOG_AGAIN_MS = 30_000
 const ANSWER_TIMEOUT_MS = 12_000
+const LOOK_MS = 3_000
 
 /**
  * Resolves when this node has its replica of the catalogue, durably. May be interrupted at any step and repeated.
@@ -110,6 +111,18 @@ function waitingReporter({ notReady, log }: ClusterJoining): (reason: string) =>
     loggedAtMs.set(reason, nowMs)
     log.info({ reason }, 'the node waits until the cluster admits it')
   }
+}
+
+/** Client URLs of the other nodes of a configuration. */
+export function otherUrls({ node, cluster }: NodeConfig): readonly string[] {
+  return cluster.nodes.filter(entry => entry.node !== node).map(({ clientUrl }) => clientUrl)
+}
+
+/** The ids of the clusters whose nodes serve at these URLs. Nodes that are down, slow or still starting are left out. */
+export async function runningClusters(urls: readonly string[], tls: NodeTls | undefined): Promise<readonly string[]> {
+  const asked = urls.map(async url => peerClient(url, undefined, tls).describeCluster({}, { timeoutMs: LOOK_MS }))
+  const answers = await Promise.allSettled(asked)
+  return answers.flatMap(answer => (answer.status === 'fulfilled' ? [answer.value.clusterId] : []))
 }
 
 /**

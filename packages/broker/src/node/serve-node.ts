@@ -2,7 +2,7 @@
  * `millrace serve`: runs a durable node. If necessary, first founds the cluster together with all other nodes, after an
  * `init` of each, or joins an existing cluster, after `init --join`. A folder that was not prepared by `init` is
  * refused. So a node whose disk was replaced can neither found a second cluster with the same id, nor return as if it
- * had kept its data.
+ * had kept its data. After `init --or-join`, a node whose founding meets its cluster joins that instead of ending.
  */
 import { randomBytes } from 'node:crypto'
 import { createServer } from 'node:net'
@@ -16,10 +16,11 @@ import { NodeTls } from '../config/node-tls.ts'
 import { checkPlaintext } from '../config/plaintext.ts'
 import { consoleOf } from '../console/console.ts'
 import { bind } from '../server/http-listener.ts'
-import { checkIntent, foundingOf } from '../storage/founding.ts'
+import { checkIntent, foundingOf, mayJoin } from '../storage/founding.ts'
 import { lockStorage } from '../storage/node-storage.ts'
 import { BrokerCounters } from '../support/counters.ts'
 import { StartError } from '../support/start-error.ts'
+import { joinInstead } from './init-node.ts'
 import { nodeLog, raftLog } from './node-log.ts'
 import { addressOf, type NodePorts, openPorts } from './ports.ts'
 import { type RunningNode, runNode } from './running-node.ts'
@@ -51,6 +52,18 @@ export async function serveNode(config: NodeConfig, hooks: ServeHooks): Promise<
   const log = hooks.log ?? nodeLog(config.log.level, config.node)
   for (const warning of checkPlaintext(config)) log.warn(warning)
   checkListed(config)
+  try {
+    return await serveFolder(config, hooks, log)
+  } catch (error) {
+    const exists = error instanceof StartError && error.code === 'CLUSTER_EXISTS'
+    if (!exists || !(await mayJoin(config.dataDir))) throw error
+  }
+  log.warn('the cluster exists, and this data folder is new: the node joins it')
+  await joinInstead(config)
+  return serveFolder(config, hooks, log)
+}
+
+async function serveFolder(config: NodeConfig, hooks: ServeHooks, log: Logger): Promise<RunningNode> {
   await checkPrepared(config)
   const folder = await lockStorage({
     dataDir: config.dataDir,

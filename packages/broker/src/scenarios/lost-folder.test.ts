@@ -2,9 +2,12 @@
 // records, so it must not use its old replica id.
 import { rmSync } from 'node:fs'
 import { afterEach, expect, test } from 'vitest'
-import { initNode } from '../node/init-node.ts'
+import { initNode, initOrJoin } from '../node/init-node.ts'
+import { newClusterId } from '../storage/cluster-id.ts'
+import { foundingOf } from '../storage/founding.ts'
 import { StartError } from '../support/start-error.ts'
 import { type DurableCluster, durableCluster } from '../testing/durable-cluster.ts'
+import { clusterClient, settled } from '../testing/membership.ts'
 
 let cluster: DurableCluster
 afterEach(() => cluster.close())
@@ -35,7 +38,7 @@ async function values(node: number): Promise<readonly string[]> {
  * @returns the cluster's id
  */
 async function threeStopped(): Promise<string> {
-  cluster = await durableCluster(3)
+  cluster = await durableCluster(3, { 'raft.heartbeatMs': 50, 'raft.electionTimeoutMinMs': 500 })
   await Promise.all([1, 2, 3].map(node => cluster.start(node)))
   await expect.poll(() => post(1, '', '{"name":"kept","partitions":1,"ifNotExists":true}'), PATIENCE).toBe(201)
   await append(1, 'before')
@@ -96,3 +99,36 @@ test('two of three such nodes cannot found a second cluster: they wait for the t
   expect(cluster.nodes[0]!.context.topics.list().map(({ name }) => name)).toEqual(['kept'])
   expect(cluster.nodes[0]!.context.topics.catalogue.leaderNode).toBe(0)
 }, 60_000)
+
+test('after init --or-join while the cluster is down, such a node waits to be admitted, and gets new replica ids', {
+  tags: ['slow'],
+  timeout: 60_000,
+}, async () => {
+  const clusterId = await threeStopped()
+  const config = cluster.configs[1]!
+  rmSync(config.dataDir, { recursive: true })
+  await expect(initOrJoin(config)).rejects.toThrow('the nodes of a new cluster need a common id')
+  expect(await initOrJoin(config, { clusterId })).toEqual({ clusterId })
+  const starting = cluster.start(2)
+  await cluster.start(3)
+  const why = () => fetch(`${url(2)}/readyz`).then(response => response.text(), String)
+  await Promise.race([starting, expect.poll(why, PATIENCE).toContain('the node waits until the cluster admits it')])
+  expect(cluster.nodes[2]!.context.topics.catalogue.leaderNode).toBe(0)
+  await cluster.start(1)
+  await expect.poll(() => clusterClient(url(1)).admitNode({ node: 2, replace: true }), PATIENCE).toBeDefined()
+  await starting
+  await settled(cluster.nodes, [0], ['1', '2:4', '3'])
+  await expect.poll(() => values(2), PATIENCE).toEqual(['before', 'acknowledged'])
+})
+
+test('init --or-join founds a new cluster, but never with other nodes than its id was made for', async () => {
+  cluster = await durableCluster(2)
+  for (const { dataDir } of cluster.configs) rmSync(dataDir, { recursive: true })
+  const [first] = cluster.configs
+  expect(await initOrJoin(first!, { clusterId: newClusterId([1]) })).toMatchObject({ joins: 'otherFounders' })
+  expect(await foundingOf(first!.dataDir)).toMatchObject({ state: 'joining' })
+  rmSync(first!.dataDir, { recursive: true })
+  const clusterId = newClusterId([1, 2])
+  for (const config of cluster.configs) await initOrJoin(config, { clusterId })
+  expect(await Promise.all([1, 2].map(node => cluster.start(node)))).toMatchObject([{ clusterId }, { clusterId }])
+})

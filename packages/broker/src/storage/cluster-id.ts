@@ -26,13 +26,18 @@ export function checkClusterId(clusterId: string, nodes: readonly number[]): str
       `cluster id ${JSON.stringify(clusterId)}: must be 1 to 64 printable ASCII characters without spaces`,
     )
   }
-  const checksum = /~([0-9a-f]{8})$/.exec(clusterId)?.[1]
-  if (checksum === undefined || checksum === checksumOf(nodes)) return clusterId
+  if (mayBeFoundedBy(clusterId, nodes)) return clusterId
   const list = nodes.toSorted((a, b) => a - b).join(', ')
   throw new StartError(
     'CONFIG_INVALID',
     `cluster id ${clusterId} was made for another list of founding nodes than ${list}: cluster.nodes has to be the same on all nodes when a cluster is founded. A node of a cluster that exists, and whose folder is lost, is prepared with millrace init --join. Nothing was changed`,
   )
+}
+
+/** False for an id that was generated for other founding nodes. */
+export function mayBeFoundedBy(clusterId: string, nodes: readonly number[]): boolean {
+  const checksum = /~([0-9a-f]{8})$/.exec(clusterId)?.[1]
+  return checksum === undefined || checksum === checksumOf(nodes)
 }
 
 function checksumOf(nodes: readonly number[]): string {

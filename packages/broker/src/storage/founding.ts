@@ -1,7 +1,8 @@
 /**
  * The steps in which a data folder becomes part of a cluster. `init` writes the identity and the intent: the list of
  * founding nodes or, to join an existing cluster, the id of the folder. `serve` creates the replica of the catalogue,
- * together with all founding nodes or with permission of the cluster, and then writes the file `served`.
+ * together with all founding nodes or with permission of the cluster, and then writes the file `served`. A folder that
+ * has both intents joins: its founding has met the cluster.
  *
  * Invariant: `served` is durable before the node votes, acknowledges records or answers clients. A folder with this
  * file is never founded again, even if other files are missing, since other nodes may rely on them. A node whose folder
@@ -45,6 +46,8 @@ const SERVED_FILE = 'served'
 const SERVED_TEXT = 'A node has run on this folder. It is never founded again.\n'
 const INTENT_FILE = 'founding'
 const JOIN_FILE = 'joining'
+const MAY_JOIN_FILE = 'may-join'
+const MAY_JOIN_TEXT = 'If its cluster exists already, this folder waits until it is admitted there.\n'
 /** Folders that a node creates when it serves. */
 const DATA = ['log', 'state']
 
@@ -110,6 +113,15 @@ export async function writeIntent(dataDir: string, nodes: readonly number[]): Pr
 /** Records that this folder joins a cluster. Durable when it resolves. */
 export async function writeJoining(dataDir: string, { folder, urls }: Joining): Promise<void> {
   await writeDurably(dataDir, JOIN_FILE, `${JSON.stringify({ folder, urls })}\n`)
+}
+
+/** Records that the folder is to join its cluster if that turns out to exist. Durable when it resolves. */
+export async function markMayJoin(dataDir: string): Promise<void> {
+  await writeDurably(dataDir, MAY_JOIN_FILE, MAY_JOIN_TEXT)
+}
+
+export function mayJoin(dataDir: string): Promise<boolean> {
+  return exists(join(dataDir, MAY_JOIN_FILE))
 }
 
 /** Records that a node has served on the folder. This is never undone. Durable when it resolves. */

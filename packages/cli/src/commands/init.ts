@@ -11,6 +11,7 @@ import { printToken } from './tokens.ts'
 interface InitFlags extends SettingFlags {
   readonly clusterId?: string
   readonly join?: string
+  readonly orJoin?: boolean
   readonly nodes?: number
   readonly json?: boolean
 }
@@ -37,6 +38,12 @@ export function initCommand(terminal: Terminal): Command {
         'client addresses of nodes of the cluster to join, which add-node or replace-node lets in',
       ).conflicts('clusterId'),
     )
+    .addOption(
+      new Option(
+        '--or-join',
+        'if the cluster of cluster.nodes exists, wait to be let in instead; for containers with an empty volume',
+      ).conflicts(['join', 'nodes']),
+    )
     .addOption(nodesOption('prepare').conflicts('join'))
     .addOption(jsonOption())
     .action((flags: InitFlags) => {
@@ -50,7 +57,14 @@ interface Prepared {
   readonly clusterId: string
   /** Of the first administrator, where authentication is on. */
   readonly adminToken?: string
+  readonly joins?: keyof typeof JOINS
 }
+
+/** Why `--or-join` did not prepare a founding. */
+const JOINS = {
+  clusterRuns: 'the cluster runs',
+  otherFounders: 'its id was made for other founding nodes than those of cluster.nodes',
+} as const
 
 const ADMIN_TOKEN = 'the token of the first administrator'
 
@@ -79,14 +93,20 @@ async function initJoining(terminal: Terminal, flags: InitFlags, join: string): 
 }
 
 async function initOne(terminal: Terminal, flags: InitFlags): Promise<void> {
-  const { initNode, load } = await brokerFor(flags)
-  const { clusterId: asked, json } = flags
+  const { initNode, initOrJoin, load } = await brokerFor(flags)
+  const { clusterId: asked, json, orJoin } = flags
   const config = load()
   const nodes = config.cluster.nodes.length
   if (asked !== undefined && nodes <= 1 && !asked.includes('~')) throw namedAlone(asked)
-  const prepared: Prepared = await initNode(config, asked === undefined ? {} : { clusterId: asked })
+  const init = orJoin === true ? initOrJoin : initNode
+  const prepared: Prepared = await init(config, asked === undefined ? {} : { clusterId: asked })
   if (json === true) return printNode(terminal, config, prepared)
-  const { clusterId, adminToken } = prepared
+  const { clusterId, adminToken, joins } = prepared
+  if (joins !== undefined) {
+    terminal.note(`node ${config.node} of cluster ${clusterId}: ${JOINS[joins]}, so ${config.dataDir} is ready to join`)
+    const admit = `millrace cluster replace-node ${config.node} (or add-node, if the node is new)`
+    return terminal.note(`millrace serve waits until it is let in: ${admit}`)
+  }
   terminal.note(`node ${config.node} of cluster ${clusterId}: ${config.dataDir} is ready; millrace serve runs it`)
   if (nodes > 1) {
     // A certificate names the cluster.

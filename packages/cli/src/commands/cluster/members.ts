@@ -45,7 +45,8 @@ async function admit(terminal: Terminal, node: number, replace: boolean, options
   const cluster = clusterOf(options)
   await change(cluster, ClusterService.method.admitNode, { node, replace })
   const whose = replace ? 'with an empty data folder' : 'on its machine'
-  terminal.note(`node ${node} may join; ${whose}: millrace init --join ${cluster.urls[0]}, then millrace serve`)
+  const start = `millrace init --join ${cluster.urls[0]}, then millrace serve`
+  terminal.note(`node ${node} may join; ${whose}: ${start}, unless it waits already`)
   if (!options.wait) return
   await watch(cluster, node, terminal, ({ admits, groups, settled }) => {
     if (admits) return 'waits for the node to join'
