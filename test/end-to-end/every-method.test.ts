@@ -80,6 +80,7 @@ function callsOf(own: string): Calls {
     ['ClusterService/AdmitNode', { node: 9 }],
     ['ClusterService/RemoveNode', { node: 9 }, 'invalid_argument'],
     ['ClusterService/DrainNode', { node: 2, undo: true }],
+    ['ClusterService/AnnounceStop', { node: 2 }],
     ['ClusterService/UpdateNode', { node: 2, rack: own }],
     ['ClusterService/BalanceCluster', { dryRun: true }],
     ['ClusterService/UpgradeCluster', { dryRun: true }],

@@ -50,7 +50,9 @@ export function plansOf(
         // Partitions begin with different nodes, so that all nodes share the work.
         const first = partition % replicas.length
         const order = [...replicas.slice(first), ...replicas.slice(0, first)]
-        return { group, topic: info.name, partition, urls: order.flatMap(({ node }) => urls.get(node) ?? []) }
+        const named = order.flatMap(({ node }) => urls.get(node) ?? [])
+        const given = replicas.some(({ node }) => node === places.asked.node) ? [places.asked.url] : []
+        return { group, topic: info.name, partition, urls: [...new Set([...named, ...given])] }
       }),
     )
 }

@@ -82,7 +82,7 @@ class BackupRun {
   readonly #credentials: Credentials
   /** What is copied, by group. */
   readonly #groups = new Map<number, BackupGroup>()
-  #places: ClusterPlaces = { clusterId: '', nodes: [] }
+  #places: ClusterPlaces = { clusterId: '', nodes: [], asked: { node: 0, url: '' } }
   #bytes = 0
   #version = ''
   #groupsTotal = 1

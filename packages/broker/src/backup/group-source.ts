@@ -32,6 +32,8 @@ export interface GroupCopy {
 export interface ClusterPlaces {
   readonly clusterId: string
   readonly nodes: readonly { readonly node: number; readonly url: string }[]
+  /** The node that said so, and where it answered. Behind a port-forward, that is not the address that it has in `nodes`. */
+  readonly asked: { readonly node: number; readonly url: string }
 }
 
 /** A node, and what to call it with. */
@@ -43,11 +45,11 @@ export interface BackupSource {
 /** @throws MillraceError UNREACHABLE and others */
 export async function clusterPlaces({ url, credentials }: BackupSource, signal: AbortSignal): Promise<ClusterPlaces> {
   try {
-    const { clusterId, nodes } = await clusterClient(url, credentials).describeCluster(
+    const { clusterId, node, nodes } = await clusterClient(url, credentials).describeCluster(
       {},
       { signal, timeoutMs: SILENCE_MS },
     )
-    return { clusterId, nodes: nodes.map(({ node, clientUrl }) => ({ node, url: clientUrl })) }
+    return { clusterId, nodes: nodes.map(({ node, clientUrl }) => ({ node, url: clientUrl })), asked: { node, url } }
   } catch (error) {
     throw toMillraceError(error)
   }

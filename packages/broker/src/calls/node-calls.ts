@@ -55,8 +55,8 @@ export function nodeCalls(context: () => BrokerContext): NodeCall {
 function noteAct(context: BrokerContext, access: CallRights, method: DescMethodUnary, request: Message): void {
   const need = needOf(method)
   if (need !== Permission.MANAGE && need !== Permission.ADMINISTER) return
-  const { dryRun } = request as { readonly dryRun?: boolean }
-  if (dryRun === true || method.name.startsWith('List')) return
+  const { dryRun, renews } = request as { readonly dryRun?: boolean; readonly renews?: boolean }
+  if (dryRun === true || renews === true || method.name.startsWith('List')) return
   const { topic = '', group = '', name = '', node } = targetOf(request) as Readonly<Record<string, string | undefined>>
   const subject = [topic, group].filter(Boolean).join('/') || name || (node === undefined ? '' : `node ${node}`)
   consoleOf(context).activity.add({

@@ -1,5 +1,6 @@
-/** Where methods run: on the leader of the catalogue, on the leaders of partitions, or on all nodes. */
+/** Where methods run: on the leader of the catalogue, on the leaders of partitions, on all nodes, or on a named one. */
 import type { DescMethodUnary, MessageInitShape } from '@bufbuild/protobuf'
+import { MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import { levelHasRisen } from '../catalogue/level-rise.ts'
 import { localPartition } from '../catalogue/topic-lookup.ts'
@@ -90,6 +91,30 @@ export function onAllNodes<M extends DescMethodUnary>(method: M, { handle, other
     const answers = await Promise.allSettled(asked)
     const known = answers.flatMap(answer => (answer.status === 'fulfilled' ? [answer.value] : []))
     return join(context, request, [own, ...known])
+  })
+}
+
+/** Shorter than the time for which the command waits, so that it gets the reason. */
+const NAMED_NODE_MS = 3_000
+
+/**
+ * Something about the node that the request names, for callers that may reach only one node.
+ *
+ * @param nodeOf 0: the one that is called
+ */
+export function onNamedNode<M extends DescMethodUnary>(
+  method: M,
+  handle: Handler<M>,
+  nodeOf: (request: RequestOf<M>) => number,
+): Row<M> {
+  return onThisNode(method, (context, request, call) => {
+    const { nodeId } = context
+    const node = nodeOf(request)
+    if (node === 0 || node === nodeId) return handle(context, request, call)
+    if (call.forwarded) throw new MillraceError('UNREACHABLE', `the address of node ${node} leads to node ${nodeId}`)
+    if (!context.isConnected(node))
+      throw new MillraceError('UNREACHABLE', `node ${nodeId} is not connected to node ${node}`)
+    return call.pass(node, request, { timeoutMs: NAMED_NODE_MS })
   })
 }
 

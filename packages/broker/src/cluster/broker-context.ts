@@ -8,6 +8,7 @@ import type { Forwarder } from './forwarder.ts'
 import type { NodeCall } from './node-call.ts'
 import type { NodeDirectory } from './node-directory.ts'
 import type { Readiness } from './readiness.ts'
+import type { StopNotice } from './stop-notice.ts'
 
 /** The range of protocol versions that this software speaks. */
 export const PROTOCOL_MIN = 1
@@ -35,6 +36,7 @@ export interface BrokerContext {
   /** Absent where the node keeps nothing on disk. */
   readonly logStore?: Pick<LogStore, 'stats' | 'acceptsAppends' | 'refused'>
   readonly readiness: Readiness
+  readonly stopNotice: StopNotice
   /** Replicas that are placed here and cannot run, with the reason. */
   readonly failedReplicas: () => readonly { readonly group: number; readonly reason: string }[]
   /** Disk space that the data folder takes; 0 for a node in memory. */

@@ -55,6 +55,11 @@ export const drainNode: Handler<Calls['drainNode']> = async (context, { node, un
   return {}
 }
 
+export const announceStop: Handler<Calls['announceStop']> = ({ stopNotice }, { stage, reason }) => {
+  stopNotice.announce(stage, reason)
+  return {}
+}
+
 /** @throws MillraceError INVALID_ARGUMENT, UNSUPPORTED */
 export const updateNode: Handler<Calls['updateNode']> = async ({ members }, request) => {
   const { node, clientUrl, peerAddress, rack } = request

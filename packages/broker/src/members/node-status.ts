@@ -36,6 +36,7 @@ export async function nodeStatus(context: BrokerContext): Promise<NodeStatusResp
     residentBytes: BigInt(process.memoryUsage.rss()),
     refused: refusedGroups(context),
     problems: nodeProblems(context).map(problem => create(NodeProblemSchema, problem)),
+    stopStage: context.stopNotice.stage,
   })
   if (logStore === undefined) return response
   const { diskFreeBytes, fsyncs, fsyncMsTotal, storedData } = logStore.stats()

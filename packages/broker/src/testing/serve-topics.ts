@@ -7,6 +7,7 @@ import type { BrokerContext } from '../cluster/broker-context.ts'
 import { Forwarder } from '../cluster/forwarder.ts'
 import { NodeDirectory } from '../cluster/node-directory.ts'
 import { Readiness } from '../cluster/readiness.ts'
+import { StopNotice } from '../cluster/stop-notice.ts'
 import { heldBytesMax } from '../config/held-bytes-max.ts'
 import type { ClusterNodeConfig, NodeConfig } from '../config/node-config.ts'
 import { NodeTls } from '../config/node-tls.ts'
@@ -44,6 +45,7 @@ export async function serveTopics(
     topics,
     members: topics.members,
     readiness: new Readiness({ nodeId, topics, stopping: stop.signal }),
+    stopNotice: new StopNotice(log),
     failedReplicas: () => [],
     diskUsedBytes: async () => 0,
     isConnected: () => true,

@@ -44,7 +44,9 @@ export function nameOf({ topic, partition }: Pick<PartitionSummary, 'topic' | 'p
   return topic === '' ? 'the catalogue' : `${topic}/${partition}`
 }
 
-function nodeProblems({ node, url, status }: NodeReport): string[] {
+function nodeProblems({ node, url, status, isConnected }: NodeReport): string[] {
+  if (isConnected === true)
+    return [`node ${node} is connected to the cluster, but its status cannot be fetched from ${url}`]
   if (status === undefined) return [`node ${node} does not answer at ${url}`]
   const problems: string[] = []
   if (status.disk?.acceptsAppends === false) problems.push(`node ${node}: its disk is full, appends are refused`)
@@ -75,13 +77,14 @@ function partitionProblem(partition: PartitionSummary): string[] {
 }
 
 /** Partitions that have fewer replicas than their topic should have, as after a recovery. */
-function missingReplicas({ partitions }: ClusterSummary, { name, config, partitions: wanted }: Topic): string[] {
+function missingReplicas({ nodes, partitions }: ClusterSummary, { name, config, partitions: wanted }: Topic): string[] {
   const replication = config?.replication ?? 0
-  return wanted.flatMap(({ partition }) => {
+  return wanted.flatMap(({ partition, nodes: places }) => {
     const found = partitions.find(entry => entry.topic === name && entry.partition === partition)
+    if (found === undefined && nodes.some(({ node, isConnected }) => isConnected && places.includes(node))) return []
     if (found === undefined) return [`${name}/${partition} has no replica on any node that answers`]
     // Only a leader knows how many there are.
-    if (found.leader === 0 || found.voters >= replication) return []
+    if (found.voters === 0 || found.voters >= replication) return []
     const advice = 'if no node is about to get one, add a node: millrace cluster add-node'
     return [`${name}/${partition} has ${found.voters} of ${replication} replicas; ${advice}`]
   })

@@ -6,6 +6,10 @@ export interface NodeReport {
   readonly node: number
   readonly url: string
   readonly status: NodeStatusResponse | undefined
+  /** Where it has answered, if not at `url`. */
+  readonly through?: string
+  /** Without a status: the node that described the cluster is connected to it, so it runs. */
+  readonly isConnected?: boolean
 }
 
 export interface SnapshotProgress {
@@ -24,7 +28,7 @@ export interface PartitionSummary {
   readonly highWatermark: number
   /** Nodes that hold a replica, as far as they answered or the leader names them. */
   readonly replicas: readonly number[]
-  /** Of these, how many have a vote, as the leader sees it; 0 without one. */
+  /** Of these, how many have a vote, as the leader sees it; 0 without a status of the leader. */
   readonly voters: number
   /** Entries by which each other replica is behind, as the leader sees it. Infinity: it is out of contact. */
   readonly lag: ReadonlyMap<number, number>
@@ -46,7 +50,7 @@ export interface ClusterSummary {
 }
 
 /** Entries a follower may be behind, being only in flight. */
-const LAG_IN_FLIGHT = 64
+export const LAG_IN_FLIGHT = 64
 
 export function summarize(nodes: readonly NodeReport[]): ClusterSummary {
   const replicas = new Map<string, { node: number; replica: ReplicaStatus }[]>()
@@ -56,9 +60,10 @@ export function summarize(nodes: readonly NodeReport[]): ClusterSummary {
       replicas.set(key, [...(replicas.get(key) ?? []), { node, replica }])
     }
   }
+  const unasked = new Set(nodes.filter(({ isConnected }) => isConnected).map(({ node }) => node))
   const partitions = [...replicas]
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
-    .map(([, found]) => summarizePartition(found))
+    .map(([, found]) => summarizePartition(found, unasked))
   const disks = nodes.flatMap(({ status }) => status?.disk ?? [])
   return {
     nodes,
@@ -71,11 +76,16 @@ export function summarize(nodes: readonly NodeReport[]): ClusterSummary {
   }
 }
 
-function summarizePartition(found: readonly { node: number; replica: ReplicaStatus }[]): PartitionSummary {
+/** @param unasked nodes that run and gave no status: their followers know whether they lead */
+function summarizePartition(
+  found: readonly { node: number; replica: ReplicaStatus }[],
+  unasked: ReadonlySet<number>,
+): PartitionSummary {
   // Two may call themselves leader for a moment: the one of the higher term is.
   const leaders = found.filter(({ replica }) => replica.role === 'leader')
   const leader = leaders.toSorted((a, b) => Number(b.replica.term - a.replica.term))[0]
   const any = leader ?? found[0]!
+  const leaderNode = leader?.node ?? found.map(({ replica }) => replica.leaderNode).find(node => unasked.has(node)) ?? 0
   const lag = new Map<number, number>()
   for (const { node, lag: entries, recentlyActive } of leader?.replica.followers ?? []) {
     // While a lost replica is replaced on its node, there are two: the one that is further behind counts.
@@ -88,18 +98,18 @@ function summarizePartition(found: readonly { node: number; replica: ReplicaStat
         : [[node, { bytes: Number(snapshot.bytes), bytesTotal: Number(snapshot.bytesTotal) }] as const],
     ),
   )
-  const replicas = new Set([...found.map(({ node }) => node), ...lag.keys()])
+  const replicas = new Set([...found.map(({ node }) => node), ...lag.keys(), ...(leaderNode === 0 ? [] : [leaderNode])])
   return {
     topic: any.replica.topic,
     partition: any.replica.partition,
-    leader: leader?.node ?? 0,
+    leader: leaderNode,
     term: Number(any.replica.term),
     highWatermark: Math.max(...found.map(({ replica }) => Number(replica.highWatermark))),
     replicas: [...replicas].toSorted((a, b) => a - b),
     voters: leader === undefined ? 0 : votersOf(leader),
     lag,
     snapshots,
-    underReplicated: leader === undefined || [...lag.values()].some(entries => entries > LAG_IN_FLIGHT),
+    underReplicated: leaderNode === 0 || [...lag.values()].some(entries => entries > LAG_IN_FLIGHT),
   }
 }
 

@@ -80,12 +80,12 @@ interface PlacedReplica {
   readonly lag: bigint
 }
 
-interface Leader {
+export interface Leader {
   readonly node: number
   readonly status: ReplicaStatus
 }
 
-function leadersOf(statuses: readonly NodeStatusResponse[]): ReadonlyMap<bigint, Leader> {
+export function leadersOf(statuses: readonly NodeStatusResponse[]): ReadonlyMap<bigint, Leader> {
   const leaders = new Map<bigint, Leader>()
   for (const { node, replicas } of statuses) {
     for (const status of replicas) {

@@ -45,10 +45,12 @@ export function nodeStatus(url: string, credentials: Credentials = new Credentia
 /**
  * The status of a node that the cluster named; undefined if it does not answer.
  *
+ * @param node whose status the node at `url` is to fetch, which an older one refuses. Default: its own
  * @throws MillraceError PERMISSION_DENIED
  */
-export function statusOf(target: ClusterTarget, url: string): Promise<NodeStatusResponse | undefined> {
-  return nodeStatus(nodeUrl(target, url), target.credentials).catch((error: unknown) => {
+export function statusOf(target: ClusterTarget, url: string, node = 0): Promise<NodeStatusResponse | undefined> {
+  const { credentials } = target
+  return call({ url: nodeUrl(target, url), credentials }, STATUS, { node }, QUESTION_MS).catch((error: unknown) => {
     if (error instanceof MillraceError && error.code === 'PERMISSION_DENIED') throw error
     return undefined
   })

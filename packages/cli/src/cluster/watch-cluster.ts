@@ -4,7 +4,8 @@ import { ClusterService, type DescribeMembersResponse, type NodeStatusResponse }
 import { sleep } from '@millrace/record/real-timers'
 import type { Terminal } from '../terminal/terminal.ts'
 import type { ClusterTarget } from './cluster-target.ts'
-import { ask, describeCluster, statusOf } from './node-api.ts'
+import { ask, describeCluster } from './node-api.ts'
+import { nodeReports } from './node-reports.ts'
 
 const LOOK_AGAIN_MS = 500
 
@@ -21,9 +22,8 @@ export async function watchCluster(
   let shown = ''
   for (;;) {
     const members = await ask(target, ClusterService.method.describeMembers, {})
-    const { nodes } = await describeCluster(target)
-    const asked = nodes.map(({ clientUrl }) => statusOf(target, clientUrl))
-    const statuses = (await Promise.all(asked)).filter((status): status is NodeStatusResponse => status !== undefined)
+    const reports = await nodeReports(target, await describeCluster(target))
+    const statuses = reports.flatMap(({ status }) => status ?? [])
     const text = describe(members, statuses)
     if (text === undefined) return
     if (text !== shown) terminal.note(text)

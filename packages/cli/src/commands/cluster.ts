@@ -7,6 +7,7 @@ import { EXIT, type ExitCode } from '../terminal/exit-code.ts'
 import { parseDuration } from '../terminal/quantities.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 import { lostRangeCommand } from './cluster/lost-range.ts'
+import { mayStopCommand } from './cluster/may-stop.ts'
 import { memberCommands } from './cluster/members.ts'
 import { placementCommands } from './cluster/placement.ts'
 import { recoverCommand } from './cluster/recover.ts'
@@ -44,6 +45,7 @@ export function clusterCommand(terminal: Terminal, setExitCode: (code: ExitCode)
     }),
   )
   return cluster
+    .addCommand(mayStopCommand(terminal, setExitCode))
     .addCommand(upgradeCommand(terminal))
     .addCommand(recoverCommand(terminal))
     .addCommand(lostRangeCommand(terminal))

@@ -4,6 +4,7 @@ import {
   type MemberNode,
   type NodeStatusResponse,
   ReplicationBy,
+  StopStage,
   type Topic,
   TopicService,
 } from '@millrace/proto'
@@ -12,7 +13,8 @@ import { nameOf, problemsOf, warningsOf } from '../cluster/cluster-problems.ts'
 import { type ClusterSummary, leadersPerNode, type NodeReport, summarize } from '../cluster/cluster-summary.ts'
 import type { ClusterTarget } from '../cluster/cluster-target.ts'
 import { lagText } from '../cluster/lag-text.ts'
-import { ask, describeCluster, statusOf } from '../cluster/node-api.ts'
+import { ask, describeCluster } from '../cluster/node-api.ts'
+import { nodeReports } from '../cluster/node-reports.ts'
 import { storedDataJson, storedDataLines } from '../cluster/stored-data.ts'
 import { formatBytes, formatCount } from '../terminal/quantities.ts'
 import { left, right, tableLines } from '../terminal/table.ts'
@@ -30,23 +32,24 @@ export interface ClusterStatus {
 }
 
 export async function clusterStatus(target: ClusterTarget): Promise<ClusterStatus> {
-  const { clusterId, node: from, nodes } = await describeCluster(target)
-  const reports = nodes.map(async ({ node, clientUrl: url }) => ({
-    node,
-    url,
-    status: await statusOf(target, url),
-  }))
+  const cluster = await describeCluster(target)
+  const { clusterId, node: from, nodes } = cluster
   const topics = ask(target, TopicService.method.listTopics, {}).then(
     answer => answer.topics,
     () => undefined,
   )
-  const summary = summarize(await Promise.all(reports))
+  const summary = summarize(await nodeReports(target, cluster))
   const unreachable = nodes.flatMap(({ node, peerAddress, reachable }) =>
     reachable ? [] : [{ node, from, peerAddress }],
   )
   const problems = problemsOf(summary, { topics: await topics, unreachable })
   const members = await ask(target, ClusterService.method.describeMembers, {}).catch(() => undefined)
-  const hints = [...drainedHints(members?.nodes ?? []), ...replicationHints((await topics) ?? [], nodes.length)]
+  const hints = [
+    ...detourHints(summary),
+    ...stopHints(summary),
+    ...drainedHints(members?.nodes ?? []),
+    ...replicationHints((await topics) ?? [], nodes.length),
+  ]
   const settings = new Map(
     nodes.map(described => {
       const member = members?.nodes.find(({ node }) => node === described.node)
@@ -54,6 +57,21 @@ export async function clusterStatus(target: ClusterTarget): Promise<ClusterStatu
     }),
   )
   return { clusterId, summary, settings, problems, warnings: warningsOf(summary), hints }
+}
+
+function detourHints({ nodes }: ClusterSummary): readonly string[] {
+  const asked = nodes.filter(({ through }) => through !== undefined).map(({ node }) => node)
+  if (asked.length === 0) return []
+  const which = `${asked.length === 1 ? 'node' : 'nodes'} ${asked.join(', ')}`
+  return [`${which}: asked through --url, since the address in the table does not lead there from here`]
+}
+
+function stopHints({ nodes }: ClusterSummary): readonly string[] {
+  return nodes.flatMap(({ node, status }) => {
+    if (status?.stopStage === StopStage.LEAVING) return [`node ${node} is about to stop`]
+    if (status?.stopStage !== StopStage.WAITING) return []
+    return [`node ${node} waits until it may stop; for the reason: millrace cluster may-stop ${node}`]
+  })
 }
 
 function drainedHints(nodes: readonly MemberNode[]): readonly string[] {
@@ -105,9 +123,13 @@ function nodeTable(terminal: Terminal, { summary, settings }: ClusterStatus): st
       ...right('leads', 'memory', 'disk used', 'free', 'fsync mean'),
       ...([...settings.values()].some(({ rack }) => rack) ? left('rack') : []),
     ],
-    summary.nodes.map(({ node, url, status }) =>
+    summary.nodes.map(({ node, url, status, isConnected }) =>
       status === undefined
-        ? [String(node), url, terminal.paint('red', 'does not answer')]
+        ? [
+            String(node),
+            url,
+            isConnected ? terminal.paint('yellow', 'no status') : terminal.paint('red', 'does not answer'),
+          ]
         : [
             String(node),
             url,

@@ -2,16 +2,16 @@
 // @generated from file millrace/v1alpha1/cluster.proto (package millrace.v1alpha1, syntax proto3)
 /* eslint-disable */
 
-import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
-import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
+import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
+import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import { file_millrace_v1alpha1_access } from "./access_pb.ts";
-import type { Message } from "@bufbuild/protobuf";
+import type { Message, UnknownEnum } from "@bufbuild/protobuf";
 
 /**
  * Describes the file millrace/v1alpha1/cluster.proto.
  */
 export const file_millrace_v1alpha1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9jbHVzdGVyLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSIoChVVcGdyYWRlQ2x1c3RlclJlcXVlc3QSDwoHZHJ5X3J1bhgBIAEoCCJzChZVcGdyYWRlQ2x1c3RlclJlc3BvbnNlEhUKDWZlYXR1cmVfbGV2ZWwYASABKA0SDgoGdGFyZ2V0GAIgASgNEjIKBW5vZGVzGAMgAygLMiMubWlsbHJhY2UudjFhbHBoYTEuTm9kZUZlYXR1cmVMZXZlbCI+ChBOb2RlRmVhdHVyZUxldmVsEgwKBG5vZGUYASABKA0SDQoFa25vd24YAiABKA0SDQoFaG9sZHMYAyABKAgiYQoSR2l2ZVVwUmFuZ2VSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhEKCXBhcnRpdGlvbhgCIAEoDRIPCgd3aXRob3V0GAMgAygNEhgKEGFjY2VwdF9kYXRhX2xvc3MYBCABKAgiggEKE0dpdmVVcFJhbmdlUmVzcG9uc2USFAoMZmlyc3Rfb2Zmc2V0GAEgASgEEhMKC25leHRfb2Zmc2V0GAIgASgEEisKB2VudHJpZXMYAyABKAsyGi5taWxscmFjZS52MWFscGhhMS5Mb2dIb2xlEhMKC2hhbHRfcmVhc29uGAQgASgJIjEKEEFkbWl0Tm9kZVJlcXVlc3QSDAoEbm9kZRgBIAEoDRIPCgdyZXBsYWNlGAIgASgIIhMKEUFkbWl0Tm9kZVJlc3BvbnNlInAKEkpvaW5DbHVzdGVyUmVxdWVzdBIMCgRub2RlGAEgASgNEg4KBmZvbGRlchgCIAEoCRISCgpjbGllbnRfdXJsGAMgASgJEhQKDHBlZXJfYWRkcmVzcxgEIAEoCRISCgpjbHVzdGVyX2lkGAUgASgJIl8KE0pvaW5DbHVzdGVyUmVzcG9uc2USGQoRY2F0YWxvZ3VlX3JlcGxpY2EYASABKA0SLQoFbm9kZXMYAiADKAsyHi5taWxscmFjZS52MWFscGhhMS5DbHVzdGVyTm9kZSIhChFSZW1vdmVOb2RlUmVxdWVzdBIMCgRub2RlGAEgASgNIhQKElJlbW92ZU5vZGVSZXNwb25zZSIuChBEcmFpbk5vZGVSZXF1ZXN0EgwKBG5vZGUYASABKA0SDAoEdW5kbxgCIAEoCCITChFEcmFpbk5vZGVSZXNwb25zZSKRAQoRVXBkYXRlTm9kZVJlcXVlc3QSDAoEbm9kZRgBIAEoDRIXCgpjbGllbnRfdXJsGAIgASgJSACIAQESGQoMcGVlcl9hZGRyZXNzGAMgASgJSAGIAQESEQoEcmFjaxgEIAEoCUgCiAEBQg0KC19jbGllbnRfdXJsQg8KDV9wZWVyX2FkZHJlc3NCBwoFX3JhY2siFAoSVXBkYXRlTm9kZVJlc3BvbnNlIigKFUJhbGFuY2VDbHVzdGVyUmVxdWVzdBIPCgdkcnlfcnVuGAEgASgIIkcKFkJhbGFuY2VDbHVzdGVyUmVzcG9uc2USLQoFbW92ZXMYASADKAsyHi5taWxscmFjZS52MWFscGhhMS5SZXBsaWNhTW92ZSJTCgtSZXBsaWNhTW92ZRINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SEQoJZnJvbV9ub2RlGAMgASgNEg8KB3RvX25vZGUYBCABKA0iGAoWRGVzY3JpYmVNZW1iZXJzUmVxdWVzdCJ3ChdEZXNjcmliZU1lbWJlcnNSZXNwb25zZRIsCgVub2RlcxgBIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk1lbWJlck5vZGUSLgoGZ3JvdXBzGAIgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuTWVtYmVyR3JvdXAiWgoKTWVtYmVyTm9kZRIMCgRub2RlGAEgASgNEg4KBmFkbWl0cxgCIAEoCBIPCgdyZW1vdmVkGAMgASgIEg8KB2RyYWluZWQYBCABKAgSDAoEcmFjaxgFIAEoCSJyCgtNZW1iZXJHcm91cBINCgVncm91cBgBIAEoBBINCgV0b3BpYxgCIAEoCRIRCglwYXJ0aXRpb24YAyABKA0SMgoIcmVwbGljYXMYBCADKAsyIC5taWxscmFjZS52MWFscGhhMS5NZW1iZXJSZXBsaWNhIi4KDU1lbWJlclJlcGxpY2ESDwoHcmVwbGljYRgBIAEoDRIMCgRub2RlGAIgASgNIiMKEkJhY2tVcEdyb3VwUmVxdWVzdBINCgVncm91cBgBIAEoBCJvChNCYWNrVXBHcm91cFJlc3BvbnNlEi0KBGhlYWQYASABKAsyHS5taWxscmFjZS52MWFscGhhMS5CYWNrdXBIZWFkSAASDwoFc3RhdGUYAiABKAxIABIQCgZmcmFtZXMYAyABKAxIAEIGCgRwYXJ0IvUBCgpCYWNrdXBIZWFkEhIKCmNsdXN0ZXJfaWQYASABKAkSDwoHdmVyc2lvbhgCIAEoCRINCgVncm91cBgDIAEoBBIvCgRiYXNlGAQgASgLMiEubWlsbHJhY2UudjFhbHBoYTEuQmFja3VwUG9zaXRpb24SGgoSYmFzZV9jb25maWd1cmF0aW9uGAUgASgMEiAKGGJhc2VfY29uZmlndXJhdGlvbl9pbmRleBgGIAEoBBIwCgVwb2ludBgHIAEoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkJhY2t1cFBvc2l0aW9uEhIKCnN0YXRlX2hhc2gYCCABKAciZAoOQmFja3VwUG9zaXRpb24SDQoFaW5kZXgYASABKAQSDAoEdGVybRgCIAEoBBINCgVjaGFpbhgDIAEoBxIRCgl0aW1lc3RhbXAYBCABKAMSEwoLbmV4dF9vZmZzZXQYBSABKAQiGAoWRGVzY3JpYmVDbHVzdGVyUmVxdWVzdCLLAQoXRGVzY3JpYmVDbHVzdGVyUmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRIMCgRub2RlGAIgASgNEi0KBW5vZGVzGAMgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuQ2x1c3Rlck5vZGUSFAoMcHJvdG9jb2xfbWluGAQgASgNEhQKDHByb3RvY29sX21heBgFIAEoDRIPCgd2ZXJzaW9uGAYgASgJEgsKA25vdxgHIAEoAxIVCg1mZWF0dXJlX2xldmVsGAggASgNInQKC0NsdXN0ZXJOb2RlEgwKBG5vZGUYASABKA0SEgoKY2xpZW50X3VybBgCIAEoCRIUCgxwZWVyX2FkZHJlc3MYAyABKAkSEQoJcmVhY2hhYmxlGAQgASgIEhoKEnVucmVhY2hhYmxlX3JlYXNvbhgFIAEoCSITChFOb2RlU3RhdHVzUmVxdWVzdCKLAwoSTm9kZVN0YXR1c1Jlc3BvbnNlEgwKBG5vZGUYASABKA0SEgoKY2x1c3Rlcl9pZBgCIAEoCRIPCgd2ZXJzaW9uGAMgASgJEhIKCnN0YXJ0ZWRfYXQYBCABKAMSMgoIcmVwbGljYXMYBSADKAsyIC5taWxscmFjZS52MWFscGhhMS5SZXBsaWNhU3RhdHVzEisKBGRpc2sYBiABKAsyHS5taWxscmFjZS52MWFscGhhMS5EaXNrU3RhdHVzEjAKB3JlZnVzZWQYByADKAsyHy5taWxscmFjZS52MWFscGhhMS5SZWZ1c2VkR3JvdXASGAoQcmVjb3Jkc19hcHBlbmRlZBgIIAEoBBIWCg5yZXNpZGVudF9ieXRlcxgJIAEoBBIwCghwcm9ibGVtcxgKIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLk5vZGVQcm9ibGVtEjcKC3N0b3JlZF9kYXRhGAsgASgLMiIubWlsbHJhY2UudjFhbHBoYTEuU3RvcmVkRGF0YUNoZWNrIiwKC05vZGVQcm9ibGVtEgwKBGNvZGUYASABKAkSDwoHbWVzc2FnZRgCIAEoCSJoCg9TdG9yZWREYXRhQ2hlY2sSFQoNYnl0ZXNfY2hlY2tlZBgBIAEoBBITCgtieXRlc190b3RhbBgCIAEoBBIYChBsYXN0X3JvdW5kX2VuZGVkGAMgASgDEg8KB2RhbWFnZWQYBCABKAQi1AMKDVJlcGxpY2FTdGF0dXMSDQoFZ3JvdXAYASABKAQSDQoFdG9waWMYAiABKAkSEQoJcGFydGl0aW9uGAMgASgNEgwKBHJvbGUYBCABKAkSEwoLbGVhZGVyX25vZGUYBSABKA0SDAoEdGVybRgGIAEoBBIOCgZjb21taXQYByABKAQSDwoHYXBwbGllZBgIIAEoBBISCgpsYXN0X2luZGV4GAkgASgEEhYKDmhpZ2hfd2F0ZXJtYXJrGAogASgEEjQKCWZvbGxvd2VycxgLIAMoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkZvbGxvd2VyU3RhdHVzEjYKCXJlY2VpdmluZxgMIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLlNuYXBzaG90VHJhbnNmZXISDwoHcmVwbGljYRgNIAEoDRIsCgZkYW1hZ2UYDiABKAsyHC5taWxscmFjZS52MWFscGhhMS5Mb2dEYW1hZ2USLQoFc3RhdGUYDyABKAsyHi5taWxscmFjZS52MWFscGhhMS5TdGF0ZVJlcGFpchIgChNtZW1iZXJzX2ZpbmFsX3VwX3RvGBAgASgNSACIAQFCFgoUX21lbWJlcnNfZmluYWxfdXBfdG8iVAoLU3RhdGVSZXBhaXISDwoHbWlzc2luZxgBIAEoCBINCgVsZWFzdBgCIAEoBBIQCghyZXN0b3JlZBgDIAEoBBITCgtsYXN0X3NvdXJjZRgEIAEoDSJ+CglMb2dEYW1hZ2USKQoFaG9sZXMYASADKAsyGi5taWxscmFjZS52MWFscGhhMS5Mb2dIb2xlEhcKD2VudHJpZXNfbWlzc2luZxgCIAEoBBIYChBlbnRyaWVzX3JlcGFpcmVkGAMgASgEEhMKC2xhc3Rfc291cmNlGAQgASgNIiYKB0xvZ0hvbGUSDQoFZmlyc3QYASABKAQSDAoEbGFzdBgCIAEoBCK7AQoORm9sbG93ZXJTdGF0dXMSDAoEbm9kZRgBIAEoDRINCgVtYXRjaBgCIAEoBBINCgVzdGF0ZRgDIAEoCRILCgNsYWcYBCABKAQSFwoPcmVjZW50bHlfYWN0aXZlGAUgASgIEjUKCHNuYXBzaG90GAYgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuU25hcHNob3RUcmFuc2ZlchIPCgdyZXBsaWNhGAcgASgNEg8KB2xlYXJuZXIYCCABKAgiRQoQU25hcHNob3RUcmFuc2ZlchINCgVpbmRleBgBIAEoBBINCgVieXRlcxgCIAEoBBITCgtieXRlc190b3RhbBgDIAEoBCKLAQoKRGlza1N0YXR1cxISCgpmcmVlX2J5dGVzGAEgASgEEhIKCnVzZWRfYnl0ZXMYAiABKAQSDgoGZnN5bmNzGAMgASgEEhUKDWZzeW5jX21zX21lYW4YBCABKAESFwoPYWNjZXB0c19hcHBlbmRzGAUgASgIEhUKDXJlc2VydmVfYnl0ZXMYBiABKAQiLQoMUmVmdXNlZEdyb3VwEg0KBWdyb3VwGAEgASgEEg4KBnJlYXNvbhgCIAEoCSJOChlUcmFuc2ZlckxlYWRlcnNoaXBSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhEKCXBhcnRpdGlvbhgCIAEoDRIPCgd0b19ub2RlGAMgASgNIhwKGlRyYW5zZmVyTGVhZGVyc2hpcFJlc3BvbnNlMtAKCg5DbHVzdGVyU2VydmljZRJuCg9EZXNjcmliZUNsdXN0ZXISKS5taWxscmFjZS52MWFscGhhMS5EZXNjcmliZUNsdXN0ZXJSZXF1ZXN0GioubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVDbHVzdGVyUmVzcG9uc2UiBODgGGUSXwoKTm9kZVN0YXR1cxIkLm1pbGxyYWNlLnYxYWxwaGExLk5vZGVTdGF0dXNSZXF1ZXN0GiUubWlsbHJhY2UudjFhbHBoYTEuTm9kZVN0YXR1c1Jlc3BvbnNlIgTg4BgFEncKElRyYW5zZmVyTGVhZGVyc2hpcBIsLm1pbGxyYWNlLnYxYWxwaGExLlRyYW5zZmVyTGVhZGVyc2hpcFJlcXVlc3QaLS5taWxscmFjZS52MWFscGhhMS5UcmFuc2ZlckxlYWRlcnNoaXBSZXNwb25zZSIE4OAYBhJcCglBZG1pdE5vZGUSIy5taWxscmFjZS52MWFscGhhMS5BZG1pdE5vZGVSZXF1ZXN0GiQubWlsbHJhY2UudjFhbHBoYTEuQWRtaXROb2RlUmVzcG9uc2UiBODgGAYSYgoLSm9pbkNsdXN0ZXISJS5taWxscmFjZS52MWFscGhhMS5Kb2luQ2x1c3RlclJlcXVlc3QaJi5taWxscmFjZS52MWFscGhhMS5Kb2luQ2x1c3RlclJlc3BvbnNlIgTg4BhnEl8KClJlbW92ZU5vZGUSJC5taWxscmFjZS52MWFscGhhMS5SZW1vdmVOb2RlUmVxdWVzdBolLm1pbGxyYWNlLnYxYWxwaGExLlJlbW92ZU5vZGVSZXNwb25zZSIE4OAYBhJcCglEcmFpbk5vZGUSIy5taWxscmFjZS52MWFscGhhMS5EcmFpbk5vZGVSZXF1ZXN0GiQubWlsbHJhY2UudjFhbHBoYTEuRHJhaW5Ob2RlUmVzcG9uc2UiBODgGAYSXwoKVXBkYXRlTm9kZRIkLm1pbGxyYWNlLnYxYWxwaGExLlVwZGF0ZU5vZGVSZXF1ZXN0GiUubWlsbHJhY2UudjFhbHBoYTEuVXBkYXRlTm9kZVJlc3BvbnNlIgTg4BgGEmsKDkJhbGFuY2VDbHVzdGVyEigubWlsbHJhY2UudjFhbHBoYTEuQmFsYW5jZUNsdXN0ZXJSZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuQmFsYW5jZUNsdXN0ZXJSZXNwb25zZSIE4OAYBhJrCg5VcGdyYWRlQ2x1c3RlchIoLm1pbGxyYWNlLnYxYWxwaGExLlVwZ3JhZGVDbHVzdGVyUmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLlVwZ3JhZGVDbHVzdGVyUmVzcG9uc2UiBODgGAYSbgoPRGVzY3JpYmVNZW1iZXJzEikubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVNZW1iZXJzUmVxdWVzdBoqLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlTWVtYmVyc1Jlc3BvbnNlIgTg4BgFEmIKC0dpdmVVcFJhbmdlEiUubWlsbHJhY2UudjFhbHBoYTEuR2l2ZVVwUmFuZ2VSZXF1ZXN0GiYubWlsbHJhY2UudjFhbHBoYTEuR2l2ZVVwUmFuZ2VSZXNwb25zZSIE4OAYBhJkCgtCYWNrVXBHcm91cBIlLm1pbGxyYWNlLnYxYWxwaGExLkJhY2tVcEdyb3VwUmVxdWVzdBomLm1pbGxyYWNlLnYxYWxwaGExLkJhY2tVcEdyb3VwUmVzcG9uc2UiBODgGAYwAWIGcHJvdG8z", [file_millrace_v1alpha1_access]);
+  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9jbHVzdGVyLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSIoChVVcGdyYWRlQ2x1c3RlclJlcXVlc3QSDwoHZHJ5X3J1bhgBIAEoCCJzChZVcGdyYWRlQ2x1c3RlclJlc3BvbnNlEhUKDWZlYXR1cmVfbGV2ZWwYASABKA0SDgoGdGFyZ2V0GAIgASgNEjIKBW5vZGVzGAMgAygLMiMubWlsbHJhY2UudjFhbHBoYTEuTm9kZUZlYXR1cmVMZXZlbCI+ChBOb2RlRmVhdHVyZUxldmVsEgwKBG5vZGUYASABKA0SDQoFa25vd24YAiABKA0SDQoFaG9sZHMYAyABKAgiYQoSR2l2ZVVwUmFuZ2VSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhEKCXBhcnRpdGlvbhgCIAEoDRIPCgd3aXRob3V0GAMgAygNEhgKEGFjY2VwdF9kYXRhX2xvc3MYBCABKAgiggEKE0dpdmVVcFJhbmdlUmVzcG9uc2USFAoMZmlyc3Rfb2Zmc2V0GAEgASgEEhMKC25leHRfb2Zmc2V0GAIgASgEEisKB2VudHJpZXMYAyABKAsyGi5taWxscmFjZS52MWFscGhhMS5Mb2dIb2xlEhMKC2hhbHRfcmVhc29uGAQgASgJIjEKEEFkbWl0Tm9kZVJlcXVlc3QSDAoEbm9kZRgBIAEoDRIPCgdyZXBsYWNlGAIgASgIIhMKEUFkbWl0Tm9kZVJlc3BvbnNlInAKEkpvaW5DbHVzdGVyUmVxdWVzdBIMCgRub2RlGAEgASgNEg4KBmZvbGRlchgCIAEoCRISCgpjbGllbnRfdXJsGAMgASgJEhQKDHBlZXJfYWRkcmVzcxgEIAEoCRISCgpjbHVzdGVyX2lkGAUgASgJIl8KE0pvaW5DbHVzdGVyUmVzcG9uc2USGQoRY2F0YWxvZ3VlX3JlcGxpY2EYASABKA0SLQoFbm9kZXMYAiADKAsyHi5taWxscmFjZS52MWFscGhhMS5DbHVzdGVyTm9kZSIhChFSZW1vdmVOb2RlUmVxdWVzdBIMCgRub2RlGAEgASgNIhQKElJlbW92ZU5vZGVSZXNwb25zZSIuChBEcmFpbk5vZGVSZXF1ZXN0EgwKBG5vZGUYASABKA0SDAoEdW5kbxgCIAEoCCITChFEcmFpbk5vZGVSZXNwb25zZSJwChNBbm5vdW5jZVN0b3BSZXF1ZXN0EgwKBG5vZGUYASABKA0SKwoFc3RhZ2UYAiABKA4yHC5taWxscmFjZS52MWFscGhhMS5TdG9wU3RhZ2USDgoGcmVhc29uGAMgASgJEg4KBnJlbmV3cxgEIAEoCCIWChRBbm5vdW5jZVN0b3BSZXNwb25zZSKRAQoRVXBkYXRlTm9kZVJlcXVlc3QSDAoEbm9kZRgBIAEoDRIXCgpjbGllbnRfdXJsGAIgASgJSACIAQESGQoMcGVlcl9hZGRyZXNzGAMgASgJSAGIAQESEQoEcmFjaxgEIAEoCUgCiAEBQg0KC19jbGllbnRfdXJsQg8KDV9wZWVyX2FkZHJlc3NCBwoFX3JhY2siFAoSVXBkYXRlTm9kZVJlc3BvbnNlIigKFUJhbGFuY2VDbHVzdGVyUmVxdWVzdBIPCgdkcnlfcnVuGAEgASgIIkcKFkJhbGFuY2VDbHVzdGVyUmVzcG9uc2USLQoFbW92ZXMYASADKAsyHi5taWxscmFjZS52MWFscGhhMS5SZXBsaWNhTW92ZSJTCgtSZXBsaWNhTW92ZRINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SEQoJZnJvbV9ub2RlGAMgASgNEg8KB3RvX25vZGUYBCABKA0iGAoWRGVzY3JpYmVNZW1iZXJzUmVxdWVzdCJ3ChdEZXNjcmliZU1lbWJlcnNSZXNwb25zZRIsCgVub2RlcxgBIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk1lbWJlck5vZGUSLgoGZ3JvdXBzGAIgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuTWVtYmVyR3JvdXAiWgoKTWVtYmVyTm9kZRIMCgRub2RlGAEgASgNEg4KBmFkbWl0cxgCIAEoCBIPCgdyZW1vdmVkGAMgASgIEg8KB2RyYWluZWQYBCABKAgSDAoEcmFjaxgFIAEoCSJyCgtNZW1iZXJHcm91cBINCgVncm91cBgBIAEoBBINCgV0b3BpYxgCIAEoCRIRCglwYXJ0aXRpb24YAyABKA0SMgoIcmVwbGljYXMYBCADKAsyIC5taWxscmFjZS52MWFscGhhMS5NZW1iZXJSZXBsaWNhIi4KDU1lbWJlclJlcGxpY2ESDwoHcmVwbGljYRgBIAEoDRIMCgRub2RlGAIgASgNIiMKEkJhY2tVcEdyb3VwUmVxdWVzdBINCgVncm91cBgBIAEoBCJvChNCYWNrVXBHcm91cFJlc3BvbnNlEi0KBGhlYWQYASABKAsyHS5taWxscmFjZS52MWFscGhhMS5CYWNrdXBIZWFkSAASDwoFc3RhdGUYAiABKAxIABIQCgZmcmFtZXMYAyABKAxIAEIGCgRwYXJ0IvUBCgpCYWNrdXBIZWFkEhIKCmNsdXN0ZXJfaWQYASABKAkSDwoHdmVyc2lvbhgCIAEoCRINCgVncm91cBgDIAEoBBIvCgRiYXNlGAQgASgLMiEubWlsbHJhY2UudjFhbHBoYTEuQmFja3VwUG9zaXRpb24SGgoSYmFzZV9jb25maWd1cmF0aW9uGAUgASgMEiAKGGJhc2VfY29uZmlndXJhdGlvbl9pbmRleBgGIAEoBBIwCgVwb2ludBgHIAEoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkJhY2t1cFBvc2l0aW9uEhIKCnN0YXRlX2hhc2gYCCABKAciZAoOQmFja3VwUG9zaXRpb24SDQoFaW5kZXgYASABKAQSDAoEdGVybRgCIAEoBBINCgVjaGFpbhgDIAEoBxIRCgl0aW1lc3RhbXAYBCABKAMSEwoLbmV4dF9vZmZzZXQYBSABKAQiGAoWRGVzY3JpYmVDbHVzdGVyUmVxdWVzdCLLAQoXRGVzY3JpYmVDbHVzdGVyUmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRIMCgRub2RlGAIgASgNEi0KBW5vZGVzGAMgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuQ2x1c3Rlck5vZGUSFAoMcHJvdG9jb2xfbWluGAQgASgNEhQKDHByb3RvY29sX21heBgFIAEoDRIPCgd2ZXJzaW9uGAYgASgJEgsKA25vdxgHIAEoAxIVCg1mZWF0dXJlX2xldmVsGAggASgNInQKC0NsdXN0ZXJOb2RlEgwKBG5vZGUYASABKA0SEgoKY2xpZW50X3VybBgCIAEoCRIUCgxwZWVyX2FkZHJlc3MYAyABKAkSEQoJcmVhY2hhYmxlGAQgASgIEhoKEnVucmVhY2hhYmxlX3JlYXNvbhgFIAEoCSIhChFOb2RlU3RhdHVzUmVxdWVzdBIMCgRub2RlGAEgASgNItEDChJOb2RlU3RhdHVzUmVzcG9uc2USDAoEbm9kZRgBIAEoDRISCgpjbHVzdGVyX2lkGAIgASgJEg8KB3ZlcnNpb24YAyABKAkSEgoKc3RhcnRlZF9hdBgEIAEoAxIyCghyZXBsaWNhcxgFIAMoCzIgLm1pbGxyYWNlLnYxYWxwaGExLlJlcGxpY2FTdGF0dXMSKwoEZGlzaxgGIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLkRpc2tTdGF0dXMSMAoHcmVmdXNlZBgHIAMoCzIfLm1pbGxyYWNlLnYxYWxwaGExLlJlZnVzZWRHcm91cBIYChByZWNvcmRzX2FwcGVuZGVkGAggASgEEhYKDnJlc2lkZW50X2J5dGVzGAkgASgEEjAKCHByb2JsZW1zGAogAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuTm9kZVByb2JsZW0SNwoLc3RvcmVkX2RhdGEYCyABKAsyIi5taWxscmFjZS52MWFscGhhMS5TdG9yZWREYXRhQ2hlY2sSNQoKc3RvcF9zdGFnZRgMIAEoDjIcLm1pbGxyYWNlLnYxYWxwaGExLlN0b3BTdGFnZUgAiAEBQg0KC19zdG9wX3N0YWdlIiwKC05vZGVQcm9ibGVtEgwKBGNvZGUYASABKAkSDwoHbWVzc2FnZRgCIAEoCSJoCg9TdG9yZWREYXRhQ2hlY2sSFQoNYnl0ZXNfY2hlY2tlZBgBIAEoBBITCgtieXRlc190b3RhbBgCIAEoBBIYChBsYXN0X3JvdW5kX2VuZGVkGAMgASgDEg8KB2RhbWFnZWQYBCABKAQi1AMKDVJlcGxpY2FTdGF0dXMSDQoFZ3JvdXAYASABKAQSDQoFdG9waWMYAiABKAkSEQoJcGFydGl0aW9uGAMgASgNEgwKBHJvbGUYBCABKAkSEwoLbGVhZGVyX25vZGUYBSABKA0SDAoEdGVybRgGIAEoBBIOCgZjb21taXQYByABKAQSDwoHYXBwbGllZBgIIAEoBBISCgpsYXN0X2luZGV4GAkgASgEEhYKDmhpZ2hfd2F0ZXJtYXJrGAogASgEEjQKCWZvbGxvd2VycxgLIAMoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkZvbGxvd2VyU3RhdHVzEjYKCXJlY2VpdmluZxgMIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLlNuYXBzaG90VHJhbnNmZXISDwoHcmVwbGljYRgNIAEoDRIsCgZkYW1hZ2UYDiABKAsyHC5taWxscmFjZS52MWFscGhhMS5Mb2dEYW1hZ2USLQoFc3RhdGUYDyABKAsyHi5taWxscmFjZS52MWFscGhhMS5TdGF0ZVJlcGFpchIgChNtZW1iZXJzX2ZpbmFsX3VwX3RvGBAgASgNSACIAQFCFgoUX21lbWJlcnNfZmluYWxfdXBfdG8iVAoLU3RhdGVSZXBhaXISDwoHbWlzc2luZxgBIAEoCBINCgVsZWFzdBgCIAEoBBIQCghyZXN0b3JlZBgDIAEoBBITCgtsYXN0X3NvdXJjZRgEIAEoDSJ+CglMb2dEYW1hZ2USKQoFaG9sZXMYASADKAsyGi5taWxscmFjZS52MWFscGhhMS5Mb2dIb2xlEhcKD2VudHJpZXNfbWlzc2luZxgCIAEoBBIYChBlbnRyaWVzX3JlcGFpcmVkGAMgASgEEhMKC2xhc3Rfc291cmNlGAQgASgNIiYKB0xvZ0hvbGUSDQoFZmlyc3QYASABKAQSDAoEbGFzdBgCIAEoBCK7AQoORm9sbG93ZXJTdGF0dXMSDAoEbm9kZRgBIAEoDRINCgVtYXRjaBgCIAEoBBINCgVzdGF0ZRgDIAEoCRILCgNsYWcYBCABKAQSFwoPcmVjZW50bHlfYWN0aXZlGAUgASgIEjUKCHNuYXBzaG90GAYgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuU25hcHNob3RUcmFuc2ZlchIPCgdyZXBsaWNhGAcgASgNEg8KB2xlYXJuZXIYCCABKAgiRQoQU25hcHNob3RUcmFuc2ZlchINCgVpbmRleBgBIAEoBBINCgVieXRlcxgCIAEoBBITCgtieXRlc190b3RhbBgDIAEoBCKLAQoKRGlza1N0YXR1cxISCgpmcmVlX2J5dGVzGAEgASgEEhIKCnVzZWRfYnl0ZXMYAiABKAQSDgoGZnN5bmNzGAMgASgEEhUKDWZzeW5jX21zX21lYW4YBCABKAESFwoPYWNjZXB0c19hcHBlbmRzGAUgASgIEhUKDXJlc2VydmVfYnl0ZXMYBiABKAQiLQoMUmVmdXNlZEdyb3VwEg0KBWdyb3VwGAEgASgEEg4KBnJlYXNvbhgCIAEoCSJOChlUcmFuc2ZlckxlYWRlcnNoaXBSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhEKCXBhcnRpdGlvbhgCIAEoDRIPCgd0b19ub2RlGAMgASgNIhwKGlRyYW5zZmVyTGVhZGVyc2hpcFJlc3BvbnNlKlcKCVN0b3BTdGFnZRIaChZTVE9QX1NUQUdFX1VOU1BFQ0lGSUVEEAASFgoSU1RPUF9TVEFHRV9XQUlUSU5HEAESFgoSU1RPUF9TVEFHRV9MRUFWSU5HEAIytwsKDkNsdXN0ZXJTZXJ2aWNlEm4KD0Rlc2NyaWJlQ2x1c3RlchIpLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlQ2x1c3RlclJlcXVlc3QaKi5taWxscmFjZS52MWFscGhhMS5EZXNjcmliZUNsdXN0ZXJSZXNwb25zZSIE4OAYZRJfCgpOb2RlU3RhdHVzEiQubWlsbHJhY2UudjFhbHBoYTEuTm9kZVN0YXR1c1JlcXVlc3QaJS5taWxscmFjZS52MWFscGhhMS5Ob2RlU3RhdHVzUmVzcG9uc2UiBODgGAUSdwoSVHJhbnNmZXJMZWFkZXJzaGlwEiwubWlsbHJhY2UudjFhbHBoYTEuVHJhbnNmZXJMZWFkZXJzaGlwUmVxdWVzdBotLm1pbGxyYWNlLnYxYWxwaGExLlRyYW5zZmVyTGVhZGVyc2hpcFJlc3BvbnNlIgTg4BgGElwKCUFkbWl0Tm9kZRIjLm1pbGxyYWNlLnYxYWxwaGExLkFkbWl0Tm9kZVJlcXVlc3QaJC5taWxscmFjZS52MWFscGhhMS5BZG1pdE5vZGVSZXNwb25zZSIE4OAYBhJiCgtKb2luQ2x1c3RlchIlLm1pbGxyYWNlLnYxYWxwaGExLkpvaW5DbHVzdGVyUmVxdWVzdBomLm1pbGxyYWNlLnYxYWxwaGExLkpvaW5DbHVzdGVyUmVzcG9uc2UiBODgGGcSXwoKUmVtb3ZlTm9kZRIkLm1pbGxyYWNlLnYxYWxwaGExLlJlbW92ZU5vZGVSZXF1ZXN0GiUubWlsbHJhY2UudjFhbHBoYTEuUmVtb3ZlTm9kZVJlc3BvbnNlIgTg4BgGElwKCURyYWluTm9kZRIjLm1pbGxyYWNlLnYxYWxwaGExLkRyYWluTm9kZVJlcXVlc3QaJC5taWxscmFjZS52MWFscGhhMS5EcmFpbk5vZGVSZXNwb25zZSIE4OAYBhJlCgxBbm5vdW5jZVN0b3ASJi5taWxscmFjZS52MWFscGhhMS5Bbm5vdW5jZVN0b3BSZXF1ZXN0GicubWlsbHJhY2UudjFhbHBoYTEuQW5ub3VuY2VTdG9wUmVzcG9uc2UiBODgGAYSXwoKVXBkYXRlTm9kZRIkLm1pbGxyYWNlLnYxYWxwaGExLlVwZGF0ZU5vZGVSZXF1ZXN0GiUubWlsbHJhY2UudjFhbHBoYTEuVXBkYXRlTm9kZVJlc3BvbnNlIgTg4BgGEmsKDkJhbGFuY2VDbHVzdGVyEigubWlsbHJhY2UudjFhbHBoYTEuQmFsYW5jZUNsdXN0ZXJSZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuQmFsYW5jZUNsdXN0ZXJSZXNwb25zZSIE4OAYBhJrCg5VcGdyYWRlQ2x1c3RlchIoLm1pbGxyYWNlLnYxYWxwaGExLlVwZ3JhZGVDbHVzdGVyUmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLlVwZ3JhZGVDbHVzdGVyUmVzcG9uc2UiBODgGAYSbgoPRGVzY3JpYmVNZW1iZXJzEikubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVNZW1iZXJzUmVxdWVzdBoqLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlTWVtYmVyc1Jlc3BvbnNlIgTg4BgFEmIKC0dpdmVVcFJhbmdlEiUubWlsbHJhY2UudjFhbHBoYTEuR2l2ZVVwUmFuZ2VSZXF1ZXN0GiYubWlsbHJhY2UudjFhbHBoYTEuR2l2ZVVwUmFuZ2VSZXNwb25zZSIE4OAYBhJkCgtCYWNrVXBHcm91cBIlLm1pbGxyYWNlLnYxYWxwaGExLkJhY2tVcEdyb3VwUmVxdWVzdBomLm1pbGxyYWNlLnYxYWxwaGExLkJhY2tVcEdyb3VwUmVzcG9uc2UiBODgGAYwAWIGcHJvdG8z", [file_millrace_v1alpha1_access]);
 
 /**
  * @generated from message millrace.v1alpha1.UpgradeClusterRequest
@@ -334,6 +334,57 @@ export const DrainNodeResponseSchema: GenMessage<DrainNodeResponse> = /*@__PURE_
   messageDesc(file_millrace_v1alpha1_cluster, 12);
 
 /**
+ * @generated from message millrace.v1alpha1.AnnounceStopRequest
+ */
+export type AnnounceStopRequest = Message<"millrace.v1alpha1.AnnounceStopRequest"> & {
+  /**
+   * @generated from field: uint32 node = 1;
+   */
+  node: number;
+
+  /**
+   * STOP_STAGE_UNSPECIFIED takes the announcement back.
+   *
+   * @generated from field: millrace.v1alpha1.StopStage stage = 2;
+   */
+  stage: StopStage;
+
+  /**
+   * What it waits for, for the log of the node.
+   *
+   * @generated from field: string reason = 3;
+   */
+  reason: string;
+
+  /**
+   * The caller has announced this stop before, so the call is no new event for the console.
+   *
+   * @generated from field: bool renews = 4;
+   */
+  renews: boolean;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.AnnounceStopRequest.
+ * Use `create(AnnounceStopRequestSchema)` to create a new message.
+ */
+export const AnnounceStopRequestSchema: GenMessage<AnnounceStopRequest> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_cluster, 13);
+
+/**
+ * @generated from message millrace.v1alpha1.AnnounceStopResponse
+ */
+export type AnnounceStopResponse = Message<"millrace.v1alpha1.AnnounceStopResponse"> & {
+};
+
+/**
+ * Describes the message millrace.v1alpha1.AnnounceStopResponse.
+ * Use `create(AnnounceStopResponseSchema)` to create a new message.
+ */
+export const AnnounceStopResponseSchema: GenMessage<AnnounceStopResponse> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_cluster, 14);
+
+/**
  * Changes what is present.
  *
  * @generated from message millrace.v1alpha1.UpdateNodeRequest
@@ -367,7 +418,7 @@ export type UpdateNodeRequest = Message<"millrace.v1alpha1.UpdateNodeRequest"> &
  * Use `create(UpdateNodeRequestSchema)` to create a new message.
  */
 export const UpdateNodeRequestSchema: GenMessage<UpdateNodeRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 13);
+  messageDesc(file_millrace_v1alpha1_cluster, 15);
 
 /**
  * @generated from message millrace.v1alpha1.UpdateNodeResponse
@@ -380,7 +431,7 @@ export type UpdateNodeResponse = Message<"millrace.v1alpha1.UpdateNodeResponse">
  * Use `create(UpdateNodeResponseSchema)` to create a new message.
  */
 export const UpdateNodeResponseSchema: GenMessage<UpdateNodeResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 14);
+  messageDesc(file_millrace_v1alpha1_cluster, 16);
 
 /**
  * @generated from message millrace.v1alpha1.BalanceClusterRequest
@@ -397,7 +448,7 @@ export type BalanceClusterRequest = Message<"millrace.v1alpha1.BalanceClusterReq
  * Use `create(BalanceClusterRequestSchema)` to create a new message.
  */
 export const BalanceClusterRequestSchema: GenMessage<BalanceClusterRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 15);
+  messageDesc(file_millrace_v1alpha1_cluster, 17);
 
 /**
  * @generated from message millrace.v1alpha1.BalanceClusterResponse
@@ -414,7 +465,7 @@ export type BalanceClusterResponse = Message<"millrace.v1alpha1.BalanceClusterRe
  * Use `create(BalanceClusterResponseSchema)` to create a new message.
  */
 export const BalanceClusterResponseSchema: GenMessage<BalanceClusterResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 16);
+  messageDesc(file_millrace_v1alpha1_cluster, 18);
 
 /**
  * @generated from message millrace.v1alpha1.ReplicaMove
@@ -446,7 +497,7 @@ export type ReplicaMove = Message<"millrace.v1alpha1.ReplicaMove"> & {
  * Use `create(ReplicaMoveSchema)` to create a new message.
  */
 export const ReplicaMoveSchema: GenMessage<ReplicaMove> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 17);
+  messageDesc(file_millrace_v1alpha1_cluster, 19);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeMembersRequest
@@ -459,7 +510,7 @@ export type DescribeMembersRequest = Message<"millrace.v1alpha1.DescribeMembersR
  * Use `create(DescribeMembersRequestSchema)` to create a new message.
  */
 export const DescribeMembersRequestSchema: GenMessage<DescribeMembersRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 18);
+  messageDesc(file_millrace_v1alpha1_cluster, 20);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeMembersResponse
@@ -483,7 +534,7 @@ export type DescribeMembersResponse = Message<"millrace.v1alpha1.DescribeMembers
  * Use `create(DescribeMembersResponseSchema)` to create a new message.
  */
 export const DescribeMembersResponseSchema: GenMessage<DescribeMembersResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 19);
+  messageDesc(file_millrace_v1alpha1_cluster, 21);
 
 /**
  * @generated from message millrace.v1alpha1.MemberNode
@@ -522,7 +573,7 @@ export type MemberNode = Message<"millrace.v1alpha1.MemberNode"> & {
  * Use `create(MemberNodeSchema)` to create a new message.
  */
 export const MemberNodeSchema: GenMessage<MemberNode> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 20);
+  messageDesc(file_millrace_v1alpha1_cluster, 22);
 
 /**
  * @generated from message millrace.v1alpha1.MemberGroup
@@ -556,7 +607,7 @@ export type MemberGroup = Message<"millrace.v1alpha1.MemberGroup"> & {
  * Use `create(MemberGroupSchema)` to create a new message.
  */
 export const MemberGroupSchema: GenMessage<MemberGroup> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 21);
+  messageDesc(file_millrace_v1alpha1_cluster, 23);
 
 /**
  * @generated from message millrace.v1alpha1.MemberReplica
@@ -578,7 +629,7 @@ export type MemberReplica = Message<"millrace.v1alpha1.MemberReplica"> & {
  * Use `create(MemberReplicaSchema)` to create a new message.
  */
 export const MemberReplicaSchema: GenMessage<MemberReplica> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 22);
+  messageDesc(file_millrace_v1alpha1_cluster, 24);
 
 /**
  * @generated from message millrace.v1alpha1.BackUpGroupRequest
@@ -597,7 +648,7 @@ export type BackUpGroupRequest = Message<"millrace.v1alpha1.BackUpGroupRequest">
  * Use `create(BackUpGroupRequestSchema)` to create a new message.
  */
 export const BackUpGroupRequestSchema: GenMessage<BackUpGroupRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 23);
+  messageDesc(file_millrace_v1alpha1_cluster, 25);
 
 /**
  * @generated from message millrace.v1alpha1.BackUpGroupResponse
@@ -636,7 +687,7 @@ export type BackUpGroupResponse = Message<"millrace.v1alpha1.BackUpGroupResponse
  * Use `create(BackUpGroupResponseSchema)` to create a new message.
  */
 export const BackUpGroupResponseSchema: GenMessage<BackUpGroupResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 24);
+  messageDesc(file_millrace_v1alpha1_cluster, 26);
 
 /**
  * @generated from message millrace.v1alpha1.BackupHead
@@ -692,7 +743,7 @@ export type BackupHead = Message<"millrace.v1alpha1.BackupHead"> & {
  * Use `create(BackupHeadSchema)` to create a new message.
  */
 export const BackupHeadSchema: GenMessage<BackupHead> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 25);
+  messageDesc(file_millrace_v1alpha1_cluster, 27);
 
 /**
  * Where a log stands after an entry.
@@ -731,7 +782,7 @@ export type BackupPosition = Message<"millrace.v1alpha1.BackupPosition"> & {
  * Use `create(BackupPositionSchema)` to create a new message.
  */
 export const BackupPositionSchema: GenMessage<BackupPosition> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 26);
+  messageDesc(file_millrace_v1alpha1_cluster, 28);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeClusterRequest
@@ -744,7 +795,7 @@ export type DescribeClusterRequest = Message<"millrace.v1alpha1.DescribeClusterR
  * Use `create(DescribeClusterRequestSchema)` to create a new message.
  */
 export const DescribeClusterRequestSchema: GenMessage<DescribeClusterRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 27);
+  messageDesc(file_millrace_v1alpha1_cluster, 29);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeClusterResponse
@@ -802,7 +853,7 @@ export type DescribeClusterResponse = Message<"millrace.v1alpha1.DescribeCluster
  * Use `create(DescribeClusterResponseSchema)` to create a new message.
  */
 export const DescribeClusterResponseSchema: GenMessage<DescribeClusterResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 28);
+  messageDesc(file_millrace_v1alpha1_cluster, 30);
 
 /**
  * @generated from message millrace.v1alpha1.ClusterNode
@@ -843,12 +894,19 @@ export type ClusterNode = Message<"millrace.v1alpha1.ClusterNode"> & {
  * Use `create(ClusterNodeSchema)` to create a new message.
  */
 export const ClusterNodeSchema: GenMessage<ClusterNode> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 29);
+  messageDesc(file_millrace_v1alpha1_cluster, 31);
 
 /**
  * @generated from message millrace.v1alpha1.NodeStatusRequest
  */
 export type NodeStatusRequest = Message<"millrace.v1alpha1.NodeStatusRequest"> & {
+  /**
+   * The node whose status is wanted, for callers that cannot reach it themselves; 0: the one that is called. Older nodes
+   * refuse the field in JSON, and ignore it otherwise.
+   *
+   * @generated from field: uint32 node = 1;
+   */
+  node: number;
 };
 
 /**
@@ -856,7 +914,7 @@ export type NodeStatusRequest = Message<"millrace.v1alpha1.NodeStatusRequest"> &
  * Use `create(NodeStatusRequestSchema)` to create a new message.
  */
 export const NodeStatusRequestSchema: GenMessage<NodeStatusRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 30);
+  messageDesc(file_millrace_v1alpha1_cluster, 32);
 
 /**
  * @generated from message millrace.v1alpha1.NodeStatusResponse
@@ -920,6 +978,13 @@ export type NodeStatusResponse = Message<"millrace.v1alpha1.NodeStatusResponse">
    * @generated from field: millrace.v1alpha1.StoredDataCheck stored_data = 11;
    */
   storedData?: StoredDataCheck | undefined;
+
+  /**
+   * See AnnounceStop. Absent: the node is older than that method.
+   *
+   * @generated from field: optional millrace.v1alpha1.StopStage stop_stage = 12;
+   */
+  stopStage?: StopStage | undefined;
 };
 
 /**
@@ -927,7 +992,7 @@ export type NodeStatusResponse = Message<"millrace.v1alpha1.NodeStatusResponse">
  * Use `create(NodeStatusResponseSchema)` to create a new message.
  */
 export const NodeStatusResponseSchema: GenMessage<NodeStatusResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 31);
+  messageDesc(file_millrace_v1alpha1_cluster, 33);
 
 /**
  * @generated from message millrace.v1alpha1.NodeProblem
@@ -953,7 +1018,7 @@ export type NodeProblem = Message<"millrace.v1alpha1.NodeProblem"> & {
  * Use `create(NodeProblemSchema)` to create a new message.
  */
 export const NodeProblemSchema: GenMessage<NodeProblem> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 32);
+  messageDesc(file_millrace_v1alpha1_cluster, 34);
 
 /**
  * Reads of stored segments in the background, which find damage before somebody needs the records.
@@ -993,7 +1058,7 @@ export type StoredDataCheck = Message<"millrace.v1alpha1.StoredDataCheck"> & {
  * Use `create(StoredDataCheckSchema)` to create a new message.
  */
 export const StoredDataCheckSchema: GenMessage<StoredDataCheck> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 33);
+  messageDesc(file_millrace_v1alpha1_cluster, 35);
 
 /**
  * @generated from message millrace.v1alpha1.ReplicaStatus
@@ -1102,7 +1167,7 @@ export type ReplicaStatus = Message<"millrace.v1alpha1.ReplicaStatus"> & {
  * Use `create(ReplicaStatusSchema)` to create a new message.
  */
 export const ReplicaStatusSchema: GenMessage<ReplicaStatus> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 34);
+  messageDesc(file_millrace_v1alpha1_cluster, 36);
 
 /**
  * A replica's state that is lost, or that comes from another replica.
@@ -1142,7 +1207,7 @@ export type StateRepair = Message<"millrace.v1alpha1.StateRepair"> & {
  * Use `create(StateRepairSchema)` to create a new message.
  */
 export const StateRepairSchema: GenMessage<StateRepair> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 35);
+  messageDesc(file_millrace_v1alpha1_cluster, 37);
 
 /**
  * What of a log cannot be read from its disk, and how far that is repaired from other replicas.
@@ -1182,7 +1247,7 @@ export type LogDamage = Message<"millrace.v1alpha1.LogDamage"> & {
  * Use `create(LogDamageSchema)` to create a new message.
  */
 export const LogDamageSchema: GenMessage<LogDamage> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 36);
+  messageDesc(file_millrace_v1alpha1_cluster, 38);
 
 /**
  * Entries [first, last], by Raft index.
@@ -1206,7 +1271,7 @@ export type LogHole = Message<"millrace.v1alpha1.LogHole"> & {
  * Use `create(LogHoleSchema)` to create a new message.
  */
 export const LogHoleSchema: GenMessage<LogHole> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 37);
+  messageDesc(file_millrace_v1alpha1_cluster, 39);
 
 /**
  * @generated from message millrace.v1alpha1.FollowerStatus
@@ -1266,7 +1331,7 @@ export type FollowerStatus = Message<"millrace.v1alpha1.FollowerStatus"> & {
  * Use `create(FollowerStatusSchema)` to create a new message.
  */
 export const FollowerStatusSchema: GenMessage<FollowerStatus> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 38);
+  messageDesc(file_millrace_v1alpha1_cluster, 40);
 
 /**
  * @generated from message millrace.v1alpha1.SnapshotTransfer
@@ -1297,7 +1362,7 @@ export type SnapshotTransfer = Message<"millrace.v1alpha1.SnapshotTransfer"> & {
  * Use `create(SnapshotTransferSchema)` to create a new message.
  */
 export const SnapshotTransferSchema: GenMessage<SnapshotTransfer> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 39);
+  messageDesc(file_millrace_v1alpha1_cluster, 41);
 
 /**
  * @generated from message millrace.v1alpha1.DiskStatus
@@ -1341,7 +1406,7 @@ export type DiskStatus = Message<"millrace.v1alpha1.DiskStatus"> & {
  * Use `create(DiskStatusSchema)` to create a new message.
  */
 export const DiskStatusSchema: GenMessage<DiskStatus> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 40);
+  messageDesc(file_millrace_v1alpha1_cluster, 42);
 
 /**
  * @generated from message millrace.v1alpha1.RefusedGroup
@@ -1363,7 +1428,7 @@ export type RefusedGroup = Message<"millrace.v1alpha1.RefusedGroup"> & {
  * Use `create(RefusedGroupSchema)` to create a new message.
  */
 export const RefusedGroupSchema: GenMessage<RefusedGroup> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 41);
+  messageDesc(file_millrace_v1alpha1_cluster, 43);
 
 /**
  * @generated from message millrace.v1alpha1.TransferLeadershipRequest
@@ -1394,7 +1459,7 @@ export type TransferLeadershipRequest = Message<"millrace.v1alpha1.TransferLeade
  * Use `create(TransferLeadershipRequestSchema)` to create a new message.
  */
 export const TransferLeadershipRequestSchema: GenMessage<TransferLeadershipRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 42);
+  messageDesc(file_millrace_v1alpha1_cluster, 44);
 
 /**
  * @generated from message millrace.v1alpha1.TransferLeadershipResponse
@@ -1407,7 +1472,44 @@ export type TransferLeadershipResponse = Message<"millrace.v1alpha1.TransferLead
  * Use `create(TransferLeadershipResponseSchema)` to create a new message.
  */
 export const TransferLeadershipResponseSchema: GenMessage<TransferLeadershipResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_cluster, 43);
+  messageDesc(file_millrace_v1alpha1_cluster, 45);
+
+/**
+ * @generated from enum millrace.v1alpha1.StopStage
+ */
+export const StopStage = {
+  /**
+   * Nobody has said that the node is going to stop.
+   *
+   * @generated from enum value: STOP_STAGE_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED: 0,
+
+  /**
+   * It waits until the others can do without it.
+   *
+   * @generated from enum value: STOP_STAGE_WAITING = 1;
+   */
+  WAITING: 1,
+
+  /**
+   * It may stop at any moment: others must not count on it.
+   *
+   * @generated from enum value: STOP_STAGE_LEAVING = 2;
+   */
+  LEAVING: 2,
+} as const;
+
+/**
+ * @generated from enum millrace.v1alpha1.StopStage
+ */
+export type StopStage = (typeof StopStage)[keyof typeof StopStage] | UnknownEnum;
+
+/**
+ * Describes the enum millrace.v1alpha1.StopStage.
+ */
+export const StopStageSchema: GenEnum<StopStage> = /*@__PURE__*/
+  enumDesc(file_millrace_v1alpha1_cluster, 0);
 
 /**
  * The cluster as the node that answers sees it.
@@ -1484,6 +1586,17 @@ export const ClusterService: GenService<{
     methodKind: "unary";
     input: typeof DrainNodeRequestSchema;
     output: typeof DrainNodeResponseSchema;
+  },
+  /**
+   * Notes for a short time, in the memory of a node, that somebody is going to stop it. NodeStatus shows it, so that two
+   * nodes are not both told that they may stop.
+   *
+   * @generated from rpc millrace.v1alpha1.ClusterService.AnnounceStop
+   */
+  announceStop: {
+    methodKind: "unary";
+    input: typeof AnnounceStopRequestSchema;
+    output: typeof AnnounceStopResponseSchema;
   },
   /**
    * Gives a node another address, or says in which rack it is.

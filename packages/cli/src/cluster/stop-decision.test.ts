@@ -1,0 +1,77 @@
+import { create, type MessageInitShape } from '@bufbuild/protobuf'
+import { type FollowerStatusSchema, NodeStatusResponseSchema, StopStage } from '@millrace/proto'
+import { expect, test } from 'vitest'
+import type { NodeReport } from './cluster-summary.ts'
+import { decideStop } from './stop-decision.ts'
+
+interface TestNode {
+  /** What the leader, node 1, knows of its replica. */
+  readonly follower?: Omit<MessageInitShape<typeof FollowerStatusSchema>, '$typeName'>
+  /** The id of the replica that it has; 0: none. */
+  readonly replica?: number
+  readonly stopStage?: StopStage
+  readonly isDown?: boolean
+}
+
+/** Nodes from 1 with one partition, which node 1 leads. */
+function cluster(...nodes: readonly TestNode[]): NodeReport[] {
+  const followers = nodes
+    .map(({ follower }, at) => ({ node: at + 1, replica: at + 1, recentlyActive: true, ...follower }))
+    .slice(1)
+  return nodes.map(({ isDown, stopStage = StopStage.UNSPECIFIED, replica }, at) => {
+    const node = at + 1
+    const role = node === 1 ? { role: 'leader', followers } : { role: 'follower' }
+    const own = { group: 1n, topic: 't', term: 2n, leaderNode: 1, replica: replica ?? node, ...role }
+    const status = create(NodeStatusResponseSchema, { node, stopStage, replicas: replica === 0 ? [] : [own] })
+    return { node, url: '', status: isDown === true ? undefined : status }
+  })
+}
+
+const DOWN = { isDown: true }
+const WAITING = { stopStage: StopStage.WAITING }
+const LEAVING = { stopStage: StopStage.LEAVING }
+
+test.each([
+  ['does not answer', DOWN],
+  ['is about to stop', LEAVING],
+  ['does not have its replica yet', { replica: 0 }],
+  ['does not have its replica yet', { replica: 4 }],
+  ['is out of contact', { follower: { recentlyActive: false } }],
+  ['is catching up', { follower: { lag: 65n } }],
+  ['is catching up', { follower: { state: 'snapshot' } }],
+])('of three nodes, no other may stop while one %s', (trouble, second) => {
+  const reports = cluster({}, second, {})
+  const reason = `t/0 would lose its majority (node 2 ${trouble})`
+  for (const node of [1, 3]) expect(decideStop(node, reports)).toMatchObject({ mayStop: false, reason })
+  expect(decideStop(2, reports).mayStop).toBe(true)
+})
+
+test('a replica that is behind under load counts once it has what was committed at the previous look', () => {
+  const reports = cluster({}, { follower: { lag: 500n, match: 9_000n } }, {})
+  expect(decideStop(3, reports, new Map([[1n, 9_001n]])).mayStop).toBe(false)
+  expect(decideStop(3, reports, new Map([[1n, 9_000n]])).mayStop).toBe(true)
+})
+
+test('five replicas can do without two, and a learner is no help', () => {
+  expect(decideStop(5, cluster({}, DOWN, {}, {}, {})).mayStop).toBe(true)
+  expect(decideStop(5, cluster({}, DOWN, LEAVING, {}, {})).mayStop).toBe(false)
+  expect(decideStop(3, cluster({}, DOWN, {}, { follower: { learner: true } })).mayStop).toBe(false)
+  expect(decideStop(4, cluster({}, DOWN, {}, { follower: { learner: true } })).mayStop).toBe(true)
+})
+
+test('a partition without a leader is waited for, and one with fewer than three replicas is only named', () => {
+  expect(decideStop(3, cluster(DOWN, {}, {}))).toMatchObject({ mayStop: false, reason: 't/0 has no leader' })
+  expect(decideStop(2, cluster({}, {}))).toMatchObject({ mayStop: true, pausing: ['t/0'] })
+})
+
+test('nodes stop together when none would stay', () => {
+  expect(decideStop(3, cluster({}, DOWN, WAITING)).mayStop).toBe(false)
+  expect(decideStop(3, cluster(WAITING, DOWN, {})).mayStop).toBe(true)
+  expect(decideStop(3, cluster(WAITING, LEAVING, {})).mayStop).toBe(true)
+  expect(decideStop(3, cluster(DOWN, DOWN, {})).mayStop).toBe(true)
+})
+
+test('a node that is connected and gives no status is neither counted on nor taken for stopped', () => {
+  const reports = cluster(WAITING, DOWN, {}).map(report => ({ ...report, isConnected: report.node === 2 }))
+  expect([2, 3].map(node => decideStop(node, reports).mayStop)).toEqual([false, false])
+})

@@ -1,0 +1,119 @@
+/**
+ * Whether a node may stop: each Raft group in which it votes must keep a majority of replicas that are in step. Pure.
+ *
+ * A group of one or two replicas has no majority without any of them, however long one waits, so it is only named. When no
+ * other node stays, there is no majority to keep.
+ */
+import { type FollowerStatus, type ReplicaStatus, StopStage } from '@millrace/proto'
+import { nameOf } from './cluster-problems.ts'
+import { LAG_IN_FLIGHT, type NodeReport } from './cluster-summary.ts'
+import { type Leader, leadersOf } from './member-progress.ts'
+
+export interface StopVerdict {
+  readonly mayStop: boolean
+  /** A sentence without the name of the node. */
+  readonly reason: string
+  /** Groups that take no records while the node is down, because they have fewer than three replicas. */
+  readonly pausing: readonly string[]
+}
+
+/** Commit indexes of groups. */
+export type Commits = ReadonlyMap<bigint, bigint>
+
+/** What is known of the nodes, by their numbers. */
+type Nodes = ReadonlyMap<number, { readonly isLeaving: boolean; readonly replicas: ReadonlyMap<bigint, ReplicaStatus> }>
+
+const VOTERS_MIN = 3
+
+/**
+ * @param earlier from the previous reports. Under load a replica is always behind, and counts if it has what was committed then
+ */
+export function decideStop(node: number, reports: readonly NodeReport[], earlier: Commits = new Map()): StopVerdict {
+  const own = reports.find(report => report.node === node)
+  if (own === undefined || !isRunning(own)) return { mayStop: true, reason: 'it is not running', pausing: [] }
+  const others = reports.filter(report => report !== own && isRunning(report))
+  if (others.length === 0) return { mayStop: true, reason: 'no other node is running', pausing: [] }
+  if (others.every(({ status }) => (status?.stopStage ?? StopStage.UNSPECIFIED) !== StopStage.UNSPECIFIED))
+    return { mayStop: true, reason: 'all other nodes stop, too', pausing: [] }
+  if (own.status === undefined) return { mayStop: false, reason: 'its status cannot be fetched', pausing: [] }
+  const nodes = nodesOf(reports)
+  const leaders = leadersIn(reports)
+  const obstacles: string[] = []
+  const pausing: string[] = []
+  for (const replica of own.status.replicas) {
+    const leader = leaders.get(replica.group)
+    const voters = leader === undefined ? [] : votersOf(leader, nodes, earlier)
+    const staying = voters.filter(voter => voter.node !== node)
+    if (leader === undefined) obstacles.push(`${nameOf(replica)} has no leader`)
+    else if (staying.length === voters.length) continue
+    else if (voters.length < VOTERS_MIN) pausing.push(nameOf(replica))
+    else if (staying.filter(({ trouble }) => trouble === undefined).length <= voters.length / 2) {
+      const troubles = staying.flatMap(({ node, trouble }) =>
+        trouble === undefined ? [] : [`node ${node} ${trouble}`],
+      )
+      obstacles.push(`${nameOf(replica)} would lose its majority (${troubles.join(', ') || 'its members change'})`)
+    }
+  }
+  const [first, ...more] = obstacles
+  if (first === undefined) return { mayStop: true, reason: 'the others have a majority without it', pausing }
+  return { mayStop: false, reason: more.length === 0 ? first : `${first}, and ${more.length} more`, pausing }
+}
+
+export function isRunning({ status, isConnected }: NodeReport): boolean {
+  return status !== undefined || isConnected === true
+}
+
+export function commitsOf(reports: readonly NodeReport[]): Commits {
+  return new Map([...leadersIn(reports)].map(([group, { status }]) => [group, status.commit]))
+}
+
+function nodesOf(reports: readonly NodeReport[]): Nodes {
+  return new Map(
+    reports.flatMap(({ node, status }) => {
+      if (status === undefined) return []
+      const replicas = new Map(status.replicas.map(replica => [replica.group, replica]))
+      return [[node, { isLeaving: status.stopStage === StopStage.LEAVING, replicas }] as const]
+    }),
+  )
+}
+
+function leadersIn(reports: readonly NodeReport[]): ReadonlyMap<bigint, Leader> {
+  return leadersOf(reports.flatMap(({ status }) => status ?? []))
+}
+
+interface Voter {
+  readonly node: number
+  /** Why nobody can count on it; undefined if it is in step. */
+  readonly trouble: string | undefined
+}
+
+function votersOf(leader: Leader, nodes: Nodes, earlier: Commits): readonly Voter[] {
+  const followers = leader.status.followers.filter(({ learner }) => !learner)
+  return [
+    { node: leader.node, trouble: nodeTrouble(leader.node, nodes) },
+    ...followers.map(follower => ({
+      node: follower.node,
+      trouble: nodeTrouble(follower.node, nodes) ?? followerTrouble(follower, leader.status, nodes, earlier),
+    })),
+  ]
+}
+
+function nodeTrouble(node: number, nodes: Nodes): string | undefined {
+  const known = nodes.get(node)
+  if (known === undefined) return 'does not answer'
+  return known.isLeaving ? 'is about to stop' : undefined
+}
+
+/** The leader notices late that a follower has restarted or lost its folder, so the follower has to agree. */
+function followerTrouble(
+  { node, replica, recentlyActive, state, lag, match }: FollowerStatus,
+  { group, term }: ReplicaStatus,
+  nodes: Nodes,
+  earlier: Commits,
+): string | undefined {
+  const own = nodes.get(node)?.replicas.get(group)
+  if (own?.replica !== replica) return 'does not have its replica yet'
+  if (!recentlyActive || own.term !== term || own.leaderNode === 0) return 'is out of contact'
+  const isLevel = lag <= LAG_IN_FLIGHT || match >= (earlier.get(group) ?? Number.POSITIVE_INFINITY)
+  return isLevel && state !== 'snapshot' ? undefined : 'is catching up'
+}

@@ -1,0 +1,122 @@
+/**
+ * Asks the cluster whether a node may stop, and waits for a yes.
+ *
+ * Of two nodes that cannot both stop, at most one gets a yes: each announces that it is leaving before it looks for the last
+ * time, so at least one of them sees the other. Both may step back, and try again after pauses of random length.
+ */
+import { ClusterService, StopStage } from '@millrace/proto'
+import { MillraceError } from '@millrace/record'
+import { sleep } from '@millrace/record/real-timers'
+import { CliError } from '../terminal/cli-error.ts'
+import { EXIT } from '../terminal/exit-code.ts'
+import type { NodeReport } from './cluster-summary.ts'
+import { type ClusterTarget, nodeUrl } from './cluster-target.ts'
+import { ask, describeCluster } from './node-api.ts'
+import { nodeReports, statusThrough } from './node-reports.ts'
+import { type Commits, commitsOf, decideStop, isRunning, type StopVerdict } from './stop-decision.ts'
+
+/** A pause takes up to twice this. */
+const PAUSE_MS = 500
+/** How long the wait goes on while no node answers, as when the names of all pods are gone. */
+const SILENCE_MS_MAX = 15_000
+
+export interface StopWait {
+  readonly waitMs: number
+  readonly signal: AbortSignal
+  /** Called after each look with what the node waits for. */
+  readonly waiting: (reason: string) => void
+}
+
+export class StopRequest {
+  readonly #target: ClusterTarget
+  readonly #node: number
+  /** At the last look; undefined before the first. */
+  #commits: Commits | undefined
+  /** Where the node takes announcements. Undefined if it takes none, or no other node could read them. */
+  #noticeUrl: string | undefined
+  #hasAnnounced = false
+
+  constructor(target: ClusterTarget, node: number) {
+    this.#target = target
+    this.#node = node
+  }
+
+  /** Asks once, and changes nothing. @throws CliError for an unknown node; MillraceError as `ask` */
+  async look(): Promise<StopVerdict> {
+    const reports = await this.#reports()
+    const verdict = decideStop(this.#node, reports, this.#commits)
+    this.#commits = commitsOf(reports)
+    return verdict
+  }
+
+  /**
+   * Waits until the node may stop. Other nodes then do not count on it.
+   *
+   * @returns the last verdict, which is a no if the time was not enough or the signal has fired
+   * @throws as {@link look}
+   */
+  async wait({ waitMs, signal, waiting }: StopWait): Promise<StopVerdict> {
+    const deadline = performance.now() + waitMs
+    for (;;) {
+      const verdict = await this.#patientAttempt(signal)
+      if (verdict.mayStop) return verdict
+      if (performance.now() < deadline) {
+        waiting(verdict.reason)
+        await sleep(PAUSE_MS * (1 + Math.random()), signal)
+        if (!signal.aborted) continue
+      }
+      await this.#announce(StopStage.UNSPECIFIED)
+      return verdict
+    }
+  }
+
+  /** A call that fails must not end the wait, since the node is stopped then. A cluster that never answered is not waited for. */
+  async #patientAttempt(signal: AbortSignal): Promise<StopVerdict> {
+    const deadline = performance.now() + SILENCE_MS_MAX
+    for (;;) {
+      try {
+        return await this.#attempt()
+      } catch (error) {
+        const mayPass = error instanceof MillraceError && error.retryable && this.#commits !== undefined
+        if (!mayPass || signal.aborted || performance.now() > deadline) throw error
+      }
+      await sleep(PAUSE_MS, signal)
+    }
+  }
+
+  async #attempt(): Promise<StopVerdict> {
+    let verdict = await this.look()
+    if (verdict.mayStop && (await this.#announce(StopStage.LEAVING))) verdict = await this.look()
+    if (!verdict.mayStop) await this.#announce(StopStage.WAITING, verdict.reason)
+    return verdict
+  }
+
+  /** @returns false if there is nobody to tell */
+  async #announce(stage: StopStage, reason = ''): Promise<boolean> {
+    if (this.#noticeUrl === undefined) return false
+    const request = { node: this.#node, stage, reason, renews: this.#hasAnnounced }
+    await ask({ ...this.#target, urls: [this.#noticeUrl] }, ClusterService.method.announceStop, request)
+    this.#hasAnnounced = true
+    return true
+  }
+
+  async #reports(): Promise<readonly NodeReport[]> {
+    const target = this.#target
+    const cluster = await describeCluster(target)
+    const reports = await nodeReports(target, cluster)
+    const own = reports.find(({ node }) => node === this.#node)
+    const isHeard = own?.status?.stopStage !== undefined && reports.some(other => other !== own && isRunning(other))
+    this.#noticeUrl = isHeard ? nodeUrl(target, own.through ?? own.url) : undefined
+    return own === undefined ? [...reports, await this.#removedNode(cluster.clusterId)] : reports
+  }
+
+  /** A node that is being removed is no longer listed, and may still vote. */
+  async #removedNode(clusterId: string): Promise<NodeReport> {
+    const node = this.#node
+    for (const url of this.#target.urls) {
+      const status = await statusThrough(this.#target, url, { clusterId, node })
+      if (status !== undefined) return { node, url, status }
+    }
+    throw new CliError(`node ${node} does not belong to the cluster`, EXIT.usage)
+  }
+}
