@@ -13,7 +13,8 @@ spec:
     metadata:
       labels: { app: millrace }
     spec:
-      terminationGracePeriodSeconds: 30
+      # The five minutes of preStop, and the stop itself.
+      terminationGracePeriodSeconds: 360
       automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true
@@ -37,7 +38,7 @@ spec:
           command:
             - sh
             - -c
-            - "[ -e /data/node/founding ] || [ -e /data/node/joining ] || [ -e /data/node/served ] || exec millrace init > /dev/null"
+            - "[ -e /data/node/founding ] || [ -e /data/node/joining ] || [ -e /data/node/served ] || exec millrace init --or-join > /dev/null"
           env: &env
             - { name: MILLRACE_CONFIG, value: /config/millrace.yaml }
             - name: MILLRACE_NODE
@@ -73,6 +74,11 @@ spec:
             - { name: client, containerPort: 7070 }
             - { name: peer, containerPort: 7080 }
             - { name: admin, containerPort: 7090 }
+          lifecycle:
+            # Kubernetes replaces a pod also while another one is down.
+            preStop:
+              exec:
+                command: [sh, -c, 'exec millrace cluster may-stop "$MILLRACE_NODE" --wait 5m']
           readinessProbe:
             httpGet: { path: /readyz, port: admin, scheme: HTTPS }
             periodSeconds: 5
@@ -81,6 +87,8 @@ spec:
             httpGet: { path: /livez, port: admin, scheme: HTTPS }
             timeoutSeconds: 5
             failureThreshold: 6
+            # A node that hangs is not waited for.
+            terminationGracePeriodSeconds: 30
       volumes:
         - { name: config, configMap: { name: millrace } }
         - { name: tls, secret: { secretName: millrace-tls, defaultMode: 0440 } }

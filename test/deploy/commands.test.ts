@@ -8,13 +8,15 @@ import { composeServices, documentsIn, textOf } from './deploy-files.ts'
 interface Container {
   readonly command?: readonly string[]
   readonly args?: readonly string[]
+  readonly lifecycle?: { readonly preStop: { readonly exec: { readonly command: readonly string[] } } }
 }
 
 function startsIn(file: string): readonly string[] {
   const { initContainers, containers } = documentsIn(file)[0].spec.template.spec
-  return [...initContainers, ...containers].map(({ command = [], args = [] }: Container) =>
+  return [...initContainers, ...containers].flatMap(({ command = [], args = [], lifecycle }: Container) => [
     [...command, ...args].join(' '),
-  )
+    (lifecycle?.preStop.exec.command ?? []).join(' ').replace('"$MILLRACE_NODE"', '1'),
+  ])
 }
 
 function imageStart(): string {
@@ -46,9 +48,13 @@ async function parse(line: string): Promise<void> {
 
 test.each([...LINES])('millrace %s', line => expect(parse(line)).resolves.toBeUndefined())
 
+test('every container with an empty volume joins its cluster if that exists', () => {
+  expect([...LINES].filter(line => line.startsWith('init'))).toEqual(['init --or-join'])
+})
+
 test('all commands are found, and wrong ones are refused', async () => {
   const names = [...LINES].map(line => line.split(' ')[0])
-  expect(new Set(names)).toEqual(new Set(['serve', 'init', 'certs']))
+  expect(new Set(names)).toEqual(new Set(['serve', 'init', 'certs', 'cluster']))
   await expect(parse('serve --confg x')).rejects.toThrow('--confg')
   await expect(parse('certs create-nod 1')).rejects.toThrow('create-nod')
 })

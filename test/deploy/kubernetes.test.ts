@@ -1,4 +1,4 @@
-import { loadConfig, parseAddress } from '@millrace/broker'
+import { loadConfig, parseAddress, parseDuration } from '@millrace/broker'
 import { describe, expect, test } from 'vitest'
 import { DEPLOY, documentsIn, SHUTDOWN_MS, textOf } from './deploy-files.ts'
 
@@ -106,8 +106,19 @@ test('Prometheus finds the admin port of each pod, under a name that its certifi
   expect(textOf('../docs/operate/kubernetes.md')).toContain(`--host millrace-$n.millrace,${tls.server_name}`)
 })
 
-test('a node has more time to stop than it takes', () => {
-  expect(pod.terminationGracePeriodSeconds * 1000).toBeGreaterThan(SHUTDOWN_MS)
+test('the PodMonitor scrapes what the configuration for Prometheus does', () => {
+  const [{ scrape_configs: configs }] = documentsIn('kubernetes/prometheus.yaml')
+  const [{ job_name: job, scheme, tls_config: tls }] = configs
+  const { selector, jobLabel, podMetricsEndpoints } = documentsIn('kubernetes/pod-monitor.yaml')[0].spec
+  expect(selector).toEqual(spec.selector)
+  expect(spec.template.metadata.labels[jobLabel]).toBe(job)
+  expect(podMetricsEndpoints).toMatchObject([{ port: 'admin', scheme, tlsConfig: { serverName: tls.server_name } }])
+})
+
+test('a node waits until it may stop, and then has more time than it takes', () => {
+  const [, wait] = /cluster may-stop "\$MILLRACE_NODE" --wait (\w+)$/.exec(container.lifecycle.preStop.exec.command[2])!
+  expect(pod.terminationGracePeriodSeconds * 1000).toBeGreaterThan(parseDuration(wait!)! + SHUTDOWN_MS)
+  expect(container.livenessProbe.terminationGracePeriodSeconds * 1000).toBeGreaterThan(SHUTDOWN_MS)
 })
 
 test('the Services and the budget select the pods', () => {
