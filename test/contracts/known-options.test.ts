@@ -179,6 +179,7 @@ test('millrace/broker, and with it millrace/testing', async () => {
     initNode: () => brokerEntry.initNode(config, WRONG),
     initCluster: () => brokerEntry.initCluster([], WRONG),
     initJoiningNode: () => brokerEntry.initJoiningNode(config, WRONG),
+    initOrJoin: () => brokerEntry.initOrJoin(config, WRONG),
     serveNode: () => brokerEntry.serveNode(config, WRONG),
     recoverNode: () => brokerEntry.recoverNode(config, WRONG),
   }
