@@ -1,5 +1,6 @@
 export { BatchError, type BatchFault } from './batch/batch-error.ts'
 export {
+  compressBatch,
   encodeBatch,
   type KafkaHeader,
   type KafkaRecord,
@@ -7,6 +8,7 @@ export {
   type RecordBatch,
   readBatch,
 } from './batch/record-batch.ts'
+export { COMPRESSIONS, type Compression } from './batch/unpack.ts'
 export { answerInSteps, answerTo, type RequestHead, readBody, readBodyInSteps, readHead } from './codec/envelope.ts'
 export { MessageSplitter } from './codec/message-splitter.ts'
 export { LimitError, ProtocolError } from './codec/protocol-error.ts'

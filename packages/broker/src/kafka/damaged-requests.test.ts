@@ -46,7 +46,7 @@ test('a batch is stored whole, or refused', async () => {
       const bytes = Buffer.from(batch)
       bytes[at] = byte
       const store = async () =>
-        await appendBatchOf(receivedBatch(cut % 4 === 0 ? bytes.subarray(0, cut) : bytes), 0, new Effort())
+        await appendBatchOf(receivedBatch(cut % 4 === 0 ? bytes.subarray(0, cut) : bytes), 0, new Effort(), true)
       const stored = await store().catch((error: unknown) => error)
       const isRefusal = stored instanceof BatchError || stored instanceof MillraceError
       expect(isRefusal || (stored as { count: number }).count === records.length, String(stored)).toBe(true)

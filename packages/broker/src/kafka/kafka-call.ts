@@ -5,6 +5,7 @@ import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { Effort } from './effort.ts'
 import type { GroupCoordinator } from './group-coordinator.ts'
 import type { KafkaAddresses } from './kafka-addresses.ts'
+import type { CompressedFrames } from './records/compressed-frames.ts'
 import type { RequestRoom } from './request-room.ts'
 import type { Turns } from './turns.ts'
 
@@ -13,6 +14,7 @@ export interface KafkaNode {
   readonly context: BrokerContext
   readonly addresses: KafkaAddresses
   readonly coordinator: GroupCoordinator
+  readonly compressedFrames: CompressedFrames
   /** Whether topics are created when a client asks for them. */
   readonly createsTopics: boolean
   /** Says, now and then, why clients get no topics. */

@@ -5,6 +5,7 @@ import type { NodeConfig } from '../config/node-config.ts'
 import { GroupCoordinator } from './group-coordinator.ts'
 import { KafkaAddresses } from './kafka-addresses.ts'
 import type { KafkaNode } from './kafka-call.ts'
+import { CompressedFrames } from './records/compressed-frames.ts'
 
 const LOG_AGAIN_MS = 60_000
 /** The members of a service start within moments: they share one generation instead of one each. */
@@ -26,6 +27,7 @@ export function kafkaNode(
     context,
     addresses: new KafkaAddresses(directory, config, port),
     coordinator,
+    compressedFrames: new CompressedFrames(),
     createsTopics: config.kafka.autoCreateTopics,
     logWaiting: reason => {
       const nowMs = performance.now()

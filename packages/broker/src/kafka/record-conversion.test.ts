@@ -14,7 +14,7 @@ const records = Array.from({ length: COUNT }, (_, i) => {
 
 async function storedFrame() {
   const position = { group: 1, index: 1, term: 1, baseOffset: BASE, timestamp: 0, previousChain: 0 }
-  const { count, ...batch } = await appendBatchOf(readBatch(encodeBatch(0, records)), 0, new Effort())
+  const { count, ...batch } = await appendBatchOf(readBatch(encodeBatch(0, records)), 0, new Effort(), true)
   const producer = { producerId: NO_PRODUCER, producerEpoch: 0, sequence: 0 }
   return sealFrame({ kind: FrameKind.records, recordCount: count, ...batch, ...producer }, position)
 }

@@ -1,5 +1,6 @@
 /** Records of Kafka clients as Millrace stores them, and back. Large batches are converted in pieces: the node has other work. */
 import {
+  COMPRESSIONS,
   encodeBatch,
   type KafkaHeader,
   type KafkaRecord,
@@ -16,6 +17,8 @@ import {
   type RecordHeader,
   RecordSetBuilder,
   RecordSetReader,
+  withKafkaCompression,
+  zstdSupported,
 } from '@millrace/record'
 import { type AppendBatch, kafkaProducerId } from '@millrace/topics'
 import { giveWay } from '../support/give-way.ts'
@@ -53,14 +56,20 @@ export function conversionBytes({ compression, length }: RecordBatch): number {
 
 /**
  * @param nowMs for records without a time
+ * @param notesCompression whether the feature level allows the set to say how the batch was compressed
  * @throws BatchError, MillraceError RECORD_TOO_LARGE, INVALID_ARGUMENT
  */
-export async function appendBatchOf(batch: RecordBatch, nowMs: number, effort: Effort): Promise<AppendBatch> {
+export async function appendBatchOf(
+  batch: RecordBatch,
+  nowMs: number,
+  effort: Effort,
+  notesCompression: boolean,
+): Promise<AppendBatch> {
   // How large it becomes is not known before, and many connections may get their room at the same moment.
   const turn = batch.compression === 'none' ? undefined : giveWay()
   if (turn !== undefined) await turn
   const records = await openRecords(batch, LIMITS.recordSetBytesMax, giveWay)
-  const codec = batch.compression === 'none' ? 'none' : 'zstd'
+  const codec = batch.compression === 'none' || !zstdSupported ? 'none' : 'zstd'
   const builder = idleBuilders.get(codec) ?? new RecordSetBuilder({ codec, anyTimes: true })
   idleBuilders.delete(codec)
   for (const { timestamp, key, value, headers } of records) {
@@ -72,7 +81,9 @@ export async function appendBatchOf(batch: RecordBatch, nowMs: number, effort: E
     if (pause !== undefined) await pause
   }
   const { byteLength } = builder
-  const { bytes: payload, ...built } = builder.build()
+  const { bytes, ...built } = builder.build()
+  const isNoted = notesCompression && batch.compression !== 'none'
+  const payload = isNoted ? withKafkaCompression(bytes, COMPRESSIONS.indexOf(batch.compression)) : bytes
   if (byteLength <= IDLE_BYTES_MAX) idleBuilders.set(codec, builder)
   return { payload, payloadCrc: crc32(payload), ...built, ...producerOf(batch) }
 }

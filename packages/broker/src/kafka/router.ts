@@ -13,7 +13,7 @@ import {
 import { giveWay } from '../support/give-way.ts'
 import { apiVersions, SERVED } from './handlers/api-versions.ts'
 import { describeCluster, findCoordinator } from './handlers/cluster.ts'
-import { describeConfigs, incrementalAlterConfigs } from './handlers/configs.ts'
+import { alterConfigs, describeConfigs, incrementalAlterConfigs } from './handlers/configs.ts'
 import { fetch } from './handlers/fetch.ts'
 import { deleteGroups, describeGroups, listGroups } from './handlers/groups.ts'
 import { initProducerId } from './handlers/init-producer-id.ts'
@@ -44,6 +44,7 @@ const HANDLERS: { readonly [K in keyof Answered]: HandlerOf<Answered[K]> } = {
   deleteTopics,
   createPartitions,
   describeConfigs,
+  alterConfigs,
   incrementalAlterConfigs,
   joinGroup,
   syncGroup,

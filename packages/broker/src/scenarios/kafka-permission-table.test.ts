@@ -82,6 +82,7 @@ const REQUESTS: { readonly [K in RequestName]: readonly Variant<DraftOf<(typeof 
   ],
   createPartitions: [{ request: ({ name }) => ({ topics: [{ name, count: 2 }] }) }],
   describeConfigs: [{ request: ({ name }) => ({ resources: [{ resourceType: 2, resourceName: name }] }) }],
+  alterConfigs: [{ request: ({ name }) => ({ resources: [{ resourceType: 2, resourceName: name }] }) }],
   incrementalAlterConfigs: [
     {
       request: ({ name }) => ({

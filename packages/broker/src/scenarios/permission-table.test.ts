@@ -272,6 +272,7 @@ const KAFKA_REQUESTS: {
   deleteTopics: [MANAGE, { topics: [{ name: TOPIC }] }],
   createPartitions: [MANAGE, { topics: [{ name: TOPIC, count: 2 }] }],
   describeConfigs: [Permission.KNOW_TOPIC, { resources: [{ resourceType: 2, resourceName: TOPIC }] }],
+  alterConfigs: [MANAGE, { resources: [{ resourceType: 2, resourceName: TOPIC }] }],
   incrementalAlterConfigs: [
     MANAGE,
     {

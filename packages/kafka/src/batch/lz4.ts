@@ -1,7 +1,8 @@
-/** Opens frames of LZ4. Their checksums are not compared: that of the batch covers the same bytes. */
+/** Opens and writes frames of LZ4. Their checksums are not compared: that of the batch covers the same bytes. */
 import type { Steps } from '../codec/steps.ts'
 import { corrupt } from './batch-error.ts'
 import { BLOCK_PARTS, Output } from './output.ts'
+import { BLOCK_BYTES, findRepetitions, MATCH_BYTES_MIN } from './repetitions.ts'
 
 const MARK = 0x184d_2204
 const UNPACKED_BLOCK = 0x8000_0000
@@ -67,4 +68,45 @@ function* openBlock(block: Uint8Array, out: Output): Steps<void> {
     out.repeat(distance, length(token & 15) + 4)
     if (out.endsStep(2)) yield
   }
+}
+
+/** The mark; version 1 with independent blocks; blocks of 64 KiB; the checksum of these two bytes. */
+const FRAME_HEAD = Uint8Array.of(0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, 0x82)
+
+export function* packLz4(plain: Uint8Array): Steps<Uint8Array> {
+  const out = new Output(Number.POSITIVE_INFINITY)
+  const addWord = (word: number): void => {
+    for (let shift = 0; shift < 32; shift += 8) out.addByte(word >>> shift)
+  }
+  out.add(FRAME_HEAD, 0, FRAME_HEAD.length)
+  for (let at = 0; at < plain.length; at += BLOCK_BYTES) {
+    if (at > 0) yield
+    const block = plain.subarray(at, at + BLOCK_BYTES)
+    const packed = packBlock(block)
+    const stored = packed.length < block.length ? packed : block
+    addWord(stored.length + (stored === block ? UNPACKED_BLOCK : 0))
+    out.add(stored, 0, stored.length)
+  }
+  addWord(0)
+  return out.bytes
+}
+
+function packBlock(block: Uint8Array): Uint8Array {
+  const out = new Output(2 * block.length + 16)
+  const addLongLength = (length: number): void => {
+    for (let rest = length - 15; rest >= 0; rest -= 255) out.addByte(Math.min(rest, 255))
+  }
+  const addLiterals = (from: number, to: number, matchLength: number): void => {
+    out.addByte((Math.min(to - from, 15) << 4) | Math.min(matchLength, 15))
+    addLongLength(to - from)
+    out.add(block, from, to - from)
+  }
+  const rest = findRepetitions(block, (from, at, distance, length) => {
+    addLiterals(from, at, length - MATCH_BYTES_MIN)
+    out.addByte(distance)
+    out.addByte(distance >>> 8)
+    addLongLength(length - MATCH_BYTES_MIN)
+  })
+  addLiterals(rest, block.length, 0)
+  return out.bytes
 }

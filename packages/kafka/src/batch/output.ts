@@ -1,4 +1,4 @@
-/** Where LZ4 and Snappy are unpacked to. It grows with what is there, up to a limit. */
+/** Where LZ4 and Snappy are packed and unpacked to. It grows with what is there, up to a limit. */
 import { corrupt, tooLarge } from './batch-error.ts'
 
 const FIRST_BYTES = 16_384
@@ -41,6 +41,11 @@ export class Output {
     if (bytes > LOOP_BYTES_MAX) buffer.set(source.subarray(from, from + bytes), at)
     else for (let i = 0; i < bytes; i++) buffer[at + i] = source[from + i]!
     this.#length += bytes
+  }
+
+  /** The lowest 8 bits of the value. @throws BatchError */
+  addByte(value: number): void {
+    this.makeRoom(1)[this.#length++] = value
   }
 
   /** Repeats bytes that were written before. Those that it writes may be among them. @throws BatchError */

@@ -3,7 +3,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { BatchError } from './batch-error.ts'
 import { crc32c } from './crc32c.ts'
-import { encodeBatch, type KafkaRecord, openRecords, readBatch } from './record-batch.ts'
+import { compressBatch, encodeBatch, type KafkaRecord, openRecords, readBatch } from './record-batch.ts'
 
 const MAX = 2 ** 21
 const NOW_MS = 1_800_000_000_000
@@ -102,6 +102,29 @@ test('another client reads what this one writes', () => {
   expect(batch).toMatchObject({ firstOffset: 1_000n, firstTimestamp: BigInt(NOW_MS), lastOffsetDelta: 499 })
   expect(batch.records.map(({ value }) => value?.toString())).toEqual(SENT.map(({ value }) => value.toString()))
 })
+
+test.each(['gzip', 'snappy', 'lz4', 'zstd'] as const)(
+  'another client opens %s as this one packs it',
+  async compression => {
+    // Runs and noise of any length, over the ends of blocks.
+    const part = fc.tuple(
+      fc.uint8Array({ minLength: 1, maxLength: 400, size: 'max' }),
+      fc.constantFrom(1, 1, 2, 3, 20, 300),
+    )
+    await fc.assert(
+      fc.asyncProperty(fc.array(part, { maxLength: 8 }), async parts => {
+        const value = Buffer.concat(parts.map(([bytes, times]) => Buffer.alloc(bytes.length * times, bytes)))
+        const plain = encodeBatch(7, [{ timestamp: NOW_MS, key: null, value, headers: [] }])
+        const packed = await compressBatch(plain, compression, () => undefined)
+        const [record] = readRecordsBatch(Reader.from(Buffer.from(packed))).records
+        expect(value.equals(record!.value ?? Buffer.alloc(0))).toBe(true)
+        expect(value.equals((await recordsOf(packed))[0]!.value!)).toBe(true)
+        expect(packed.length).toBeLessThan(4_000 + value.length / 15)
+      }),
+      { numRuns: 40 },
+    )
+  },
+)
 
 test('the checksum is that of the protocol, wherever the bytes begin', () => {
   expect(crc32c(Buffer.from('123456789'))).toBe(0xe3069283)

@@ -11,6 +11,7 @@ import type { Pause } from '../codec/steps.ts'
 import { varintBytes, Writer } from '../codec/writer.ts'
 import { BatchError, corrupt } from './batch-error.ts'
 import { crc32c } from './crc32c.ts'
+import { pack } from './pack.ts'
 import { COMPRESSIONS, type Compression, unpack } from './unpack.ts'
 
 export interface KafkaHeader {
@@ -171,6 +172,22 @@ export function encodeBatch(baseOffset: number, records: readonly KafkaRecord[])
   }
   const parts = writer.finish()
   const batch = parts.length === 1 ? (parts[0] as Buffer) : Buffer.concat(parts)
+  batch.writeUInt32BE(crc32c(batch.subarray(ATTRIBUTES_AT)), CRC_AT)
+  return batch
+}
+
+/** @param plain a batch of {@link encodeBatch} */
+export async function compressBatch(plain: Uint8Array, compression: Compression, pause: Pause): Promise<Uint8Array> {
+  return withPackedRecords(plain, compression, await pack(plain.subarray(HEAD_BYTES), compression, pause))
+}
+
+/** The batch with `packed` instead of its records. It has memory of its own, so it may be kept. */
+export function withPackedRecords(plain: Uint8Array, compression: Compression, packed: Uint8Array): Uint8Array {
+  const batch = Buffer.allocUnsafeSlow(HEAD_BYTES + packed.length)
+  batch.set(plain.subarray(0, HEAD_BYTES))
+  batch.set(packed, HEAD_BYTES)
+  batch.writeInt32BE(batch.length - LENGTH_AT - 4, LENGTH_AT)
+  batch.writeInt16BE(COMPRESSIONS.indexOf(compression), ATTRIBUTES_AT)
   batch.writeUInt32BE(crc32c(batch.subarray(ATTRIBUTES_AT)), CRC_AT)
   return batch
 }

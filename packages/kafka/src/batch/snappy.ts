@@ -1,7 +1,8 @@
-/** Opens Snappy: one block, or several behind each other as Java's clients write them. */
+/** Opens Snappy: one block, or several behind each other as Java's clients write them. Writes one, which all clients read. */
 import type { Steps } from '../codec/steps.ts'
 import { corrupt } from './batch-error.ts'
 import { BLOCK_PARTS, Output } from './output.ts'
+import { BLOCK_BYTES, findRepetitions } from './repetitions.ts'
 
 /** Java's library begins with this, and two versions. */
 const JAVA_MARK = [0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0]
@@ -71,4 +72,42 @@ function readLength(next: () => number): number {
     length += (byte & 0x7f) * 2 ** shift
   }
   return length
+}
+
+const COPY_BYTES_MAX = 64
+
+export function* packSnappy(plain: Uint8Array): Steps<Uint8Array> {
+  const out = new Output(Number.POSITIVE_INFINITY)
+  let length = plain.length
+  for (; length >= 0x80; length >>>= 7) out.addByte(length | 0x80)
+  out.addByte(length)
+  for (let start = 0; start < plain.length; start += BLOCK_BYTES) {
+    if (start > 0) yield
+    const part = plain.subarray(start, start + BLOCK_BYTES)
+    const rest = findRepetitions(part, (from, at, distance, bytes) => {
+      addLiteral(out, part, from, at - from)
+      for (let left = bytes; left > 0; left -= COPY_BYTES_MAX) addCopy(out, distance, Math.min(left, COPY_BYTES_MAX))
+    })
+    addLiteral(out, part, rest, part.length - rest)
+  }
+  return out.bytes
+}
+
+function addLiteral(out: Output, source: Uint8Array, from: number, bytes: number): void {
+  if (bytes === 0) return
+  if (bytes <= 60) out.addByte((bytes - 1) << 2)
+  else {
+    // The length follows in two bytes.
+    out.addByte(61 << 2)
+    out.addByte(bytes - 1)
+    out.addByte((bytes - 1) >>> 8)
+  }
+  out.add(source, from, bytes)
+}
+
+function addCopy(out: Output, distance: number, bytes: number): void {
+  const isShort = bytes >= 4 && bytes < 12 && distance < 2_048
+  out.addByte(isShort ? ((distance >>> 8) << 5) | ((bytes - 4) << 2) | 1 : ((bytes - 1) << 2) | 2)
+  out.addByte(distance)
+  if (!isShort) out.addByte(distance >>> 8)
 }

@@ -119,6 +119,31 @@ const describeConfigs = api({
   },
 })
 
+const ALTERED = {
+  throttleTimeMs: int32(),
+  responses: list(
+    group({ errorCode: errorCode(), errorMessage: textOrNull(), resourceType: int8(), resourceName: text() }),
+  ),
+}
+
+const alterConfigs = api({
+  key: 33,
+  name: 'AlterConfigs',
+  versions: [0, 2],
+  flexibleSince: 2,
+  request: {
+    resources: list(
+      group({
+        resourceType: int8(),
+        resourceName: text(),
+        configs: list(group({ name: text(), value: textOrNull() })),
+      }),
+    ),
+    validateOnly: bool(),
+  },
+  answer: ALTERED,
+})
+
 const incrementalAlterConfigs = api({
   key: 44,
   name: 'IncrementalAlterConfigs',
@@ -134,12 +159,7 @@ const incrementalAlterConfigs = api({
     ),
     validateOnly: bool(),
   },
-  answer: {
-    throttleTimeMs: int32(),
-    responses: list(
-      group({ errorCode: errorCode(), errorMessage: textOrNull(), resourceType: int8(), resourceName: text() }),
-    ),
-  },
+  answer: ALTERED,
 })
 
 export const TOPICS = {
@@ -147,5 +167,6 @@ export const TOPICS = {
   deleteTopics,
   createPartitions,
   describeConfigs,
+  alterConfigs,
   incrementalAlterConfigs,
 } as const

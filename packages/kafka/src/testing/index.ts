@@ -1,8 +1,7 @@
 /** A client that knows the protocol and nothing else, for tests of the other end. */
 import type { Duplex } from 'node:stream'
-import { crc32c } from '../batch/crc32c.ts'
-import { encodeBatch, type KafkaRecord } from '../batch/record-batch.ts'
-import { COMPRESSIONS, type Compression } from '../batch/unpack.ts'
+import { encodeBatch, type KafkaRecord, withPackedRecords } from '../batch/record-batch.ts'
+import type { Compression } from '../batch/unpack.ts'
 import { readAnswer, writeRequest } from '../codec/message-codec.ts'
 import { MessageSplitter } from '../codec/message-splitter.ts'
 import { Reader } from '../codec/reader.ts'
@@ -70,9 +69,5 @@ export function packedBatch(
   pack: (bytes: Uint8Array) => Uint8Array,
 ): Uint8Array {
   const plain = encodeBatch(0, records)
-  const batch = Buffer.concat([plain.subarray(0, 61), pack(plain.subarray(61))])
-  batch.writeInt32BE(batch.length - 12, 8)
-  batch.writeInt16BE(COMPRESSIONS.indexOf(compression), 21)
-  batch.writeUInt32BE(crc32c(batch.subarray(21)), 17)
-  return batch
+  return withPackedRecords(plain, compression, pack(plain.subarray(61)))
 }

@@ -371,6 +371,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     released: 6,
     due_times: 6,
     block: 1,
+    kafka_compression: 9,
   },
   'millrace.v1alpha1.RegisterNodeCommand': {
     node: 1,

@@ -1,15 +1,25 @@
 /** Shows and changes settings of topics. Those of nodes are in their configuration files. */
-import { type APIS, KafkaError } from '@millrace/kafka'
-import { Permission, TopicService } from '@millrace/proto'
+import { type APIS, type DraftOf, KafkaError } from '@millrace/kafka'
+import { TopicService } from '@millrace/proto'
 import { topicSettings } from '@millrace/record'
-import type { HandlerOf } from '../kafka-call.ts'
+import type { TopicInfo } from '@millrace/topics'
+import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { errorAnswer, KafkaRefusal } from '../kafka-error.ts'
+import type { RetentionSettings } from '../settings/known-settings.ts'
+import {
+  afterOperation,
+  changesOf,
+  describedSettings,
+  knownSetting,
+  type NamedSetting,
+  OPERATION,
+  replacementOf,
+} from '../settings/topic-settings.ts'
 import { mapInPieces, onceForEach } from './in-pieces.ts'
-import { changesOf, describedSettings } from './topic-settings.ts'
+import { ManagedTopics } from './managed-topics.ts'
 
 const TOPIC = 2
 const NODE = 4
-const OPERATION = { set: 0, remove: 1 } as const
 /** Topics of one request that are worked on at a time. */
 const AT_A_TIME = 16
 
@@ -33,22 +43,38 @@ export const describeConfigs: HandlerOf<typeof APIS.describeConfigs> = async (ca
   return { results: await mapInPieces(call, resources, AT_A_TIME, describe) }
 }
 
-export const incrementalAlterConfigs: HandlerOf<typeof APIS.incrementalAlterConfigs> = async (
-  call,
-  { resources, validateOnly },
-) => {
-  const alter = async ({ resourceType, resourceName: name, configs }: (typeof resources)[number]) => {
+/** Replaces all settings of a topic. */
+export const alterConfigs: HandlerOf<typeof APIS.alterConfigs> = (call, request) =>
+  alterTopics(call, request, ({ name, config }, settings) => replacementOf(name, config, settings))
+
+export const incrementalAlterConfigs: HandlerOf<typeof APIS.incrementalAlterConfigs> = (call, request) =>
+  alterTopics(call, request, ({ name, config }, operations) => {
+    const settings = operations.map(operation => afterOperation(name, config, operation))
+    return changesOf(name, config, settings)
+  })
+
+type Entry = NamedSetting & { readonly configOperation?: number }
+
+interface Resource<E> {
+  readonly resourceType: number
+  readonly resourceName: string
+  readonly configs: readonly E[]
+}
+
+async function alterTopics<E extends Entry>(
+  call: KafkaCall,
+  { resources, validateOnly }: { readonly resources: readonly Resource<E>[]; readonly validateOnly: boolean },
+  changesFor: (topic: TopicInfo, entries: readonly E[]) => RetentionSettings,
+): Promise<DraftOf<typeof APIS.alterConfigs.answer>> {
+  const names = resources.flatMap(({ resourceType, resourceName }) => (resourceType === TOPIC ? resourceName : []))
+  const managed = new ManagedTopics(call, names)
+  const alter = async ({ resourceType, resourceName: name, configs }: Resource<E>) => {
     const subject = { resourceType, resourceName: name }
     try {
       checkTopic(resourceType)
-      call.access.require(Permission.MANAGE, name)
-      const changes = configs.map(config => {
-        const { set, remove } = OPERATION
-        if (config.configOperation !== set && config.configOperation !== remove)
-          throw new KafkaRefusal(KafkaError.INVALID_CONFIG, `topic ${name}: ${config.name} is no list`)
-        return { name: config.name, value: config.configOperation === remove ? null : config.value }
-      })
-      const config = changesOf(name, changes)
+      const topic = await managed.get(name)
+      checkEntries(name, configs)
+      const config = changesFor(topic, configs)
       const { access, node } = call
       if (!validateOnly && Object.keys(config).length > 0)
         await node.context.call(TopicService.method.alterTopic, { name, config }, { access })
@@ -58,6 +84,18 @@ export const incrementalAlterConfigs: HandlerOf<typeof APIS.incrementalAlterConf
     }
   }
   return { responses: await mapInPieces(call, resources, AT_A_TIME, alter) }
+}
+
+/** @throws KafkaRefusal INVALID_REQUEST; INVALID_CONFIG, so a long list ends at once */
+function checkEntries(topic: string, entries: readonly Entry[]): void {
+  const seen = new Set<string>()
+  for (const { name, value, configOperation } of entries) {
+    if (seen.has(name)) throw new KafkaRefusal(KafkaError.INVALID_REQUEST, `topic ${topic}: ${name} is named twice`)
+    if (value === null && configOperation !== OPERATION.remove)
+      throw new KafkaRefusal(KafkaError.INVALID_REQUEST, `topic ${topic}: ${name} has no value`)
+    knownSetting(topic, name)
+    seen.add(name)
+  }
 }
 
 /** @throws KafkaRefusal INVALID_REQUEST */

@@ -8,6 +8,7 @@ import { startOffset } from '../../read/start-position.ts'
 import { Effort, ITEM_COST_BYTES } from '../effort.ts'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { KafkaRefusal } from '../kafka-error.ts'
+import { AnswerBatches } from '../records/answer-batches.ts'
 import { NamedTopics } from './named-topics.ts'
 import { PartitionFetch, type Wanted } from './partition-fetch.ts'
 
@@ -59,6 +60,7 @@ class Reads {
   readonly #call: KafkaCall
   readonly #named: NamedTopics
   readonly #effort = new Effort()
+  readonly #batches: AnswerBatches
   readonly #topics: TopicReads[] = []
   /** A partition that is named several times is read for the first of them. */
   readonly #open = new Map<Partition, PartitionFetch>()
@@ -67,6 +69,7 @@ class Reads {
   constructor(call: KafkaCall) {
     this.#call = call
     this.#named = new NamedTopics(call, Permission.READ)
+    this.#batches = new AnswerBatches(call, this.#effort)
   }
 
   async open(topics: Request['topics']): Promise<void> {
@@ -114,7 +117,7 @@ class Reads {
     for (const read of this.#open.values()) {
       // Records that have come just now get their room in the next round.
       if (wantedBytes === 0 && read.wantedBytes > 0) continue
-      this.bytes += await read.more(bytesMax - this.bytes, this.bytes === 0, this.#effort)
+      this.bytes += await read.more(bytesMax - this.bytes, this.bytes === 0, this.#batches)
       const pause = this.#effort.spend(ITEM_COST_BYTES / 8)
       if (pause !== undefined) await pause
     }

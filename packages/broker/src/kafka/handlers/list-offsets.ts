@@ -1,18 +1,14 @@
 /** Where a partition begins and ends, and the first record from a time on. */
 import { type APIS, KafkaError, type MessageOf } from '@millrace/kafka'
 import { Permission } from '@millrace/proto'
-import { framePayload, MillraceError, nextOffsetAfter, recordSetIndex } from '@millrace/record'
+import { MillraceError } from '@millrace/record'
 import type { Partition } from '@millrace/topics'
 import { confirmLeadership } from '../../read/leader-confirmation.ts'
 import { Effort, ITEM_COST_BYTES } from '../effort.ts'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { errorAnswer, KafkaRefusal } from '../kafka-error.ts'
+import { type Found, firstSince, SEARCH_BYTES_MAX, SEARCH_PIECE_BYTES } from '../records/time-search.ts'
 import { NamedTopics } from './named-topics.ts'
-
-interface Found {
-  readonly offset: number
-  readonly timestamp: number
-}
 
 type Asked = MessageOf<typeof APIS.listOffsets.request>['topics'][number]['partitions'][number]
 
@@ -34,6 +30,8 @@ const ROOM_WAIT_MS = 5_000
 /** To confirm the leadership of a partition, all replicas of the node are looked through. */
 const CONFIRM_COST_BYTES = 16 * ITEM_COST_BYTES
 const REPEATED = new KafkaRefusal(KafkaError.INVALID_REQUEST, 'the request names a partition twice')
+/** Such as −3 for the record with the latest time. Kafka refuses them in the same way in the versions that are served here. */
+const SPECIAL_TIME = new KafkaRefusal(KafkaError.UNSUPPORTED_VERSION, 'times below -2 belong to later versions')
 
 /** Leaderships are confirmed together, and logs are searched one after the other. */
 export const listOffsets: HandlerOf<typeof APIS.listOffsets> = async (call, request) => {
@@ -45,6 +43,7 @@ export const listOffsets: HandlerOf<typeof APIS.listOffsets> = async (call, requ
     try {
       const partition = await named.partition(name, partitionIndex)
       if (questions.has(partition)) throw REPEATED
+      if (timestamp < BEGINNING) throw SPECIAL_TIME
       const confirmed = confirmLeadership(call.node.context.topics, partition).catch(error => fail(answer, error))
       questions.set(partition, { timestamp, answer, confirmed })
       await effort.spend(CONFIRM_COST_BYTES)
@@ -75,13 +74,14 @@ async function findOffsets(
   questions: ReadonlyMap<Partition, Question>,
   effort: Effort,
 ): Promise<void> {
+  const searches = [...questions.values()].filter(({ timestamp }) => timestamp >= 0).length
   let hasRoom: boolean | undefined
   const find = async (partition: Partition, timestamp: number): Promise<Found> => {
     if (timestamp === END) return { offset: partition.highWatermark, timestamp: -1 }
     if (timestamp === BEGINNING) return { offset: partition.logStartOffset, timestamp: -1 }
-    hasRoom ??= (await room?.forAnswer(0, PIECE_BYTES, { ms: ROOM_WAIT_MS, signal })) ?? true
+    hasRoom ??= (await room?.forAnswer(0, SEARCH_PIECE_BYTES, { ms: ROOM_WAIT_MS, signal })) ?? true
     if (!hasRoom || signal.aborted) throw new MillraceError('THROTTLED', 'the caller has no room for a search')
-    return await firstSince(partition, timestamp, effort)
+    return await firstSince(partition, timestamp, SEARCH_BYTES_MAX / searches, effort)
   }
   for (const [partition, { timestamp, answer, confirmed }] of questions) {
     await confirmed
@@ -92,30 +92,4 @@ async function findOffsets(
     }
     await effort.spend(ITEM_COST_BYTES)
   }
-}
-
-/** The log is in the order of the leaders' times, and records have those of their producers, which may be behind. */
-const BEHIND_MS = 60_000
-/** After so many bytes the record reached counts: rather too early than too late. */
-const SEARCH_BYTES_MAX = 64 * 1_048_576
-const PIECE_BYTES = 1_048_576
-
-/** @returns −1 where there is none */
-async function firstSince(partition: Partition, timeMs: number, effort: Effort): Promise<Found> {
-  let offset = await partition.offsetAtTime(Math.max(0, timeMs - BEHIND_MS))
-  for (let bytes = 0; offset < partition.highWatermark; ) {
-    const { frames } = await partition.read(offset, PIECE_BYTES)
-    for (const frame of frames) {
-      const { baseOffset } = frame.header
-      const set = recordSetIndex(framePayload(frame))
-      for (let i = Math.max(0, offset - baseOffset); i < set.count; i++) {
-        const createTime = set.createTime(i)
-        if (createTime >= timeMs || bytes >= SEARCH_BYTES_MAX) return { offset: baseOffset + i, timestamp: createTime }
-      }
-      bytes += frame.bytes.length
-      offset = nextOffsetAfter(frame.header)
-      await effort.spend(ITEM_COST_BYTES + 8 * set.count)
-    }
-  }
-  return { offset: -1, timestamp: -1 }
 }

@@ -1,14 +1,12 @@
 /** What one fetch reads of one partition. */
 import { type APIS, type DraftOf, KafkaError, type MessageOf } from '@millrace/kafka'
-import { type Frame, FrameCodec } from '@millrace/record'
 import type { Partition } from '@millrace/topics'
 import { servesReads } from '../../cluster/serves-reads.ts'
 import type { ReadPlace } from '../../read/new-records.ts'
 import type { BrokerCounters } from '../../support/counters.ts'
-import { giveWay } from '../../support/give-way.ts'
-import type { Effort } from '../effort.ts'
 import { errorAnswer } from '../kafka-error.ts'
-import { kafkaBatchesOf } from '../record-conversion.ts'
+import type { SentBatch } from '../record-conversion.ts'
+import type { AnswerBatches } from '../records/answer-batches.ts'
 
 type Request = MessageOf<typeof APIS.fetch.request>
 type TopicAnswer = NonNullable<DraftOf<typeof APIS.fetch.answer>['responses']>[number]
@@ -75,7 +73,7 @@ export class PartitionFetch {
    * @param isFirst one batch may be longer than `bytesMax`, or a client would never get it
    * @returns how many bytes
    */
-  async more(bytesMax: number, isFirst: boolean, effort: Effort): Promise<number> {
+  async more(bytesMax: number, isFirst: boolean, batches: AnswerBatches): Promise<number> {
     const partition = this.#partition
     if (partition === undefined || this.isOver) return 0
     const before = this.bytes
@@ -87,32 +85,23 @@ export class PartitionFetch {
         return 0
       }
       const room = Math.min(bytesMax, this.#wanted.partitionMaxBytes - before)
-      this.isFull = room <= 0 && !isFirst
+      this.isFull = (room <= 0 && !isFirst) || batches.isFull
       if (this.isFull) return 0
       const { frames } = await partition.read(this.#offset, Math.max(1, room))
-      await this.#convert(frames, before + room, isFirst, effort)
+      this.isFull = !(await batches.offer(frames, this.#offset, batch => this.#add(batch, before + room, isFirst)))
     } catch (error) {
       this.#error = fetchError(error)
     }
     return this.bytes - before
   }
 
-  /** Adds batches until the next one would bring it above `bytesMax`. */
-  async #convert(frames: readonly Frame[], bytesMax: number, isFirst: boolean, effort: Effort): Promise<void> {
-    for (const frame of frames) {
-      // A frame is opened as a whole, also for one record. Compressed, it may be far larger than it looks.
-      const turn = frame.header.codec === FrameCodec.none ? effort.spend(frame.bytes.length) : giveWay()
-      if (turn !== undefined) await turn
-      for (const { bytes, nextOffset, costBytes } of kafkaBatchesOf(frame, this.#offset)) {
-        this.isFull = this.bytes + bytes.length > bytesMax && !(isFirst && this.bytes === 0)
-        if (this.isFull) return
-        this.#parts.push(bytes)
-        this.bytes += bytes.length
-        this.#offset = nextOffset
-        const pause = effort.spend(costBytes)
-        if (pause !== undefined) await pause
-      }
-    }
+  /** @returns false if the batch would bring it above `bytesMax` */
+  #add({ bytes, nextOffset }: SentBatch, bytesMax: number, isFirst: boolean): boolean {
+    if (this.bytes + bytes.length > bytesMax && !(isFirst && this.bytes === 0)) return false
+    this.#parts.push(bytes)
+    this.bytes += bytes.length
+    this.#offset = nextOffset
+    return true
   }
 
   answer(): PartitionAnswer {

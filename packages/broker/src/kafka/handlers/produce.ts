@@ -1,6 +1,6 @@
 /** Appends records. The node must lead their partition. Every append waits for a majority, whatever the client asks for. */
 import { type APIS, type DraftOf, KafkaError, type MessageOf } from '@millrace/kafka'
-import { Permission } from '@millrace/proto'
+import { Permission, RecordSetSchema } from '@millrace/proto'
 import { Condition, MillraceError } from '@millrace/record'
 import { clearTimeout, performance, setTimeout, wallMs } from '@millrace/record/real-timers'
 import type { AppendBatch, Partition } from '@millrace/topics'
@@ -127,7 +127,8 @@ class Appends {
       node.context.topics.consumers.assertKafka()
       const received = receivedBatch(records)
       hold = await this.#hold(conversionBytes(received))
-      const batch = await appendBatchOf(received, wallMs(), this.#effort)
+      const notesCompression = node.context.topics.level.allows(RecordSetSchema.field.kafkaCompression)
+      const batch = await appendBatchOf(received, wallMs(), this.#effort, notesCompression)
       hold?.resize(APPEND_BYTES + batch.payload.length)
       // The token may have been revoked during a wait.
       this.#topics.require(topic)

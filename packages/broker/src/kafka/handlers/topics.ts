@@ -1,56 +1,85 @@
 /** Creates, changes and deletes topics, by the calls that every client of Millrace uses. */
-import { type APIS, KafkaError } from '@millrace/kafka'
-import { Permission, TopicService } from '@millrace/proto'
-import { MillraceError, topicSettings } from '@millrace/record'
+import { create } from '@bufbuild/protobuf'
+import { type APIS, KafkaError, type MessageOf } from '@millrace/kafka'
+import { Permission, TopicConfigSchema, TopicService } from '@millrace/proto'
+import { LIMITS, MillraceError, topicSettings } from '@millrace/record'
+import { namedSettings, resolveConfig, type TopicConfig, type TopicInfo } from '@millrace/topics'
+import type { BrokerContext } from '../../cluster/broker-context.ts'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { type ErrorAnswer, errorAnswer, KafkaRefusal } from '../kafka-error.ts'
+import type { RetentionSettings } from '../settings/known-settings.ts'
+import { changesOf, describedSettings } from '../settings/topic-settings.ts'
 import { mapInPieces, onceForEach } from './in-pieces.ts'
+import { ManagedTopics } from './managed-topics.ts'
 import { topicUuid, topicWithUuid } from './topic-ids.ts'
-import { changesOf, describedSettings, type RetentionSettings } from './topic-settings.ts'
 
 const calls = TopicService.method
 const DONE = { errorCode: KafkaError.NONE, errorMessage: null } as const
 /** Of numbers that a client leaves to the cluster. */
 const DEFAULT = -1
+/** As the offset before which records are deleted: all of them. */
+const END = -1
 /** Topics or partitions of one request that are changed at a time. */
 const AT_A_TIME = 32
+const PLACED_BY_HAND = new KafkaRefusal(KafkaError.INVALID_REPLICA_ASSIGNMENT, 'Millrace places replicas itself')
 
-export const createTopics: HandlerOf<typeof APIS.createTopics> = async (call, { topics, validateOnly }) => ({
-  topics: await mapInPieces(
-    call,
-    topics,
-    AT_A_TIME,
-    async ({ name, numPartitions, replicationFactor, assignments, configs }) => {
-      try {
-        call.access.require(Permission.MANAGE, name)
-        if (assignments.length > 0)
-          throw new KafkaRefusal(KafkaError.INVALID_REPLICA_ASSIGNMENT, 'Millrace places replicas itself')
-        const settings = changesOf(name, configs)
-        const config = {
-          partitions: countOf(numPartitions, KafkaError.INVALID_PARTITIONS, 'partitions'),
-          replication: countOf(replicationFactor, KafkaError.INVALID_REPLICATION_FACTOR, 'replicas'),
-          ...settings,
-        }
-        if (validateOnly) return { name, ...DONE }
-        return { name, ...DONE, ...(await created(call, name, config)) }
-      } catch (error) {
-        return { name, ...createError(error) }
-      }
-    },
-  ),
-})
+type NewTopic = MessageOf<typeof APIS.createTopics.request>['topics'][number]
 
-type NewConfig = RetentionSettings & { readonly partitions: number; readonly replication: number }
-
-async function created(call: KafkaCall, name: string, config: NewConfig) {
+export const createTopics: HandlerOf<typeof APIS.createTopics> = async (call, { topics, validateOnly }) => {
   const { context } = call.node
-  const { topic } = await context.call(calls.createTopic, { name, config }, { access: call.access })
-  const kept = topicSettings(topic!.config!)
+  const managed = new ManagedTopics(
+    call,
+    topics.map(({ name }) => name),
+  )
+  const createOne = async (asked: NewTopic) => {
+    const { name } = asked
+    try {
+      // As in Kafka, that it exists counts before its settings do: programs create their topics at every start.
+      if ((await managed.find(name)) !== undefined) throw exists(name)
+      const { config, resolved } = checkedConfig(call, asked)
+      if (validateOnly) return { name, ...DONE, ...described(resolved) }
+      const { topic, created } = await context.call(calls.createTopic, { name, config }, { access: call.access })
+      if (!created) throw exists(name)
+      return { name, ...DONE, topicId: topicUuid(context, topic!.id), ...described(topicSettings(topic!.config!)) }
+    } catch (error) {
+      return { name, ...createError(error) }
+    }
+  }
+  return { topics: await mapInPieces(call, topics, AT_A_TIME, createOne) }
+}
+
+function exists(name: string): KafkaRefusal {
+  return new KafkaRefusal(KafkaError.TOPIC_ALREADY_EXISTS, `topic ${name} exists already`)
+}
+
+/** @returns what to ask the catalogue for, and the same with its defaults */
+function checkedConfig(
+  { node }: KafkaCall,
+  { name, numPartitions, replicationFactor, assignments, configs }: NewTopic,
+) {
+  if (assignments.length > 0) throw PLACED_BY_HAND
+  const counts = {
+    partitions: countOf(numPartitions, KafkaError.INVALID_PARTITIONS, 'partitions'),
+    replication: countOf(replicationFactor, KafkaError.INVALID_REPLICATION_FACTOR, 'replicas'),
+  }
+  const nodes = memberCount(node.context)
+  const resolve = (config: typeof counts & RetentionSettings): TopicConfig =>
+    resolveConfig({ name, config: namedSettings(create(TopicConfigSchema, config)), ifNotExists: false }, nodes)
+  const config = { ...counts, ...changesOf(name, resolve(counts), configs) }
+  return { config, resolved: resolve(config) }
+}
+
+/** A new cluster registers its nodes in the catalogue with its first topic at the latest. */
+function memberCount({ members, directory }: BrokerContext): number {
+  const removed = new Set(members.nodes().flatMap(({ node, removed }) => (removed ? [node] : [])))
+  return directory.nodes.filter(({ node }) => !removed.has(node)).length
+}
+
+function described(config: TopicConfig) {
   return {
-    topicId: topicUuid(context, topic!.id),
-    numPartitions: kept.partitions,
-    replicationFactor: kept.replication,
-    configs: describedSettings(kept, null),
+    numPartitions: config.partitions,
+    replicationFactor: config.replication,
+    configs: describedSettings(config, null),
   }
 }
 
@@ -91,22 +120,31 @@ export const deleteTopics: HandlerOf<typeof APIS.deleteTopics> = async (call, { 
 }
 
 export const createPartitions: HandlerOf<typeof APIS.createPartitions> = async (call, { topics, validateOnly }) => {
+  const managed = new ManagedTopics(
+    call,
+    topics.map(({ name }) => name),
+  )
   const add = async ({ name, count: partitions, assignments }: (typeof topics)[number]) => {
     try {
-      call.access.require(Permission.MANAGE, name)
-      if (assignments !== null && assignments.length > 0)
-        throw new KafkaRefusal(KafkaError.INVALID_REPLICA_ASSIGNMENT, 'Millrace places replicas itself')
-      countOf(partitions, KafkaError.INVALID_PARTITIONS, 'partitions')
+      checkMorePartitions(await managed.get(name), partitions)
+      if (assignments !== null && assignments.length > 0) throw PLACED_BY_HAND
       const { access, node } = call
       if (!validateOnly) await node.context.call(calls.alterTopic, { name, config: { partitions } }, { access })
       return { name, ...DONE }
     } catch (error) {
       const { errorCode, errorMessage } = errorAnswer(error)
-      const isCount = errorCode === KafkaError.INVALID_REQUEST
+      const isCount = error instanceof MillraceError && error.code === 'INVALID_ARGUMENT'
       return { name, errorCode: isCount ? KafkaError.INVALID_PARTITIONS : errorCode, errorMessage }
     }
   }
   return { results: await mapInPieces(call, topics, AT_A_TIME, add) }
+}
+
+function checkMorePartitions({ name, config }: TopicInfo, count: number): void {
+  const max = LIMITS.partitionsPerTopicMax
+  if (count > config.partitions && count <= max) return
+  const message = `topic ${name} has ${config.partitions} partitions: ask for more than that, up to ${max}, not for ${count}`
+  throw new KafkaRefusal(KafkaError.INVALID_PARTITIONS, message)
 }
 
 export const deleteRecords: HandlerOf<typeof APIS.deleteRecords> = async (call, { topics }) => {
@@ -120,7 +158,8 @@ export const deleteRecords: HandlerOf<typeof APIS.deleteRecords> = async (call, 
   ) => {
     try {
       call.access.require(Permission.MANAGE, topic)
-      const before = offset < 0 ? await endOf(topic, partition) : BigInt(offset)
+      if (offset < END) throw new KafkaRefusal(KafkaError.OFFSET_OUT_OF_RANGE, `offset ${offset} is negative`)
+      const before = offset === END ? await endOf(topic, partition) : BigInt(offset)
       const request = { topic, partition, beforeOffset: before, force: true }
       const { logStartOffset } = await context.call(calls.trimPartition, request, { access: call.access })
       return { partitionIndex: partition, errorCode: KafkaError.NONE, lowWatermark: Number(logStartOffset) }

@@ -10,11 +10,11 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/record.proto.
  */
 export const file_millrace_v1alpha1_record: GenFile = /*@__PURE__*/
-  fileDesc("Ch5taWxscmFjZS92MWFscGhhMS9yZWNvcmQucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIsQCCglSZWNvcmRTZXQSDQoFY291bnQYASABKA0SJwoFY29kZWMYAiABKA4yGC5taWxscmFjZS52MWFscGhhMS5Db2RlYxIUCgxibG9ja19sZW5ndGgYAyABKA0SFAoMY29udGVudF90eXBlGAQgASgJEhMKC2NyZWF0ZV90aW1lGAUgASgDEhoKEmNyZWF0ZV90aW1lX2RlbHRhcxgGIAMoEhINCgVmbGFncxgHIAMoDRISCgprZXlfaGFzaGVzGAggAygHEhMKC2tleV9sZW5ndGhzGAkgAygNEgwKBGtleXMYCiABKAwSEgoKYXBwZW5kX2lkcxgLIAEoDBIUCgxpZF93aW5kb3dfbXMYDCABKA0SEAoIcmVsZWFzZWQYDSADKAQSEQoJZHVlX3RpbWVzGA4gAygDEg0KBWJsb2NrGA8gASgMIqsBCgpWYWx1ZUJsb2NrEhUKDXZhbHVlX2xlbmd0aHMYASADKA0SFQoNaGVhZGVyX2NvdW50cxgCIAMoDRIqCgdoZWFkZXJzGAMgAygLMhkubWlsbHJhY2UudjFhbHBoYTEuSGVhZGVyEhwKFGNvbnRlbnRfdHlwZV9pbmRleGVzGAQgAygNEhUKDWNvbnRlbnRfdHlwZXMYBSADKAkSDgoGdmFsdWVzGA8gASgMIjYKBkhlYWRlchIMCgRuYW1lGAEgASgJEg0KBXZhbHVlGAIgASgMEg8KB2lzX251bGwYAyABKAgqLgoFQ29kZWMSFQoRQ09ERUNfVU5TUEVDSUZJRUQQABIOCgpDT0RFQ19aU1REEAFiBnByb3RvMw");
+  fileDesc("Ch5taWxscmFjZS92MWFscGhhMS9yZWNvcmQucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIt8CCglSZWNvcmRTZXQSDQoFY291bnQYASABKA0SJwoFY29kZWMYAiABKA4yGC5taWxscmFjZS52MWFscGhhMS5Db2RlYxIUCgxibG9ja19sZW5ndGgYAyABKA0SFAoMY29udGVudF90eXBlGAQgASgJEhMKC2NyZWF0ZV90aW1lGAUgASgDEhoKEmNyZWF0ZV90aW1lX2RlbHRhcxgGIAMoEhINCgVmbGFncxgHIAMoDRISCgprZXlfaGFzaGVzGAggAygHEhMKC2tleV9sZW5ndGhzGAkgAygNEgwKBGtleXMYCiABKAwSEgoKYXBwZW5kX2lkcxgLIAEoDBIUCgxpZF93aW5kb3dfbXMYDCABKA0SEAoIcmVsZWFzZWQYDSADKAQSEQoJZHVlX3RpbWVzGA4gAygDEg0KBWJsb2NrGA8gASgMEhkKEWthZmthX2NvbXByZXNzaW9uGBAgASgNIqsBCgpWYWx1ZUJsb2NrEhUKDXZhbHVlX2xlbmd0aHMYASADKA0SFQoNaGVhZGVyX2NvdW50cxgCIAMoDRIqCgdoZWFkZXJzGAMgAygLMhkubWlsbHJhY2UudjFhbHBoYTEuSGVhZGVyEhwKFGNvbnRlbnRfdHlwZV9pbmRleGVzGAQgAygNEhUKDWNvbnRlbnRfdHlwZXMYBSADKAkSDgoGdmFsdWVzGA8gASgMIjYKBkhlYWRlchIMCgRuYW1lGAEgASgJEg0KBXZhbHVlGAIgASgMEg8KB2lzX251bGwYAyABKAgqLgoFQ29kZWMSFQoRQ09ERUNfVU5TUEVDSUZJRUQQABIOCgpDT0RFQ19aU1REEAFiBnByb3RvMw");
 
 /**
  * A batch of records as a producer builds it: the payload of a frame. Brokers store and forward it unopened; they read
- * at most the index part (fields 1 to 14), which is never compressed. Byte by byte: docs/internals/record-format.md.
+ * at most the index part (all fields but 15), which is never compressed. Byte by byte: docs/internals/record-format.md.
  *
  * @generated from message millrace.v1alpha1.RecordSet
  */
@@ -122,6 +122,14 @@ export type RecordSet = Message<"millrace.v1alpha1.RecordSet"> & {
    * @generated from field: bytes block = 15;
    */
   block: Uint8Array;
+
+  /**
+   * How a Kafka client had compressed the records, as its protocol numbers it: 1 gzip, 2 Snappy, 3 LZ4, 4 zstd. Says nothing
+   * about `block`. Kafka's consumers get the records compressed in the same way; other readers ignore it.
+   *
+   * @generated from field: uint32 kafka_compression = 16;
+   */
+  kafkaCompression: number;
 };
 
 /**

@@ -1,0 +1,128 @@
+/**
+ * Kafka's settings of topics. Two of them change a topic. Of the others, a value that holds anyway is accepted, and any other
+ * one is refused. Those that only tune Kafka's files are accepted with every value. docs/concepts/from-kafka.md lists them all.
+ */
+import { LIMITS, TOPIC_FIELDS } from '@millrace/record'
+import type { TopicConfig } from '@millrace/topics'
+import { BOOLEAN, FRACTION, INT, LIST, LONG, LONG_MAX, type SettingType, TEXT } from './setting-types.ts'
+
+/** What a topic of Millrace keeps, as the calls of the TopicService take it. */
+export interface RetentionSettings {
+  readonly retentionMs?: bigint
+  readonly retentionBytes?: bigint
+}
+
+export type Replicated = Pick<TopicConfig, 'replication'>
+export type Described = Pick<TopicConfig, 'replication' | 'retentionMs' | 'retentionBytes'>
+
+/** What is to be changed of the topic, or why the value is refused. */
+type Verdict = RetentionSettings | string
+
+export interface KnownSetting {
+  /** As the protocol numbers it. */
+  readonly type: number
+  judge(text: string, topic: Replicated): Verdict
+  /** The value that clients see. Absent: the setting means nothing here, and is not shown. */
+  readonly show?: (topic: Described) => string
+  /** The default of a setting that changes the topic. */
+  readonly initial?: string
+}
+
+const NO_CHANGE: RetentionSettings = {}
+
+function setting<T>(type: SettingType<T>, judge: (value: T, topic: Replicated) => Verdict): KnownSetting {
+  return {
+    type: type.id,
+    judge: (text, topic) => {
+      const value = type.read(text)
+      return value === undefined ? `it has to be ${type.expected}` : judge(value, topic)
+    },
+  }
+}
+
+function fixed<T>(type: SettingType<T>, shown: string, holds: (value: T) => boolean, reason: string): KnownSetting {
+  return { ...setting(type, value => (holds(value) ? NO_CHANGE : reason)), show: () => shown }
+}
+
+function withoutEffect<T>(type: SettingType<T>, names: readonly string[]): Record<string, KnownSetting> {
+  return Object.fromEntries(names.map(name => [name, setting(type, () => NO_CHANGE)]))
+}
+
+/** Kafka has −1 for no limit and 0 for "remove at once". Millrace has 0 for no limit. */
+function retention(field: keyof RetentionSettings): KnownSetting {
+  const { fallback, max } = TOPIC_FIELDS[field]
+  const judge = (limit: bigint): Verdict => {
+    if (limit === 0n) return 'records cannot be removed at once; the least is 1, and -1 sets no limit'
+    // Kafka takes every negative size for no limit, but only one time.
+    if (limit < -1n && field === 'retentionMs') return 'it has to be above 0, or -1 for no limit'
+    return { [field]: limit < 0n || limit > max ? 0n : limit }
+  }
+  return { ...setting(LONG, judge), show: topic => String(topic[field] || -1), initial: String(fallback || -1) }
+}
+
+function majorityOf({ replication }: Replicated): number {
+  return Math.floor(replication / 2) + 1
+}
+
+function judgeReplicasInSync(count: bigint, topic: Replicated): Verdict {
+  if (count < 1n) return 'it has to be 1 at least'
+  if (count <= majorityOf(topic)) return NO_CHANGE
+  return `an append waits for a majority of the replicas, which is ${majorityOf(topic)} of ${topic.replication}`
+}
+
+/** The defaults that Kafka has had, and the limit of Millrace, lie in this range. */
+const MESSAGE_BYTES = { min: 1_000_000n, max: 1_048_588n } as const
+/** Kafka's default since 4.0. A client that names it asks for no more than one that does not. */
+const AHEAD_MS_DEFAULT = 3_600_000n
+
+function anyTimes(...defaults: readonly bigint[]): KnownSetting {
+  const holds = (ms: bigint): boolean => ms === LONG_MAX || defaults.includes(ms)
+  return fixed(LONG, String(LONG_MAX), holds, 'records are accepted whatever their times are')
+}
+
+const NOT_THROTTLED = fixed(LIST, '', replicas => replicas.length === 0, 'replication is not throttled')
+
+const SETTINGS: Readonly<Record<string, KnownSetting>> = {
+  'retention.ms': retention('retentionMs'),
+  'retention.bytes': retention('retentionBytes'),
+  'cleanup.policy': fixed(LIST, 'delete', list => list.join() === 'delete', 'records are removed by retention only'),
+  'min.insync.replicas': { ...setting(INT, judgeReplicasInSync), show: topic => String(majorityOf(topic)) },
+  'compression.type': fixed(
+    TEXT,
+    'producer',
+    type => type === 'producer',
+    'consumers get records as their producer has compressed them',
+  ),
+  'max.message.bytes': fixed(
+    INT,
+    String(LIMITS.recordBytesMax),
+    bytes => bytes >= MESSAGE_BYTES.min && bytes <= MESSAGE_BYTES.max,
+    `every topic takes records of up to ${LIMITS.recordBytesMax} bytes`,
+  ),
+  'message.timestamp.type': fixed(
+    TEXT,
+    'CreateTime',
+    type => type === 'CreateTime',
+    'records keep the times of producers',
+  ),
+  'message.timestamp.before.max.ms': anyTimes(),
+  'message.timestamp.after.max.ms': anyTimes(AHEAD_MS_DEFAULT),
+  'unclean.leader.election.enable': fixed(BOOLEAN, 'false', is => !is, 'a leader has all acknowledged records'),
+  'remote.storage.enable': fixed(BOOLEAN, 'false', is => !is, 'records are stored on the nodes only'),
+  'leader.replication.throttled.replicas': NOT_THROTTLED,
+  'follower.replication.throttled.replicas': NOT_THROTTLED,
+  // Kafka 4 has dropped it.
+  'message.timestamp.difference.max.ms': setting(LONG, (ms, topic) => anyTimes().judge(String(ms), topic)),
+  ...withoutEffect(INT, ['segment.bytes', 'segment.index.bytes', 'index.interval.bytes']),
+  ...withoutEffect(LONG, ['segment.ms', 'segment.jitter.ms', 'file.delete.delay.ms', 'flush.messages', 'flush.ms']),
+  ...withoutEffect(BOOLEAN, ['preallocate', 'message.downconversion.enable']),
+  ...withoutEffect(TEXT, ['message.format.version']),
+  // In Kafka the rest counts only with compaction, remote storage or a codec of the topic, which are refused above.
+  ...withoutEffect(FRACTION, ['min.cleanable.dirty.ratio']),
+  ...withoutEffect(LONG, ['delete.retention.ms', 'min.compaction.lag.ms', 'max.compaction.lag.ms']),
+  ...withoutEffect(LONG, ['local.retention.ms', 'local.retention.bytes']),
+  ...withoutEffect(BOOLEAN, ['remote.log.copy.disable', 'remote.log.delete.on.disable']),
+  ...withoutEffect(INT, ['compression.gzip.level', 'compression.lz4.level', 'compression.zstd.level']),
+}
+
+export const KNOWN_SETTINGS: ReadonlyMap<string, KnownSetting> = new Map(Object.entries(SETTINGS))
