@@ -8,6 +8,7 @@ import { usePoll } from '../base/use-poll.ts'
 import { useRates } from '../base/use-rates.ts'
 import { numbersOfRow, stateOf } from '../groups/group-state.ts'
 import { Heads } from '../parts/heads.tsx'
+import { unlessLost } from '../parts/row-list.tsx'
 import { Freshness, Sheet } from '../parts/sheet.tsx'
 
 const SHOWN = 8
@@ -57,8 +58,8 @@ function BusiestTopics(): VNode {
                   </a>
                 </td>
                 <td class="n">{rate(perSecond)}</td>
-                <td class="n">{about(row.records)}</td>
-                <td class="n minor">{size(row.bytes)}</td>
+                <td class="n">{unlessLost(row, about(row.records))}</td>
+                <td class="n minor">{unlessLost(row, size(row.bytes))}</td>
               </tr>
             ))}
           </tbody>
@@ -94,7 +95,7 @@ function BusiestGroups(): VNode {
                   </td>
                   <td class={`minor ${tone}`}>{title.replace(/[.:]$/, '')}</td>
                   <td class="n">{rate(perSecond)}</td>
-                  <td class="n">{count(numbers.open + numbers.handedOut + numbers.waiting)}</td>
+                  <td class="n">{unlessLost(row, count(numbers.open + numbers.handedOut + numbers.waiting))}</td>
                 </tr>
               )
             })}

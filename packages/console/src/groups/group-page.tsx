@@ -139,7 +139,7 @@ function StateLine({ numbers, rates }: StateProps): VNode {
 
 /** Where the records of the group are, from the topic to its end. */
 function Race({ topic, numbers, rates }: StateProps & { readonly topic: string }): VNode {
-  const { open, handedOut, oldestTime, heldSince, waiting, parked, removed, members } = numbers
+  const { open, handedOut, oldestTime, heldSince, waiting, delayed, parked, removed, members } = numbers
   const heldMs = heldSince === undefined ? 0 : nowMs() - heldSince
   return (
     <section class="sheet race" aria-label="Where the records are">
@@ -152,6 +152,7 @@ function Race({ topic, numbers, rates }: StateProps & { readonly topic: string }
         <small class="soft">Wait for a worker</small>
         <strong>{count(open)}</strong>
         <small class="soft">
+          {delayed > waiting && `${count(delayed - waiting)} behind a record that waits`}
           {open > 0 && waiting === 0 && oldestTime !== undefined && `the oldest for ${duration(nowMs() - oldestTime)}`}
         </small>
       </div>

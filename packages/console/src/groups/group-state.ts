@@ -115,8 +115,7 @@ export function stateOf(
     const text = `in ${counted(numbers.stopped, 'partition')} the log contradicts the state of the group. Move it to go on.`
     return { tone: 'bad', title: 'Stopped:', text }
   }
-  if (numbers.isPaused)
-    return { tone: 'warn', title: 'Paused:', text: `${recordsWait(open)} until you resume it.` }
+  if (numbers.isPaused) return { tone: 'warn', title: 'Paused:', text: `${recordsWait(open)} until you resume it.` }
   if (open + handedOut + waiting === 0) return { tone: 'ok', title: 'Up to date.', text: '' }
   if (members === 0 && ready > 0)
     return { tone: 'bad', title: 'No workers:', text: `${recordsWait(ready)}, and nobody handles them.` }
@@ -164,7 +163,6 @@ function behind(open: number, { appended, done }: Parameters<typeof stateOf>[1])
     return { tone: 'warn', title: 'Behind, and catching up:', text }
   }
   const more = Math.round(-gain * 60)
-  const text =
-    more > 0 ? `${count(more)} more wait each minute.` : `${recordsWait(open)}, and they do not get fewer.`
+  const text = more > 0 ? `${count(more)} more wait each minute.` : `${recordsWait(open)}, and they do not get fewer.`
   return { tone: 'bad', title: 'Falling behind:', text: `${text} More workers would help.` }
 }

@@ -7,7 +7,7 @@ import { nowMs } from '../base/time.ts'
 import { usePoll } from '../base/use-poll.ts'
 import { Spark } from '../parts/chart.tsx'
 import { useHistory } from '../parts/history.ts'
-import { changed, Filter, Pages, RowTable, rowPage } from '../parts/row-list.tsx'
+import { changed, Filter, Pages, RowTable, rowPage, unlessLost } from '../parts/row-list.tsx'
 import { Freshness, Title } from '../parts/sheet.tsx'
 import { type GroupRow, numbersOfRow, stateOf } from './group-state.ts'
 
@@ -107,7 +107,7 @@ function Row({
       </td>
       <td class={`minor ${tone}`}>{title.replace(/[.:]$/, '')}</td>
       <td class="n minor">{rate(row.rate)}</td>
-      <td class="n">{count(open + handedOut + waiting)}</td>
+      <td class="n">{unlessLost(row, count(open + handedOut + waiting))}</td>
       <td class="n minor">{oldestTime === undefined ? '–' : duration(nowMs() - oldestTime)}</td>
       <td class={parked > 0 ? 'n bad' : 'n'}>{count(parked)}</td>
       <td class="n minor">{count(members)}</td>

@@ -90,3 +90,8 @@ export function Pages({ place, total }: { readonly place: Place; readonly total:
     </nav>
   )
 }
+
+/** A sum over partitions, unless some of them do not answer: it would look as if their records were gone. */
+export function unlessLost({ partitionsMissing }: { readonly partitionsMissing: number }, sum: string): string {
+  return partitionsMissing === 0 ? sum : '–'
+}

@@ -39,8 +39,7 @@ export function TopicPage({ place }: { readonly place: Place }): VNode {
   )
   const facts = row !== undefined && [
     counted(row.config!.partitions, 'partition'),
-    `${about(row.records)} records`,
-    size(row.bytes),
+    ...(row.partitionsMissing === 0 ? [`${about(row.records)} records`, size(row.bytes)] : []),
     `kept ${keptText(row.config!)}`,
   ]
   return (

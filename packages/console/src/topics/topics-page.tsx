@@ -10,7 +10,7 @@ import { useRates } from '../base/use-rates.ts'
 import type { Answer } from '../base/wire.ts'
 import { Button } from '../parts/button.tsx'
 import { FormDialog } from '../parts/dialog.tsx'
-import { Filter, Pages, RowTable, rowPage } from '../parts/row-list.tsx'
+import { Filter, Pages, RowTable, rowPage, unlessLost } from '../parts/row-list.tsx'
 import { Field, Freshness, Title } from '../parts/sheet.tsx'
 import { keptText, RetentionFields, type RetentionInput, retentionOf } from './retention.tsx'
 
@@ -69,8 +69,8 @@ export function TopicList({ place }: { readonly place: Place }): VNode {
                 </a>
                 <LostLink row={row} />
               </td>
-              <td class="n">{about(row.records)}</td>
-              <td class="n minor">{size(row.bytes)}</td>
+              <td class="n">{unlessLost(row, about(row.records))}</td>
+              <td class="n minor">{unlessLost(row, size(row.bytes))}</td>
               <td class="n">{rate(rates[row.name])}</td>
               <td class="n minor">
                 {row.newestTime === undefined ? '–' : `${duration(nowMs() - Number(row.newestTime))} ago`}
