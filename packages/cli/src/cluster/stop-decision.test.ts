@@ -29,6 +29,7 @@ function cluster(...nodes: readonly TestNode[]): NodeReport[] {
 
 const DOWN = { isDown: true }
 const WAITING = { stopStage: StopStage.WAITING }
+const STOPPING = { isStopping: true }
 const LEAVING = { stopStage: StopStage.LEAVING }
 
 test.each([
@@ -48,8 +49,8 @@ test.each([
 
 test('a replica that is behind under load counts once it has what was committed at the previous look', () => {
   const reports = cluster({}, { follower: { lag: 500n, match: 9_000n } }, {})
-  expect(decideStop(3, reports, new Map([[1n, 9_001n]])).mayStop).toBe(false)
-  expect(decideStop(3, reports, new Map([[1n, 9_000n]])).mayStop).toBe(true)
+  expect(decideStop(3, reports, { earlier: new Map([[1n, 9_001n]]) }).mayStop).toBe(false)
+  expect(decideStop(3, reports, { earlier: new Map([[1n, 9_000n]]) }).mayStop).toBe(true)
 })
 
 test('five replicas can do without two, and a learner is no help', () => {
@@ -65,13 +66,17 @@ test('a partition without a leader is waited for, and one with fewer than three 
 })
 
 test('nodes stop together when none would stay', () => {
-  expect(decideStop(3, cluster({}, DOWN, WAITING)).mayStop).toBe(false)
-  expect(decideStop(3, cluster(WAITING, DOWN, {})).mayStop).toBe(true)
-  expect(decideStop(3, cluster(WAITING, LEAVING, {})).mayStop).toBe(true)
+  expect(decideStop(3, cluster({}, DOWN, WAITING), STOPPING).mayStop).toBe(false)
+  expect(decideStop(3, cluster(WAITING, DOWN, {}), STOPPING).mayStop).toBe(true)
+  expect(decideStop(3, cluster(WAITING, LEAVING, {}), STOPPING).mayStop).toBe(true)
   expect(decideStop(3, cluster(DOWN, DOWN, {})).mayStop).toBe(true)
+})
+
+test('who only asks is not told to stop the last node that is not waiting', () => {
+  expect(decideStop(3, cluster(WAITING, DOWN, {})).mayStop).toBe(false)
 })
 
 test('a node that is connected and gives no status is neither counted on nor taken for stopped', () => {
   const reports = cluster(WAITING, DOWN, {}).map(report => ({ ...report, isConnected: report.node === 2 }))
-  expect([2, 3].map(node => decideStop(node, reports).mayStop)).toEqual([false, false])
+  expect([2, 3].map(node => decideStop(node, reports, STOPPING).mayStop)).toEqual([false, false])
 })

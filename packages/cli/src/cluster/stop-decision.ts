@@ -25,15 +25,23 @@ type Nodes = ReadonlyMap<number, { readonly isLeaving: boolean; readonly replica
 
 const VOTERS_MIN = 3
 
-/**
- * @param earlier from the previous reports. Under load a replica is always behind, and counts if it has what was committed then
- */
-export function decideStop(node: number, reports: readonly NodeReport[], earlier: Commits = new Map()): StopVerdict {
+export interface StopQuestion {
+  /** From the previous reports. Under load a replica is always behind, and counts if it has what was committed then. */
+  readonly earlier?: Commits | undefined
+  /** The node is being stopped in any case. Somebody who only asks must not be told to stop the last node that serves. */
+  readonly isStopping?: boolean
+}
+
+export function decideStop(
+  node: number,
+  reports: readonly NodeReport[],
+  { earlier = new Map(), isStopping = false }: StopQuestion = {},
+): StopVerdict {
   const own = reports.find(report => report.node === node)
   if (own === undefined || !isRunning(own)) return { mayStop: true, reason: 'it is not running', pausing: [] }
   const others = reports.filter(report => report !== own && isRunning(report))
   if (others.length === 0) return { mayStop: true, reason: 'no other node is running', pausing: [] }
-  if (others.every(({ status }) => (status?.stopStage ?? StopStage.UNSPECIFIED) !== StopStage.UNSPECIFIED))
+  if (isStopping && others.every(hasAnnounced))
     return { mayStop: true, reason: 'all other nodes stop, too', pausing: [] }
   if (own.status === undefined) return { mayStop: false, reason: 'its status cannot be fetched', pausing: [] }
   const nodes = nodesOf(reports)
@@ -61,6 +69,10 @@ export function decideStop(node: number, reports: readonly NodeReport[], earlier
 
 export function isRunning({ status, isConnected }: NodeReport): boolean {
   return status !== undefined || isConnected === true
+}
+
+function hasAnnounced({ status }: NodeReport): boolean {
+  return status?.stopStage === StopStage.WAITING || status?.stopStage === StopStage.LEAVING
 }
 
 export function commitsOf(reports: readonly NodeReport[]): Commits {

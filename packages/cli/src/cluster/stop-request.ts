@@ -42,9 +42,13 @@ export class StopRequest {
   }
 
   /** Asks once, and changes nothing. @throws CliError for an unknown node; MillraceError as `ask` */
-  async look(): Promise<StopVerdict> {
+  look(): Promise<StopVerdict> {
+    return this.#look(false)
+  }
+
+  async #look(isStopping: boolean): Promise<StopVerdict> {
     const reports = await this.#reports()
-    const verdict = decideStop(this.#node, reports, this.#commits)
+    const verdict = decideStop(this.#node, reports, { earlier: this.#commits, isStopping })
     this.#commits = commitsOf(reports)
     return verdict
   }
@@ -85,8 +89,8 @@ export class StopRequest {
   }
 
   async #attempt(): Promise<StopVerdict> {
-    let verdict = await this.look()
-    if (verdict.mayStop && (await this.#announce(StopStage.LEAVING))) verdict = await this.look()
+    let verdict = await this.#look(true)
+    if (verdict.mayStop && (await this.#announce(StopStage.LEAVING))) verdict = await this.#look(true)
     if (!verdict.mayStop) await this.#announce(StopStage.WAITING, verdict.reason)
     return verdict
   }
