@@ -1,7 +1,7 @@
 /** The topics and groups in which most happens now. */
 import type { VNode } from 'preact'
 import { call } from '../base/call.ts'
-import { link } from '../base/place.ts'
+import { link } from '../base/link.ts'
 import { about, count, rate, size } from '../base/quantities.ts'
 import { nowMs } from '../base/time.ts'
 import { usePoll } from '../base/use-poll.ts'

@@ -1,7 +1,7 @@
 /** Whether everything works, and what needs somebody. */
 import type { VNode } from 'preact'
 import { call } from '../base/call.ts'
-import { link } from '../base/place.ts'
+import { link } from '../base/link.ts'
 import { count, counted, rate, size } from '../base/quantities.ts'
 import { nowMs } from '../base/time.ts'
 import { usePoll } from '../base/use-poll.ts'

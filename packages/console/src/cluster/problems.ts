@@ -1,5 +1,5 @@
 /** What somebody should look at, the worst first. Pure. */
-import { link } from '../base/place.ts'
+import { link } from '../base/link.ts'
 import { counted, duration, named } from '../base/quantities.ts'
 import type { Answer } from '../base/wire.ts'
 

@@ -2,7 +2,7 @@
 import type { ComponentChildren, VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { call, pathOf, route } from '../base/call.ts'
-import { link } from '../base/place.ts'
+import { link } from '../base/link.ts'
 import { count, counted, duration, named, rate } from '../base/quantities.ts'
 import { nowMs } from '../base/time.ts'
 import { type Polled, usePoll } from '../base/use-poll.ts'

@@ -1,7 +1,8 @@
 /** All consumer groups, or those of a topic. */
 import type { VNode } from 'preact'
 import { call } from '../base/call.ts'
-import { link, type Place } from '../base/place.ts'
+import { link } from '../base/link.ts'
+import type { Place } from '../base/place.ts'
 import { count, duration, rate } from '../base/quantities.ts'
 import { nowMs } from '../base/time.ts'
 import { usePoll } from '../base/use-poll.ts'

@@ -1,6 +1,7 @@
 /** Long lists, which nodes filter, sort and cut. */
 import type { ComponentChildren, VNode } from 'preact'
-import { link, type Place, replacePlace } from '../base/place.ts'
+import { link } from '../base/link.ts'
+import { type Place, replacePlace } from '../base/place.ts'
 import { count } from '../base/quantities.ts'
 import { type HeadedColumn, headClass, PlainHead } from './heads.tsx'
 

@@ -1,8 +1,9 @@
 /** Finds records of a topic, and shows them as they come. */
 import type { VNode } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
+import { link } from '../base/link.ts'
 import { TIME_FORMS } from '../base/parse-time.ts'
-import { go, link, type Place } from '../base/place.ts'
+import { go, type Place } from '../base/place.ts'
 import { about, count, counted, named, rate } from '../base/quantities.ts'
 import { clock, iso, nowMs, showsUtc } from '../base/time.ts'
 import { Button, CopyButton, Problem } from '../parts/button.tsx'
