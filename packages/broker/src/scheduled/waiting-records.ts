@@ -1,6 +1,6 @@
 /** Cancels and lists records that wait, on the nodes that lead their partitions. */
 import type { MessageInitShape } from '@bufbuild/protobuf'
-import type { ConsoleService, ListScheduledResponseSchema, LogService } from '@millrace/proto'
+import type { ConsoleService, LogService, ScheduledRecordSchema } from '@millrace/proto'
 import { checkRecordId, schedulePartitionOf } from '@millrace/record'
 import { recordHash, type TopicInfo, type WaitingList } from '@millrace/topics'
 import { checkPartition, findTopic } from '../catalogue/topic-lookup.ts'
@@ -58,7 +58,10 @@ function pageSize(size: number): number {
   return Math.min(size || LIST_SIZE, LIST_SIZE_MAX)
 }
 
-function listMessage({ records, more }: WaitingList): MessageInitShape<typeof ListScheduledResponseSchema> {
+function listMessage({ records, more }: WaitingList): {
+  records: MessageInitShape<typeof ScheduledRecordSchema>[]
+  more: boolean
+} {
   return {
     more,
     records: records.map(({ number, data, schedule, dueMs, isPast }) => {
