@@ -1,13 +1,17 @@
 /**
  * `pnpm kafka [NAME…]`: tests of Kafka clients, by their own projects and with their own tools, against a cluster of three
- * nodes. Ends with `N passed, N failed`.
+ * nodes, and a comparison of answers with those of Kafka itself. Ends with `N passed, N failed`.
  */
 import { spawn } from 'node:child_process'
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { sleep } from '@millrace/record/real-timers'
+import type { NotRun } from '../../bench/src/peers/cluster.ts'
+import { startKafkaCluster } from '../../bench/src/peers/servers/kafka.ts'
 import { startCluster, type TestCluster, temporaryFolder } from '../../packages/testkit/src/index.ts'
+import { answersOf, compare, type Shared } from './comparison/compare.ts'
+import type { Answers } from './comparison/conversation.ts'
 import { appendLines, CODECS, firstDifference, readLines } from './kcat.ts'
 import { restartUnderThreeServices } from './restarts.ts'
 
@@ -144,12 +148,44 @@ async function restarts(cluster: TestCluster): Promise<Result> {
   return { passed: problems.length === 0 ? 1 : 0, failed: problems.length }
 }
 
-const JUDGES: Readonly<Record<string, (cluster: TestCluster) => Promise<Result>>> = {
-  kafkajs,
-  'franz-go': franzGo,
-  kcat,
-  java,
-  restarts,
+/** @returns why it cannot run here, if that is so */
+async function comparison(): Promise<Result | NotRun> {
+  const shared = { nowMs: Date.now(), kafkaDefaults: new Map<string, string>() }
+  const ofKafka = await answersOfKafka(shared)
+  if ('notRun' in ofKafka) return ofKafka
+  await using cluster = await startCluster({ nodes: 1, kafka: true, secure: false })
+  const { passed, equal, problems } = compare(ofKafka, await answersOf(cluster.kafka[0]!, shared))
+  for (const problem of problems) process.stdout.write(`FAILED ${problem}\n`)
+  process.stdout.write(`${ofKafka.size} requests: ${equal} answers are equal, ${passed - equal} differ as intended\n`)
+  return { passed, failed: problems.length }
+}
+
+async function answersOfKafka(shared: Shared): Promise<Answers | NotRun> {
+  using folder = temporaryFolder('kafka')
+  const peers = { home: PEERS, scripts: join(SHARED, 'peers'), durability: 'own' } as const
+  const started = await startKafkaCluster(folder.path, peers, 1)
+  if ('notRun' in started) return started
+  await using kafka = started
+  if (kafka.client.system !== 'kafka') throw new TypeError(`${kafka.version} has no Kafka clients`)
+  process.stdout.write(`asking ${kafka.version.split(',')[0]}\n`)
+  return await answersOf(kafka.client.brokers[0]!, shared)
+}
+
+function onThreeNodes(judge: (cluster: TestCluster) => Promise<Result>): () => Promise<Result> {
+  return async () => {
+    const settings = { 'kafka.autoCreateTopics': true }
+    await using cluster = await startCluster({ kafka: true, secure: false, settings })
+    return await judge(cluster)
+  }
+}
+
+const JUDGES: Readonly<Record<string, () => Promise<Result | NotRun>>> = {
+  comparison,
+  kafkajs: onThreeNodes(kafkajs),
+  'franz-go': onThreeNodes(franzGo),
+  kcat: onThreeNodes(kcat),
+  java: onThreeNodes(java),
+  restarts: onThreeNodes(restarts),
 }
 
 const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(JUDGES)
@@ -157,9 +193,12 @@ const unknown = names.find(name => JUDGES[name] === undefined)
 if (unknown !== undefined) throw new RangeError(`there is no ${unknown}, only ${Object.keys(JUDGES).join(', ')}`)
 const total = { passed: 0, failed: 0 }
 for (const name of names) {
-  const settings = { 'kafka.autoCreateTopics': true }
-  await using cluster = await startCluster({ kafka: true, secure: false, settings })
-  const { passed, failed } = await JUDGES[name]!(cluster)
+  const result = await JUDGES[name]!()
+  if ('notRun' in result) {
+    process.stdout.write(`${name}: not run: ${result.notRun}\n`)
+    continue
+  }
+  const { passed, failed } = result
   process.stdout.write(`${name}: ${passed} passed, ${failed} failed\n`)
   total.passed += passed
   total.failed += failed

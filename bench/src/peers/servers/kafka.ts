@@ -13,16 +13,18 @@ import { JVM, kafkaClients } from './kafka-clients.ts'
 
 const HEAP = ['-Xms1g', '-Xmx1g']
 
+/** @param nodes fewer for the comparison of answers in test/kafka */
 export async function startKafkaCluster(
   folder: string,
   { home, scripts, durability }: PeerSettings,
+  nodes: number = NODES,
 ): Promise<Cluster | NotRun> {
   const clients = kafkaClients(folder, { home, scripts })
   if ('notRun' in clients) return clients
   const { jars } = clients
   if (!onPath('java')) return { notRun: 'no java on PATH; Kafka needs 17 or newer' }
-  const ports = await freePorts(2 * NODES)
-  const [brokerPorts, controllerPorts] = [ports.slice(0, NODES), ports.slice(NODES)]
+  const ports = await freePorts(2 * nodes)
+  const [brokerPorts, controllerPorts] = [ports.slice(0, nodes), ports.slice(nodes)]
   const configs = brokerPorts.map((_, at) => {
     const file = join(folder, `${at + 1}.properties`)
     writeFileSync(file, propertiesOf(at + 1, folder, brokerPorts, controllerPorts, durability === 'same'))
@@ -40,7 +42,7 @@ export async function startKafkaCluster(
     servers[node - 1] = await ServerProcess.start(`Kafka node ${node}`, command, join(folder, `${node}.log`))
   }
   try {
-    for (let node = 1; node <= NODES; node++) await start(node)
+    for (let node = 1; node <= nodes; node++) await start(node)
   } catch (error) {
     await Promise.all(servers.map(server => server.kill()))
     throw error
@@ -81,6 +83,7 @@ function propertiesOf(
     `log.dirs=${join(folder, `log${node}`)}`,
     'auto.create.topics.enable=false',
     'group.initial.rebalance.delay.ms=0',
+    `offsets.topic.replication.factor=${brokerPorts.length}`,
     // For the topic in which groups say how far they are; others are made with settings of their own.
     ...(syncs ? ['log.flush.interval.messages=1', 'min.insync.replicas=2'] : []),
     '',

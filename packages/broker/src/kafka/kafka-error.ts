@@ -52,6 +52,7 @@ const BATCH_FAULTS: Readonly<Record<BatchFault, KafkaError>> = {
   corrupt: KafkaError.CORRUPT_MESSAGE,
   'old-format': KafkaError.UNSUPPORTED_FOR_MESSAGE_FORMAT,
   transactional: KafkaError.INVALID_RECORD,
+  several: KafkaError.INVALID_RECORD,
   'too-large': KafkaError.MESSAGE_TOO_LARGE,
   'unknown-compression': KafkaError.UNSUPPORTED_COMPRESSION_TYPE,
 }

@@ -1,5 +1,6 @@
 /** Records of Kafka clients as Millrace stores them, and back. Large batches are converted in pieces: the node has other work. */
 import {
+  BatchError,
   COMPRESSIONS,
   encodeBatch,
   type KafkaHeader,
@@ -39,13 +40,12 @@ const idleBuilders = new Map<'none' | 'zstd', RecordSetBuilder>()
 /**
  * The one batch in the records of a partition, still packed.
  *
- * @throws BatchError, MillraceError RECORD_TOO_LARGE, INVALID_ARGUMENT
+ * @throws BatchError, MillraceError RECORD_TOO_LARGE
  */
 export function receivedBatch(bytes: Uint8Array): RecordBatch {
   if (bytes.length > RECEIVED_BYTES_MAX) throw tooLarge(`${bytes.length} bytes`)
   const batch = readBatch(bytes)
-  if (batch.length < bytes.length)
-    throw new MillraceError('INVALID_ARGUMENT', 'one request may have one batch for each partition')
+  if (batch.length < bytes.length) throw new BatchError('several', 'one request may have one batch for each partition')
   return batch
 }
 

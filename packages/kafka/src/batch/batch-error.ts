@@ -6,6 +6,8 @@ export type BatchFault =
   | 'old-format'
   /** Of a transaction, or about one. */
   | 'transactional'
+  /** Another one follows it in the records of a partition. */
+  | 'several'
   /** Unpacked it has more bytes than allowed. */
   | 'too-large'
   | 'unknown-compression'

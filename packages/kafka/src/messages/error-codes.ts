@@ -50,5 +50,6 @@ export const KafkaError = {
   INVALID_RECORD: 87,
   THROTTLING_QUOTA_EXCEEDED: 89,
   UNKNOWN_TOPIC_ID: 100,
+  MISMATCHED_ENDPOINT_TYPE: 114,
 } as const
 export type KafkaError = (typeof KafkaError)[keyof typeof KafkaError]

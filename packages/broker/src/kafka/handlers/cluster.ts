@@ -3,7 +3,11 @@ import { type APIS, KafkaError } from '@millrace/kafka'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { brokersOf } from './metadata.ts'
 
-export const describeCluster: HandlerOf<typeof APIS.describeCluster> = call => {
+const BROKERS_ENDPOINT = 1
+
+export const describeCluster: HandlerOf<typeof APIS.describeCluster> = (call, { endpointType }) => {
+  if (endpointType !== BROKERS_ENDPOINT)
+    return { errorCode: KafkaError.MISMATCHED_ENDPOINT_TYPE, errorMessage: 'there are no controllers; ask for brokers' }
   const { context } = call.node
   return {
     errorCode: KafkaError.NONE,

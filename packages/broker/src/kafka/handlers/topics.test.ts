@@ -85,6 +85,11 @@ test('IncrementalAlterConfigs changes what it names, and knows lists', async () 
   expect(await configOf('orders')).toMatchObject({ retentionMs: 5_000_000, retentionBytes: 0 })
 })
 
+test('a tool that asks for controllers does not get the brokers instead', async () => {
+  const { errorCode } = await client.ask(APIS.describeCluster, { endpointType: 2 })
+  expect(errorCode).toBe(KafkaError.MISMATCHED_ENDPOINT_TYPE)
+})
+
 test('negative times and offsets mean only what Kafka defines, and a record that is ahead is found', async () => {
   const aheadMs = Date.now() + 600_000
   const records = encodeBatch(0, [{ timestamp: aheadMs, key: null, value: null, headers: [] }])

@@ -4,6 +4,7 @@ import { type APIS, KafkaError, type MessageOf } from '@millrace/kafka'
 import { Permission, TopicConfigSchema, TopicService } from '@millrace/proto'
 import { LIMITS, MillraceError, topicSettings } from '@millrace/record'
 import { namedSettings, resolveConfig, type TopicConfig, type TopicInfo } from '@millrace/topics'
+import { knownTopic } from '../../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../cluster/broker-context.ts'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { type ErrorAnswer, errorAnswer, KafkaRefusal } from '../kafka-error.ts'
@@ -42,7 +43,7 @@ export const createTopics: HandlerOf<typeof APIS.createTopics> = async (call, { 
       if (!created) throw exists(name)
       return { name, ...DONE, topicId: topicUuid(context, topic!.id), ...described(topicSettings(topic!.config!)) }
     } catch (error) {
-      return { name, ...createError(error) }
+      return { name, ...createError(error), configs: [] }
     }
   }
   return { topics: await mapInPieces(call, topics, AT_A_TIME, createOne) }
@@ -110,8 +111,9 @@ export const deleteTopics: HandlerOf<typeof APIS.deleteTopics> = async (call, { 
       return { name: null, topicId, errorCode: KafkaError.UNKNOWN_TOPIC_ID }
     const subject = given === null ? { name, topicId } : { name }
     try {
+      const known = knownTopic(context.topics, name)
       await context.call(calls.deleteTopic, { name }, { access: call.access })
-      return { ...subject, ...DONE }
+      return { ...subject, ...(known && { topicId: topicUuid(context, known.id) }), ...DONE }
     } catch (error) {
       return { ...subject, ...errorAnswer(error) }
     }
