@@ -6,6 +6,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { loadConfig } from '../../config/load-config.ts'
 import { type MemoryNode, startMemoryNodes } from '../../testing/memory-nodes.ts'
 import { kafkaNode } from '../kafka-node.ts'
+import { RequestRoom } from '../request-room.ts'
 import { Turns } from '../turns.ts'
 import { fetch } from './fetch.ts'
 
@@ -53,14 +54,16 @@ async function fetched(
     forgottenTopicsData: [],
     rackId: '',
   }
+  const access = await node.access.ofSender({
+    address: '',
+    presented: { type: 'none' },
+    authorization: undefined,
+    connection: new EventEmitter(),
+  })
   const call = {
     node: kafkaNode(node.context, loadConfig({ flags: {} }), 0),
-    access: await node.access.ofSender({
-      address: '',
-      presented: { type: 'none' },
-      authorization: undefined,
-      connection: new EventEmitter(),
-    }),
+    access,
+    room: new RequestRoom(access.held),
     version: 11,
     clientId: '',
     turns: new Turns(),

@@ -139,7 +139,7 @@ class Reads {
       } catch (error) {
         for (const read of reads) read.fail(error)
       }
-      for (const read of reads) read.count(this.#call.node.context.counters)
+      if (this.#call.room !== undefined) for (const read of reads) read.count(this.#call.node.context.counters)
       responses.push({ topic: asked.topic, topicId: asked.topicId, partitions: reads.map(read => read.answer()) })
       await this.#effort.spend(ITEM_COST_BYTES * (1 + reads.length / 8))
     }
