@@ -57,6 +57,26 @@ test('parked records are retried and dropped by their reason, in portions, and n
   expect(await post('retry', { offsets: [1], max: 1 })).toMatchObject({ error: { code: 'INVALID_ARGUMENT' } })
 })
 
+test('codes tell reasons apart, and no record is dropped whose reason has other numbers', async () => {
+  await park([
+    'HTTP 404 for 1',
+    'HTTP 404 for 2',
+    'HTTP 404 for 3',
+    'HTTP 503 for 1',
+    'HTTP 503 for 2',
+    'HTTP 500 for 1',
+  ])
+  const { records, reasons } = await client.groups.openRecords('jobs', 'g', { reason: 'HTTP 503 for 9' })
+  expect(records).toHaveLength(2)
+  expect(reasons.map(({ reason }) => reason)).toEqual(['HTTP 404 for #', 'HTTP 503 for #', 'HTTP 500 for #'])
+  await expect(client.groups.drop('jobs', 'g', { reason: '' })).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
+  expect(await post('drop', { reason: '' })).toMatchObject({ error: { code: 'INVALID_ARGUMENT' } })
+  expect(await client.groups.drop('jobs', 'g', { reason: 'HTTP 404 for 1' })).toBe(1)
+  expect(await post('drop', { reason: 'HTTP 404 for #' })).toMatchObject({ released: 2 })
+  expect(await client.groups.retry('jobs', 'g', { reason: 'HTTP 503 for 9' })).toBe(2)
+  expect(await countParked()).toBe(1)
+})
+
 test('others get what is taken from a worker that is stuck', async () => {
   const began = Promise.withResolvers<void>()
   const end = Promise.withResolvers<void>()

@@ -118,6 +118,10 @@ it('groups: create, list, describe, seek, pause, retry and delete', async () => 
   expect((await millrace(['groups', 'list', 'jobs'])).stdout).toMatch(/^jobs +g +key +1 +1s–5m +3$/m)
   const described = await millrace(['groups', 'describe', 'jobs', 'g'])
   expect(described.stdout).toMatch(/partition 0 offset 0: 1 attempt, parked: sh ended with exit code 1: broken/)
+  const drop = ['groups', 'drop', 'jobs', 'g', '--reason', 'sh ended with exit code #: broken', '--dry-run']
+  expect((await millrace(drop)).stderr).toMatch(
+    /1 +sh ended with exit code 1: broken\n1 parked record would be dropped/,
+  )
   expect((await millrace(['groups', 'retry', 'jobs', 'g'])).stderr).toContain('1 parked record is handed out again')
   const seek = ['groups', 'seek', 'jobs', 'g', '--to', 'latest']
   expect((await millrace([...seek, '--dry-run'])).stdout).toMatch(/^ +0 +3 +3$/m)

@@ -1,6 +1,6 @@
 /** Moves a consumer group to another position, releases its parked records, and takes records from its members. */
 import { GroupService, type OpenRecord, OpenRecordState } from '@millrace/proto'
-import { MillraceError } from '@millrace/record'
+import { MillraceError, reasonMatcher } from '@millrace/record'
 import type { Partition, TopicInfo } from '@millrace/topics'
 import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
 import { checkPartition } from '../catalogue/topic-lookup.ts'
@@ -79,10 +79,12 @@ export const releaseMatching: Run<Calls['releaseMatching']> = async (context, re
 /** @throws MillraceError NO_LEADER where a partition cannot be asked */
 async function* matching(
   context: BrokerContext,
-  { topic, group, partition: wanted, error, parkedBefore }: RequestOf<Calls['releaseMatching']>,
+  { topic, group, partition: wanted, error, parkedBefore, drop }: RequestOf<Calls['releaseMatching']>,
   options: CallOptions,
 ): AsyncGenerator<OpenRecord> {
   const list = { topic, group, state: OpenRecordState.PARKED, error, size: PAGE_SIZE }
+  // The list has more: numbers other than codes do not count for it, and none do for older leaders.
+  const hasReason = reasonMatcher(error, drop ? 'numbers' : 'codes')
   let after = {}
   for (;;) {
     const page = await context.call(GroupService.method.listOpenRecords, { ...list, ...after }, options)
@@ -92,7 +94,7 @@ async function* matching(
     }
     for (const found of page.records) {
       const isOld = parkedBefore === undefined || found.since === undefined || found.since < parkedBefore
-      if (isOld && (wanted === undefined || wanted === found.partition)) yield found
+      if (isOld && (wanted === undefined || wanted === found.partition) && hasReason(found.record!.error)) yield found
     }
     const last = page.records.at(-1)
     if (last === undefined || !page.more) return

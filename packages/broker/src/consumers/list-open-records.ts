@@ -8,14 +8,14 @@ import {
   type OpenRecord as OpenRecordMessage,
   OpenRecordState,
 } from '@millrace/proto'
-import { checkNumber } from '@millrace/record'
+import { checkNumber, reasonMatcher } from '@millrace/record'
 import type { PartitionInfo, TopicInfo } from '@millrace/topics'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { SharedMethod } from '../cluster/node-call.ts'
 import { giveWay } from '../support/give-way.ts'
 import { findGroup, type GroupInTopic } from './group-admin.ts'
 import { membersOf, othersUnlessWhole } from './group-view.ts'
-import { FailureReasons, openRecordMessage, openRecords, reasonOf } from './open-records.ts'
+import { FailureReasons, openRecordMessage, openRecords } from './open-records.ts'
 
 const SIZE_DEFAULT = 100
 
@@ -69,7 +69,7 @@ async function listHere(
   size: number,
 ): Promise<ListOpenRecordsResponse> {
   const isFirstPage = afterPartition === undefined
-  const reason = reasonOf(error)
+  const hasReason = reasonMatcher(error, 'codes')
   const reasons = new FailureReasons()
   const records: OpenRecordMessage[] = []
   const partitions: number[] = []
@@ -89,7 +89,7 @@ async function listHere(
     const members = membersOf(host, group.id)
     const page = open
       .filter(record => record.offset > after)
-      .filter(record => error === '' || reasonOf(record.error) === reason)
+      .filter(record => hasReason(record.error))
       .filter(record => member === 0n || record.member === Number(member))
       .sort((a, b) => a.offset - b.offset)
       .slice(0, size + 1 - records.length)

@@ -9,6 +9,7 @@ import {
   OpenRecordSchema,
   OpenRecordState,
 } from '@millrace/proto'
+import { reasonOf } from '@millrace/record'
 import { type ConsumerGroupState, fenceTimeMs, type ListedRecord } from '@millrace/topics/consumers'
 
 export interface OpenRecord {
@@ -59,11 +60,6 @@ export function openRecordMessage(
     ...(sinceMs !== undefined && { since: BigInt(sinceMs) }),
     ...(holder !== undefined && { member: holder }),
   })
-}
-
-/** Errors that only differ in numbers have one reason. */
-export function reasonOf(error: string): string {
-  return error.replaceAll(/\d+/g, '#')
 }
 
 /** Why records failed, the most frequent reason first. */

@@ -13,11 +13,12 @@ import {
   startOption,
 } from '../options/common-options.ts'
 import { addFieldOptions, namedFields } from '../options/field-options.ts'
+import { releaseParked } from '../records/release-parked.ts'
 import { type From, parseFrom } from '../records/start-position.ts'
 import { printFoundRecord, printGroup, printGroups, printOpenRecords } from '../reports/group-report.ts'
 import { CliError } from '../terminal/cli-error.ts'
 import { EXIT } from '../terminal/exit-code.ts'
-import { formatCount, parseCount } from '../terminal/quantities.ts'
+import { formatCount, formatCounted, parseCount } from '../terminal/quantities.ts'
 import { tableLines } from '../terminal/table.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 
@@ -42,9 +43,10 @@ interface ReleaseFlags extends JsonFlags {
   readonly offset?: number
   readonly reason?: string
   readonly count?: number
+  readonly dryRun?: boolean
 }
 
-interface TakeBackFlags extends Omit<ReleaseFlags, 'reason' | 'count'> {
+interface TakeBackFlags extends Omit<ReleaseFlags, 'reason' | 'count' | 'dryRun'> {
   readonly worker?: string
 }
 
@@ -108,7 +110,7 @@ async function withClient<T>(flags: JsonFlags, run: (client: Client) => Promise<
 function recordsCommand(terminal: Terminal): Command {
   return inGroup('records', 'list records that workers have, that failed and come again, or that are parked')
     .addOption(new Option('--state <STATE>', 'only these (default: all)').choices(['handedOut', 'waiting', 'parked']))
-    .option('--reason <TEXT>', 'only what failed for this reason; numbers in it do not count')
+    .option('--reason <TEXT>', 'only what failed for this reason; # stands for any number')
     .option('-n, --count <N>', 'at most this many (default: all)', text => parseCount(text, '--count', 1))
     .action(async (topic: string, group: string, { state, reason, count, ...flags }: RecordsFlags) => {
       const wanted = { ...(state !== undefined && { state }), ...(reason !== undefined && { reason }) }
@@ -294,23 +296,25 @@ async function membersNamed(client: Client, topic: string, group: string, name: 
 
 function releaseCommand(terminal: Terminal, name: string, description: string, drop: boolean): Command {
   return ofRecords(name, description)
-    .option('--reason <TEXT>', 'only what failed for this reason; numbers in it do not count')
+    .option('--reason <TEXT>', 'only what failed for this reason; # stands for any number')
+    .option('--dry-run', 'only show what would happen')
     .option('-n, --count <N>', 'at most this many, the first ones', text => parseCount(text, '--count', 1))
     .action(async (topic: string, group: string, flags: ReleaseFlags) => {
-      const { offset, reason, count } = flags
+      const { offset, reason, count, dryRun = false } = flags
       if (offset !== undefined && (reason !== undefined || count !== undefined))
         throw new CliError('--offset names one record: leave out --reason and --count', EXIT.usage)
-      const options = {
+      if (drop && reason === '') throw new CliError('--reason is empty: to drop all, leave it out', EXIT.usage)
+      const chosen = {
         ...recordsIn(flags),
         ...(reason !== undefined && { reason }),
         ...(count !== undefined && { max: count }),
       }
-      const released = await withClient(flags, ({ groups }) =>
-        drop ? groups.drop(topic, group, options) : groups.retry(topic, group, options),
-      )
-      if (flags.json === true) terminal.print(JSON.stringify({ released }))
+      const release = { topic, group, drop, dryRun, chosen }
+      const released = await withClient(flags, client => releaseParked(client, terminal, release))
+      if (flags.json === true) terminal.print(JSON.stringify({ released, ...(dryRun && { dryRun }) }))
       else {
-        const what = released === 1 ? '1 parked record is' : `${formatCount(released)} parked records are`
+        const are = released === 1 ? 'is' : 'are'
+        const what = `${formatCounted(released, 'parked record')} ${dryRun ? 'would be' : are}`
         terminal.note(`${what} ${drop ? 'dropped' : 'handed out again'}`)
       }
     })

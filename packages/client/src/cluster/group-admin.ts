@@ -112,7 +112,10 @@ export interface ParkedOptions extends CallOptions {
 
 /** Chooses parked records by why and when they were parked, instead of by `offsets`. */
 export interface MatchingOptions extends Omit<ParkedOptions, 'offsets'> {
-  /** Only what failed for this reason; numbers in it do not count. */
+  /**
+   * Only what failed for this reason; `#` stands for any number. For `drop` all other numbers count, for `retry` only codes,
+   * as in `HTTP 404`.
+   */
   readonly reason?: string | undefined
   /** Only what was parked before this time, in milliseconds since 1970 or as a `Date`. */
   readonly parkedBefore?: number | Date | undefined
@@ -344,6 +347,8 @@ export class GroupAdmin {
     checkOptions(`groups.${name}()`, options, PARKED)
     const { signal } = options
     const { reason, parkedBefore, max }: MatchingOptions = options
+    if (what.drop && reason === '')
+      throw new MillraceError('INVALID_ARGUMENT', 'reason: is empty; to drop all parked records, leave it out')
     if (reason !== undefined || parkedBefore !== undefined || max !== undefined) {
       const matched = { ...what, ...wireMatching(options) }
       return (await this.#directory.callOnce(({ groups }, call) => groups.releaseMatching(matched, call), signal))

@@ -50,7 +50,7 @@ export interface OpenRecord extends FailedRecord {
 export interface OpenRecordsOptions extends CallOptions {
   /** Default: all. */
   readonly state?: OpenRecord['state'] | undefined
-  /** Only what failed for this reason; numbers in it do not count. */
+  /** Only what failed for this reason; of its numbers only codes count, as in `HTTP 404`. */
   readonly reason?: string | undefined
   /** Only what this member has. */
   readonly member?: number | undefined
@@ -59,7 +59,7 @@ export interface OpenRecordsOptions extends CallOptions {
 export interface OpenRecordsPage {
   /** By partition and offset. */
   readonly records: readonly OpenRecord[]
-  /** Why records failed, the most frequent reason first; with the first page only. Numbers in them are replaced by `#`. */
+  /** Why records failed, the most frequent reason first; with the first page only. Numbers other than codes are replaced by `#`. */
   readonly reasons: readonly {
     readonly reason: string
     readonly records: number

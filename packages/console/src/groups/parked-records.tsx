@@ -180,7 +180,7 @@ class Selection {
 }
 
 interface ParkedReason {
-  /** With `#` in place of digits; '': none was given. */
+  /** With `#` in place of most numbers; '': none was given. */
   readonly text: string
   readonly count: number
   readonly records: readonly Parked[]
@@ -190,8 +190,11 @@ function groupsOf(
   records: readonly Parked[],
   reasons: readonly { readonly error: string; readonly records: number }[],
 ): ParkedReason[] {
-  const byReason = Map.groupBy(records, ({ record }) => record!.error.replaceAll(/\d+/g, '#'))
-  return reasons.map(({ error, records: all }) => ({ text: error, count: all, records: byReason.get(error) ?? [] }))
+  return reasons.map(({ error, records: all }) => {
+    // Nodes decide which numbers become `#`: codes, as in `HTTP 404`, stay.
+    const pattern = new RegExp(`^${error.replaceAll(/[^\w#]/g, '\\$&').replaceAll('#', '(?:\\d+|#)')}$`)
+    return { text: error, count: all, records: records.filter(({ record }) => pattern.test(record!.error)) }
+  })
 }
 
 interface ReasonProps {

@@ -242,6 +242,8 @@ export async function releaseRoute(route: RouteCall, drop?: boolean): Promise<vo
     const remedy = 'leave out reason, parkedBefore and max'
     throw new MillraceError('INVALID_ARGUMENT', `offsets: they name the records; ${remedy}`)
   }
+  if (release.drop && reason === '')
+    throw new MillraceError('INVALID_ARGUMENT', 'reason: is empty; to drop all parked records, leave it out')
   const matching = { error: reason ?? '', recordsMax: max ?? 0 }
   const before = parkedBefore === undefined ? {} : { parkedBefore: BigInt(parkedBefore) }
   const { released, more } = await call(groups.releaseMatching, { topic, group, ...matching, ...before, ...release })

@@ -1401,7 +1401,7 @@ export type ListOpenRecordsRequest = Message<"millrace.v1alpha1.ListOpenRecordsR
   state: OpenRecordState;
 
   /**
-   * Only records that failed for this reason. Digits do not count. Empty: all.
+   * Only records that failed for this reason. Of its numbers only codes count, as in `HTTP 404`. Empty: all.
    *
    * @generated from field: string error = 4;
    */
@@ -1493,7 +1493,7 @@ export const ListOpenRecordsResponseSchema: GenMessage<ListOpenRecordsResponse> 
  */
 export type FailureReason = Message<"millrace.v1alpha1.FailureReason"> & {
   /**
-   * Digits are replaced by `#`, so that `no customer 17` and `no customer 18` are one reason.
+   * Numbers other than codes are replaced by `#`, so that `no customer 17` and `no customer 18` are one reason.
    *
    * @generated from field: string error = 1;
    */
@@ -1773,7 +1773,7 @@ export type ReleaseMatchingRequest = Message<"millrace.v1alpha1.ReleaseMatchingR
   partition?: number | undefined;
 
   /**
-   * Only what failed for this reason. Digits do not count. Empty: all.
+   * Only what failed for this reason, as in ListOpenRecordsRequest. With `drop` all numbers count; `#` stands for any.
    *
    * @generated from field: string error = 4;
    */

@@ -1,0 +1,77 @@
+/** What `millrace groups retry` and `drop` do. With a reason, they first say which records that selects. */
+import type { Client, OpenRecord } from '@millrace/client'
+import { reasonMatcher, reasonOf } from '@millrace/record'
+import { CliError } from '../terminal/cli-error.ts'
+import { printable } from '../terminal/printable.ts'
+import { formatCount } from '../terminal/quantities.ts'
+import { left, right, tableLines } from '../terminal/table.ts'
+import type { Terminal } from '../terminal/terminal.ts'
+
+export interface ParkedRelease {
+  readonly topic: string
+  readonly group: string
+  readonly drop: boolean
+  readonly dryRun: boolean
+  readonly chosen: {
+    readonly partition?: number
+    readonly offsets?: readonly number[]
+    readonly reason?: string
+    readonly max?: number
+  }
+}
+
+/** Records that one call lists or releases. */
+const PORTION = 1_000
+
+/** @returns how many records were released, or would be */
+export async function releaseParked({ groups }: Client, terminal: Terminal, release: ParkedRelease): Promise<number> {
+  const { topic, group, drop, dryRun, chosen } = release
+  const run = (options: ParkedRelease['chosen']): Promise<number> =>
+    drop ? groups.drop(topic, group, options) : groups.retry(topic, group, options)
+  if (chosen.reason === undefined && !dryRun) return run(chosen)
+  const records = await findParked(groups, terminal, release)
+  noteReasons(terminal, records)
+  if (dryRun) return records.length
+  // By offsets, so that exactly what was shown is released, also by older nodes, for which no number of a reason counts.
+  let released = 0
+  for (const [partition, ofPartition] of Map.groupBy(records, record => record.partition)) {
+    for (let at = 0; at < ofPartition.length; at += PORTION)
+      released += await run({ partition, offsets: ofPartition.slice(at, at + PORTION).map(({ offset }) => offset) })
+  }
+  return released
+}
+
+/** @throws CliError where a leader does not answer */
+async function findParked(
+  groups: Client['groups'],
+  terminal: Terminal,
+  { topic, group, drop, chosen }: ParkedRelease,
+): Promise<readonly OpenRecord[]> {
+  const { partition, offsets, reason = '', max = Number.POSITIVE_INFINITY } = chosen
+  const hasReason = reasonMatcher(reason, drop ? 'numbers' : 'codes')
+  const listed: OpenRecord[] = []
+  let after: Pick<OpenRecord, 'partition' | 'offset'> | undefined
+  do {
+    const wanted = { state: 'parked', reason, max: PORTION, ...(after && { after }) } as const
+    const { records, nodesMissing, next } = await groups.openRecords(topic, group, wanted)
+    if (nodesMissing.length > 0)
+      throw new CliError(`parked records of group ${group}: no answer from node ${nodesMissing.join(', ')}; try again`)
+    const inPartition = records.filter(record => partition === undefined || record.partition === partition)
+    listed.push(...inPartition.filter(({ offset }) => offsets?.includes(offset) ?? true))
+    after = next
+  } while (after !== undefined)
+  const found = listed.filter(({ error }) => hasReason(error))
+  const others = listed.length - found.length
+  if (others > 0)
+    terminal.note(`left out, since their reason has other numbers: ${formatCount(others)}; # stands for any number`)
+  return found.slice(0, max)
+}
+
+function noteReasons(terminal: Terminal, records: readonly OpenRecord[]): void {
+  if (records.length === 0) return
+  const rows = Array.from(Map.groupBy(records, ({ error }) => reasonOf(error)).values(), same => {
+    const { error } = same[0]!
+    return [formatCount(same.length), printable(same.every(other => other.error === error) ? error : reasonOf(error))]
+  })
+  for (const line of tableLines([...right('records'), ...left('reason')], rows)) terminal.note(line)
+}
