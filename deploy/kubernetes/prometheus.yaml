@@ -13,3 +13,6 @@ scrape_configs:
         action: keep
       - source_labels: [__meta_kubernetes_pod_name]
         target_label: instance
+      # Keeps the clusters of different namespaces apart, whose pods have the same names.
+      - source_labels: [__meta_kubernetes_namespace]
+        target_label: namespace

@@ -2,15 +2,24 @@
  * Makes the dashboard for Grafana: `node dashboard.mjs > dashboard.json`. Its panels are data here, since Grafana's own format
  * says each thing many times.
  */
-const NODES = 'job="$job",instance=~"$instance"'
-const GROUPS = 'job="$job",topic=~"$topic",group=~"$group"'
-const TOPICS = 'job="$job",topic=~"$topic"'
+/** One cluster at a time. A label that targets do not have gives an empty variable, which matches them. */
+const CLUSTER = 'job="$job",cluster="$cluster",namespace="$namespace"'
+const NODES = `${CLUSTER},instance=~"$instance"`
+const TOPICS = `${CLUSTER},topic=~"$topic"`
+const GROUPS = `${TOPICS},group=~"$group"`
 const SPAN = '$__rate_interval'
 const SOURCE = { type: 'prometheus', uid: '$datasource' }
 
 const byGroup = query => [[`sum by (topic, group) (${query})`, '{{topic}} → {{group}}']]
 const byNode = query => [[query, '{{instance}}']]
-const open = `millrace_group_unsettled_records{${GROUPS}} - millrace_group_parked_records{${GROUPS}}`
+const ofGroup = (join, name) => `${join} by (topic, group) (${name}{${GROUPS}})`
+const withoutWorkers = [
+  `${ofGroup('sum', 'millrace_group_ready_records')} > 0`,
+  `${ofGroup('max', 'millrace_group_members')} == 0`,
+  `${ofGroup('sum', 'millrace_group_handed_out_records')} == 0`,
+  `${ofGroup('max', 'millrace_group_paused')} == 0`,
+].join(' and ')
+const writeSeconds = `rate(millrace_fsync_seconds_total{${NODES}}[${SPAN}]) / rate(millrace_fsyncs_total{${NODES}}[${SPAN}])`
 const quantile = part =>
   `histogram_quantile(${part}, sum by (le) (rate(millrace_append_seconds_bucket{${NODES}}[${SPAN}])))`
 
@@ -19,29 +28,54 @@ const ROWS = [
   [
     'Is anything wrong?',
     [
-      { title: 'Nodes that do not answer', is: `count(up{job="$job"} == 0) or vector(0)` },
+      {
+        title: 'Nodes that cannot be reached',
+        is: `max(count(up{${CLUSTER}} == 0) or millrace_unreachable_nodes{${CLUSTER}}) or vector(0)`,
+      },
       { title: 'Partitions without a leader', is: `max(millrace_leaderless_partitions{${NODES}})` },
       { title: 'Partitions that lack replicas', is: `sum(millrace_under_replicated_partitions{${NODES}})` },
       { title: 'Full disks', is: `sum(1 - millrace_accepts_appends{${NODES}})` },
+      {
+        title: 'Slow disks',
+        is: `count(${writeSeconds} > 0.25 or millrace_disk_stuck_seconds{${NODES}} > 1) or vector(0)`,
+      },
+      {
+        title: 'Halted replicas',
+        is: `sum(millrace_halted_replicas{${NODES}} + millrace_state_missing_replicas{${NODES}})`,
+      },
       { title: 'Parked records', is: `sum(millrace_group_parked_records{${GROUPS}}) or vector(0)` },
       {
         title: 'Groups without workers',
-        is: `count(sum by (topic, group) (${open}) > 0 and max by (topic, group) (millrace_group_members{${GROUPS}}) == 0) or vector(0)`,
+        is: `count(${withoutWorkers}) or vector(0)`,
       },
     ],
   ],
   [
     'Consumer groups',
     [
-      { title: 'Records that wait for workers', unit: 'short', shows: byGroup(open) },
+      {
+        title: 'Records that wait for workers',
+        unit: 'short',
+        shows: byGroup(`millrace_group_ready_records{${GROUPS}}`),
+      },
       {
         title: 'Age of the oldest',
         unit: 's',
         shows: [[`max by (topic, group) (millrace_group_oldest_seconds{${GROUPS}})`, '{{topic}} → {{group}}']],
       },
       { title: 'Done', unit: 'cps', shows: byGroup(`rate(millrace_group_done_records_total{${GROUPS}}[${SPAN}])`) },
+      {
+        title: 'Failed attempts',
+        unit: 'cps',
+        shows: byGroup(`rate(millrace_group_failed_attempts_total{${GROUPS}}[${SPAN}])`),
+      },
     ],
     [
+      {
+        title: 'Paused',
+        unit: 'short',
+        shows: [[`${ofGroup('max', 'millrace_group_paused')} == 1`, '{{topic}} → {{group}}']],
+      },
       { title: 'Parked', unit: 'short', shows: byGroup(`millrace_group_parked_records{${GROUPS}}`) },
       {
         title: 'Workers',
@@ -84,11 +118,12 @@ const ROWS = [
     [
       { title: 'Busy', unit: 'percentunit', shows: byNode(`millrace_loop_busy_ratio{${NODES}}`) },
       {
-        title: 'Mean time of a disk write',
+        title: 'Time of a disk write',
         unit: 's',
-        shows: byNode(
-          `rate(millrace_fsync_seconds_total{${NODES}}[${SPAN}]) / rate(millrace_fsyncs_total{${NODES}}[${SPAN}])`,
-        ),
+        shows: [
+          [writeSeconds, 'mean {{instance}}'],
+          [`millrace_disk_stuck_seconds{${NODES}} > 1`, 'unfinished {{instance}}'],
+        ],
       },
       {
         title: 'Used disk',
@@ -158,9 +193,16 @@ const templating = {
   list: [
     { name: 'datasource', label: 'Data source', type: 'datasource', query: 'prometheus' },
     choice('job', 'Job', 'label_values(millrace_leader_replicas, job)', false),
-    choice('instance', 'Node', 'label_values(millrace_leader_replicas{job="$job"}, instance)'),
-    choice('topic', 'Topic', 'label_values(millrace_topic_bytes{job="$job"}, topic)'),
-    choice('group', 'Group', 'label_values(millrace_group_members{job="$job",topic=~"$topic"}, group)'),
+    choice('cluster', 'Cluster', 'label_values(millrace_leader_replicas{job="$job"}, cluster)', false),
+    choice(
+      'namespace',
+      'Namespace',
+      'label_values(millrace_leader_replicas{job="$job",cluster="$cluster"}, namespace)',
+      false,
+    ),
+    choice('instance', 'Node', `label_values(millrace_leader_replicas{${CLUSTER}}, instance)`),
+    choice('topic', 'Topic', `label_values(millrace_topic_bytes{${CLUSTER}}, topic)`),
+    choice('group', 'Group', `label_values(millrace_group_members{${TOPICS}}, group)`),
   ],
 }
 const about = { uid: 'millrace', title: 'Millrace', tags: ['millrace'], schemaVersion: 39, version: 1, editable: true }

@@ -19,7 +19,7 @@ tests:
       - eval_time: 9m
         alertname: MillracePartitionWithoutLeader
         exp_alerts:
-          - exp_labels: { severity: page }
+          - exp_labels: { severity: page, job: millrace }
             exp_annotations:
               summary: '2 partitions have no leader'
               description: 'Nothing is appended to them or read from them. `millrace cluster status` names them.'
@@ -39,11 +39,11 @@ tests:
   - interval: 1m
     name: a disk that fills up
     input_series:
-      - { series: 'millrace_disk_free_bytes{job="millrace",instance="a"}', values: '1800-1x600' }
-      - { series: 'millrace_disk_size_bytes{job="millrace",instance="a"}', values: '7000x600' }
+      - { series: 'millrace_disk_free_bytes{job="millrace",instance="a"}', values: '1800-2x70' }
+      - { series: 'millrace_disk_size_bytes{job="millrace",instance="a"}', values: '7000x70' }
     alert_rule_test:
       - { eval_time: 30m, alertname: MillraceDiskFullSoon, exp_alerts: [] }
-      - eval_time: 8h
+      - eval_time: 70m
         alertname: MillraceDiskFullSoon
         exp_alerts:
           - exp_labels: { severity: ticket, job: millrace, instance: a }
@@ -62,7 +62,7 @@ tests:
       - eval_time: 30m
         alertname: MillraceWorkersStuck
         exp_alerts:
-          - exp_labels: { severity: page, topic: jobs, group: billing }
+          - exp_labels: { severity: page, job: millrace, topic: jobs, group: billing }
             exp_annotations:
               summary: 'Group billing of jobs has done nothing for a while, and 7 records wait'
               description: '`millrace groups describe` says which worker has them, and since when.'
@@ -88,7 +88,7 @@ tests:
       - eval_time: 15m
         alertname: MillraceNoWorkers
         exp_alerts:
-          - exp_labels: { severity: page, topic: jobs, group: billing }
+          - exp_labels: { severity: page, job: millrace, topic: jobs, group: billing }
             exp_annotations:
               summary: '7 records of jobs wait for group billing, and no worker runs'
   - interval: 1m
@@ -103,7 +103,7 @@ tests:
       - eval_time: 50m
         alertname: MillraceGroupBehind
         exp_alerts:
-          - exp_labels: { severity: ticket, topic: jobs, group: billing }
+          - exp_labels: { severity: ticket, job: millrace, topic: jobs, group: billing }
             exp_annotations:
               summary: 'Group billing of jobs is 2500 records behind, and falls back further'
   - interval: 1m
@@ -118,7 +118,7 @@ tests:
       - eval_time: 15m
         alertname: MillraceRecordsParked
         exp_alerts:
-          - exp_labels: { severity: ticket, topic: jobs, group: billing }
+          - exp_labels: { severity: ticket, job: millrace, topic: jobs, group: billing }
             exp_annotations:
               summary: '7 records of jobs have failed for good in group billing'
               description: '`millrace groups retry` hands them out again, `millrace groups drop` ends them.'
@@ -146,7 +146,7 @@ tests:
       - eval_time: 10m
         alertname: MillraceIdsForgotten
         exp_alerts:
-          - exp_labels: { severity: ticket }
+          - exp_labels: { severity: ticket, job: millrace }
             exp_annotations:
               summary: 'A partition has forgotten the ids of its records: repeats of the last day may be stored twice'
               description: 'docs/operate/troubleshooting.md says more. The log of each node with a replica names the partition.'
@@ -162,3 +162,183 @@ tests:
           - exp_labels: { severity: ticket, job: millrace, instance: a }
             exp_annotations:
               summary: 'The certificate of a ends in 19d 23h 45m 0s'
+  # The following tests name all alerts that fire.
+  - interval: 1m
+    name: a paused group
+    input_series:
+      - { series: 'millrace_group_unsettled_records{job="millrace",instance="a",topic="jobs",group="billing"}', values: '9x70' }
+      - { series: 'millrace_group_parked_records{job="millrace",instance="a",topic="jobs",group="billing"}', values: '0x70' }
+      - { series: 'millrace_group_ready_records{job="millrace",instance="a",topic="jobs",group="billing"}', values: '9x70' }
+      - { series: 'millrace_group_handed_out_records{job="millrace",instance="a",topic="jobs",group="billing"}', values: '0x70' }
+      - { series: 'millrace_group_members{job="millrace",instance="a",topic="jobs",group="billing"}', values: '1x70' }
+      - { series: 'millrace_group_done_records_total{job="millrace",instance="a",topic="jobs",group="billing"}', values: '0x70' }
+      - { series: 'millrace_group_paused{job="millrace",instance="a",topic="jobs",group="billing"}', values: '1x70' }
+      - { series: 'millrace_group_held_back_partitions{job="millrace",instance="a",topic="jobs",group="billing"}', values: '1x70' }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples: []
+  - interval: 1m
+    name: records that were given back until tomorrow, while the workers are away
+    input_series:
+      - { series: 'millrace_group_unsettled_records{job="millrace",instance="a",topic="jobs",group="billing"}', values: '9x70' }
+      - { series: 'millrace_group_parked_records{job="millrace",instance="a",topic="jobs",group="billing"}', values: '0x70' }
+      - { series: 'millrace_group_ready_records{job="millrace",instance="a",topic="jobs",group="billing"}', values: '0x70' }
+      - { series: 'millrace_group_handed_out_records{job="millrace",instance="a",topic="jobs",group="billing"}', values: '0x70' }
+      - { series: 'millrace_group_members{job="millrace",instance="a",topic="jobs",group="billing"}', values: '0x70' }
+      - { series: 'millrace_group_done_records_total{job="millrace",instance="a",topic="jobs",group="billing"}', values: '0x70' }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples: []
+  - interval: 1m
+    name: a long job, for which nothing waits
+    input_series:
+      - { series: 'millrace_group_unsettled_records{job="millrace",instance="a",topic="jobs",group="billing"}', values: '1x30' }
+      - { series: 'millrace_group_parked_records{job="millrace",instance="a",topic="jobs",group="billing"}', values: '0x30' }
+      - { series: 'millrace_group_ready_records{job="millrace",instance="a",topic="jobs",group="billing"}', values: '0x30' }
+      - { series: 'millrace_group_handed_out_records{job="millrace",instance="a",topic="jobs",group="billing"}', values: '1x30' }
+      - { series: 'millrace_group_members{job="millrace",instance="a",topic="jobs",group="billing"}', values: '1x30' }
+      - { series: 'millrace_group_done_records_total{job="millrace",instance="a",topic="jobs",group="billing"}', values: '0x30' }
+      - { series: 'millrace_group_held_seconds{job="millrace",instance="a",topic="jobs",group="billing"}', values: '20400+60x30' }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 19m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="MillraceRecordHeldLong"}', value: 1 }
+  - interval: 1m
+    name: a long job of a worker without a connection, for which others wait
+    input_series:
+      - { series: 'millrace_group_unsettled_records{job="millrace",instance="a",topic="jobs",group="billing"}', values: '9x70' }
+      - { series: 'millrace_group_parked_records{job="millrace",instance="a",topic="jobs",group="billing"}', values: '0x70' }
+      - { series: 'millrace_group_ready_records{job="millrace",instance="a",topic="jobs",group="billing"}', values: '8x70' }
+      - { series: 'millrace_group_handed_out_records{job="millrace",instance="a",topic="jobs",group="billing"}', values: '1x70' }
+      - { series: 'millrace_group_members{job="millrace",instance="a",topic="jobs",group="billing"}', values: '0x70' }
+      - { series: 'millrace_group_done_records_total{job="millrace",instance="a",topic="jobs",group="billing"}', values: '0x70' }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 55m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples:
+          - { labels: '{alertname="MillraceHandlersDoNotEnd"}', value: 1 }
+  - interval: 1m
+    name: handlers that all fail
+    input_series:
+      - { series: 'millrace_group_unsettled_records{job="millrace",instance="a",topic="jobs",group="billing"}', values: '9x70' }
+      - { series: 'millrace_group_parked_records{job="millrace",instance="a",topic="jobs",group="billing"}', values: '0x70' }
+      - { series: 'millrace_group_ready_records{job="millrace",instance="a",topic="jobs",group="billing"}', values: '0x70' }
+      - { series: 'millrace_group_handed_out_records{job="millrace",instance="a",topic="jobs",group="billing"}', values: '0x70' }
+      - { series: 'millrace_group_members{job="millrace",instance="a",topic="jobs",group="billing"}', values: '1x70' }
+      - { series: 'millrace_group_done_records_total{job="millrace",instance="a",topic="jobs",group="billing"}', values: '0x70' }
+      - { series: 'millrace_group_failed_attempts_total{job="millrace",instance="a",topic="jobs",group="billing"}', values: '0+9x70' }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="MillraceHandlersFail"}', value: 1 }
+  - interval: 1m
+    name: removed records move with their leader, and then become more
+    input_series:
+      - { series: 'millrace_group_removed_records{job="millrace",instance="a",topic="jobs",group="billing"}', values: '5x30 stale' }
+      - { series: 'millrace_group_removed_records{job="millrace",instance="b",topic="jobs",group="billing"}', values: '0x29 5x30 7x20' }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 35m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 59m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 66m
+        exp_samples:
+          - { labels: '{alertname="MillraceRecordsRemoved"}', value: 1 }
+  - interval: 1m
+    name: two clusters with the same names
+    input_series:
+      - { series: 'millrace_group_unsettled_records{job="millrace",cluster="production",instance="a",topic="jobs",group="billing"}', values: '500x20' }
+      - { series: 'millrace_group_parked_records{job="millrace",cluster="production",instance="a",topic="jobs",group="billing"}', values: '0x20' }
+      - { series: 'millrace_group_members{job="millrace",cluster="production",instance="a",topic="jobs",group="billing"}', values: '0x20' }
+      - { series: 'millrace_group_done_records_total{job="millrace",cluster="production",instance="a",topic="jobs",group="billing"}', values: '0+0x20' }
+      - { series: 'millrace_group_unsettled_records{job="millrace",cluster="staging",instance="a",topic="jobs",group="billing"}', values: '0x20' }
+      - { series: 'millrace_group_parked_records{job="millrace",cluster="staging",instance="a",topic="jobs",group="billing"}', values: '0x20' }
+      - { series: 'millrace_group_members{job="millrace",cluster="staging",instance="a",topic="jobs",group="billing"}', values: '2x20' }
+      - { series: 'millrace_group_done_records_total{job="millrace",cluster="staging",instance="a",topic="jobs",group="billing"}', values: '0+60x20' }
+      - { series: 'up{job="millrace",cluster="staging",instance="a"}', values: '0x20' }
+      - { series: 'up{job="millrace",cluster="production",instance="a"}', values: '1x20' }
+      - { series: 'millrace_unreachable_nodes{job="millrace",cluster="production",instance="a"}', values: '1x20' }
+      - { series: 'millrace_unreachable_nodes{job="millrace",cluster="staging",instance="b"}', values: '1x20' }
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - { labels: '{alertname="MillraceNoWorkers",cluster="production"}', value: 1 }
+          - { labels: '{alertname="MillraceNodeUnreachable",cluster="production"}', value: 1 }
+          - { labels: '{alertname="MillraceNodeDown",cluster="staging"}', value: 1 }
+  - interval: 1m
+    name: a disk that becomes slow, and one that stops
+    input_series:
+      - { series: 'millrace_fsyncs_total{job="millrace",instance="a"}', values: '0+60x30' }
+      - { series: 'millrace_fsync_seconds_total{job="millrace",instance="a"}', values: '0+30x30' }
+      - { series: 'millrace_fsyncs_total{job="millrace",instance="b"}', values: '9x30' }
+      - { series: 'millrace_fsync_seconds_total{job="millrace",instance="b"}', values: '1x30' }
+      - { series: 'millrace_disk_stuck_seconds{job="millrace",instance="b"}', values: '0x12 60+60x18' }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 12m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="MillraceDiskSlow"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="MillraceDiskSlow"}', value: 1 }
+          - { labels: '{alertname="MillraceDiskStuck"}', value: 1 }
+  - interval: 1m
+    name: a node that crashes again and again, and then is no target any more
+    input_series:
+      - { series: 'up{job="millrace",instance="a"}', values: '1x10 stale' }
+      - { series: 'process_start_time_seconds{job="millrace",instance="a"}', values: '0+60x10' }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - { labels: '{alertname="MillraceNodeRestarts"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples:
+          - { labels: '{alertname="MillraceClusterGone"}', value: 1 }
+  - interval: 1m
+    name: elections that do not end
+    input_series:
+      - { series: 'millrace_elections_started_total{job="millrace",instance="a"}', values: '0+5x70' }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples:
+          - { labels: '{alertname="MillraceElectionsGoOn"}', value: 1 }
+  - interval: 1m
+    name: the last day of a certificate
+    input_series:
+      - { series: 'millrace_certificate_expiry_seconds{job="millrace",instance="a"}', values: '80000x20' }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="MillraceCertificateEnds"}', value: 1 }
+          - { labels: '{alertname="MillraceCertificateEndsToday"}', value: 1 }

@@ -1,23 +1,56 @@
-# Alerts for a Prometheus whose scrape job is called millrace. `page`: somebody has to look now; `ticket`: within days.
+# Alerts for a Prometheus whose scrape jobs have millrace in their names. `page`: somebody has to look now; `ticket`: within days.
+#
+# Sums leave out only the labels that differ between the nodes of a cluster: instance, pod, node and zone. Every other label of
+# a target, such as job, namespace or cluster, therefore keeps clusters apart.
 groups:
   - name: millrace-cluster
     rules:
       - alert: MillraceNodeDown
-        expr: 'up{job="millrace"} == 0'
+        expr: 'up{job=~".*millrace.*"} == 0'
         for: 2m
         labels: { severity: page }
         annotations:
           summary: '{{ $labels.instance }} does not answer'
           description: 'Its partitions go on as long as a majority of their replicas is there: docs/operate/failures.md.'
+      # A pod that is gone is no target any more, so it is not down either.
+      - alert: MillraceNodeUnreachable
+        expr: >-
+          max without (instance, pod, node, zone) (millrace_unreachable_nodes) > 0
+          unless min without (instance, pod, node, zone) (up{job=~".*millrace.*"}) == 0
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: 'A node cannot reach {{ $value }} other nodes'
+          description: '`millrace cluster status` names them, and says why.'
+      - alert: MillraceClusterGone
+        expr: >-
+          max without (instance, pod, node, zone) (max_over_time(up{job=~".*millrace.*"}[1h]))
+          unless max without (instance, pod, node, zone) (up{job=~".*millrace.*"})
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: 'Prometheus finds no node of this cluster any more'
+      - alert: MillraceNodeRestarts
+        expr: changes(process_start_time_seconds{job=~".*millrace.*"}[30m]) > 3
+        labels: { severity: page }
+        annotations:
+          summary: '{{ $labels.instance }} has started {{ $value }} times in half an hour'
       - alert: MillracePartitionWithoutLeader
-        expr: max(millrace_leaderless_partitions) > 0
+        expr: max without (instance, pod, node, zone) (millrace_leaderless_partitions) > 0
         for: 2m
         labels: { severity: page }
         annotations:
           summary: '{{ $value }} partitions have no leader'
           description: 'Nothing is appended to them or read from them. `millrace cluster status` names them.'
+      - alert: MillraceElectionsGoOn
+        expr: sum without (instance, pod, node, zone) (increase(millrace_elections_started_total[5m])) > 10
+        for: 1h
+        labels: { severity: ticket }
+        annotations:
+          summary: 'Leaders have kept changing for an hour'
+          description: 'Look for a slow disk, a busy machine or a link that loses packets.'
       - alert: MillraceReplicasMissing
-        expr: sum(millrace_under_replicated_partitions) > 0
+        expr: sum without (instance, pod, node, zone) (millrace_under_replicated_partitions) > 0
         for: 10m
         labels: { severity: ticket }
         annotations:
@@ -54,8 +87,24 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: '{{ $labels.instance }} has repaired damaged entries within a day: check its disk'
+      # A node with a slow disk hands its leaderships over, so no append shows it.
+      - record: millrace:fsync_seconds:mean5m
+        expr: rate(millrace_fsync_seconds_total[5m]) / rate(millrace_fsyncs_total[5m])
+      - alert: MillraceDiskSlow
+        expr: millrace:fsync_seconds:mean5m > 0.25
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: 'A durable write takes {{ $value | humanizeDuration }} on {{ $labels.instance }}: check its disk'
+      - alert: MillraceDiskStuck
+        expr: millrace:fsync_seconds:mean5m > 1 or millrace_disk_stuck_seconds > 1
+        for: 10m
+        labels: { severity: page }
+        annotations:
+          summary: 'The disk of {{ $labels.instance }} hardly writes: a write takes {{ $value | humanizeDuration }}'
+          description: 'Its partitions depend on the disks of the other nodes. docs/operate/nodes.md says how to replace it.'
       - alert: MillraceSlowAppends
-        expr: histogram_quantile(0.99, sum by (instance, le) (rate(millrace_append_seconds_bucket[5m]))) > 1
+        expr: histogram_quantile(0.99, rate(millrace_append_seconds_bucket[5m])) > 1
         for: 10m
         labels: { severity: ticket }
         annotations:
@@ -79,6 +128,12 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: 'The certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}'
+      - alert: MillraceCertificateEndsToday
+        expr: millrace_certificate_expiry_seconds - time() < 86400 unless changes(millrace_certificate_expiry_seconds[1d]) > 0
+        for: 10m
+        labels: { severity: page }
+        annotations:
+          summary: 'The certificate of {{ $labels.instance }} ends within a day, and then nobody can connect to it'
       - alert: MillraceSchedulesLate
         expr: millrace_scheduled_late_seconds > 60
         for: 2m
@@ -86,7 +141,7 @@ groups:
         annotations:
           summary: 'Scheduled records of {{ $labels.instance }} are {{ $value | humanizeDuration }} late'
       - alert: MillraceIdsForgotten
-        expr: max(increase(millrace_contradictions_total{part="schedules"}[1h])) > 0
+        expr: max without (instance, pod, node, zone, part) (increase(millrace_contradictions_total{part="schedules"}[1h])) > 0
         labels: { severity: ticket }
         annotations:
           summary: 'A partition has forgotten the ids of its records: repeats of the last day may be stored twice'
@@ -95,45 +150,102 @@ groups:
     rules:
       # Parked records wait for a person, not for a worker.
       - record: millrace:group_open_records
-        expr: sum by (topic, group) (millrace_group_unsettled_records - millrace_group_parked_records)
+        expr: sum without (instance, pod, node, zone) (millrace_group_unsettled_records - millrace_group_parked_records)
+      # What a worker should get now. The second half is for older nodes, which do not count that.
+      - record: millrace:group_ready_records
+        expr: >-
+          sum without (instance, pod, node, zone)
+          (millrace_group_ready_records or (millrace_group_unsettled_records - millrace_group_parked_records))
+          unless max without (instance, pod, node, zone) (millrace_group_paused) == 1
+      - record: millrace:group_handed_out_records
+        expr: sum without (instance, pod, node, zone) (millrace_group_handed_out_records)
       # A worker is connected to every node that leads a partition.
       - record: millrace:group_members
-        expr: max by (topic, group) (millrace_group_members)
+        expr: max without (instance, pod, node, zone) (millrace_group_members)
+      - record: millrace:group_done_records:rate10m
+        expr: sum without (instance, pod, node, zone) (rate(millrace_group_done_records_total[10m]))
+      # Workers that take records over HTTP are members only during a call.
       - alert: MillraceNoWorkers
-        expr: millrace:group_open_records > 0 and millrace:group_members == 0
+        expr: >-
+          millrace:group_ready_records > 0 and millrace:group_members == 0
+          unless millrace:group_handed_out_records > 0
+          unless sum without (instance, pod, node, zone) (rate(millrace_group_done_records_total[2m])) > 0
         for: 5m
         labels: { severity: page }
         annotations:
           summary: '{{ $value }} records of {{ $labels.topic }} wait for group {{ $labels.group }}, and no worker runs'
       - alert: MillraceWorkersStuck
-        expr: millrace:group_open_records > 0 and millrace:group_members > 0 and sum by (topic, group) (rate(millrace_group_done_records_total[10m])) == 0
+        expr: >-
+          millrace:group_ready_records > 0 and millrace:group_members > 0 and millrace:group_done_records:rate10m == 0
+          unless millrace:group_handed_out_records > 0
         for: 15m
         labels: { severity: page }
         annotations:
           summary: 'Group {{ $labels.group }} of {{ $labels.topic }} has done nothing for a while, and {{ $value }} records wait'
           description: '`millrace groups describe` says which worker has them, and since when.'
+      # A long job and a handler that hangs look the same. If your jobs take more than an hour, wait longer here and below.
+      - alert: MillraceHandlersDoNotEnd
+        expr: >-
+          millrace:group_ready_records > 0 and millrace:group_handed_out_records > 0
+          and millrace:group_done_records:rate10m == 0
+        for: 1h
+        labels: { severity: page }
+        annotations:
+          summary: 'Group {{ $labels.group }} of {{ $labels.topic }} has finished nothing for an hour, and {{ $value }} records wait'
+          description: '`millrace groups describe` says which worker has which record, and since when.'
+      - alert: MillraceRecordHeldLong
+        expr: max without (instance, pod, node, zone) (millrace_group_held_seconds) > 6 * 3600
+        labels: { severity: ticket }
+        annotations:
+          summary: 'A worker of group {{ $labels.group }} has had a record of {{ $labels.topic }} for {{ $value | humanizeDuration }}'
+          description: '`millrace groups take-back` gives it to another one.'
+      # One record that fails again and again stays below this number.
+      - alert: MillraceHandlersFail
+        expr: >-
+          sum without (instance, pod, node, zone) (increase(millrace_group_failed_attempts_total[10m])) > 20
+          and millrace:group_done_records:rate10m == 0
+        for: 10m
+        labels: { severity: page }
+        annotations:
+          summary: 'Every attempt of group {{ $labels.group }} of {{ $labels.topic }} fails'
+          description: '`millrace groups records` lists the reasons.'
       - alert: MillraceGroupBehind
-        expr: millrace:group_open_records > 1000 and deriv(millrace:group_open_records[15m]) > 0
+        expr: millrace:group_ready_records > 1000 and deriv(millrace:group_ready_records[15m]) > 0
         for: 30m
         labels: { severity: ticket }
         annotations:
           summary: 'Group {{ $labels.group }} of {{ $labels.topic }} is {{ $value }} records behind, and falls back further'
+      - alert: MillraceGroupLeftPaused
+        expr: millrace:group_open_records > 0 and max without (instance, pod, node, zone) (millrace_group_paused) == 1
+        for: 1d
+        labels: { severity: ticket }
+        annotations:
+          summary: 'Group {{ $labels.group }} of {{ $labels.topic }} has been paused for a day, and {{ $value }} records wait'
+          description: 'Retention may remove them. `millrace groups resume` hands them out.'
       - alert: MillraceRecordsParked
-        expr: sum by (topic, group) (millrace_group_parked_records) > 0
+        expr: sum without (instance, pod, node, zone) (millrace_group_parked_records) > 0
         for: 5m
         labels: { severity: ticket }
         annotations:
           summary: '{{ $value }} records of {{ $labels.topic }} have failed for good in group {{ $labels.group }}'
           description: '`millrace groups retry` hands them out again, `millrace groups drop` ends them.'
       - alert: MillraceGroupHeldBack
-        expr: sum by (topic, group) (millrace_group_held_back_partitions) > 0
+        expr: >-
+          sum without (instance, pod, node, zone) (millrace_group_held_back_partitions) > 0
+          unless millrace:group_ready_records == 0
+          unless max without (instance, pod, node, zone) (millrace_group_paused) == 1
         for: 2m
         labels: { severity: page }
         annotations:
           summary: 'Group {{ $labels.group }} of {{ $labels.topic }} gets no new records in {{ $value }} partitions'
           description: 'Too many have failed or are being handled.'
+      # The count of a partition moves with its leader. Meanwhile the sum lacks it, or has it twice for a moment.
+      - record: millrace:group_removed_records
+        expr: sum without (instance, pod, node, zone) (millrace_group_removed_records)
+      - record: millrace:group_removed_records:min3m
+        expr: min_over_time(millrace:group_removed_records[3m])
       - alert: MillraceRecordsRemoved
-        expr: sum by (topic, group) (delta(millrace_group_removed_records[1h])) > 0
+        expr: millrace:group_removed_records:min3m - max_over_time(millrace:group_removed_records:min3m[2h] offset 15m) > 0
         labels: { severity: page }
         annotations:
           summary: 'Retention has removed {{ $value }} records of {{ $labels.topic }} that group {{ $labels.group }} had not done'

@@ -2,10 +2,12 @@
 global: { scrape_interval: 15s }
 rule_files: [millrace.rules.yaml]
 scrape_configs:
-  # The alerts and the dashboard expect this name.
+  # The alerts and the dashboard expect millrace in this name.
   - job_name: millrace
     scheme: https
     authorization: { credentials_file: monitor.token }
     tls_config: { ca_file: ca.crt }
     static_configs:
       - targets: ['node1.example.com:7090', 'node2.example.com:7090', 'node3.example.com:7090']
+        # Another cluster needs another value.
+        labels: { cluster: production }

@@ -27,6 +27,15 @@ test('so does the dashboard, which is as its program makes it', () => {
   expect(unknownIn(made)).toEqual([])
 })
 
+test('no alert and no panel mixes clusters', () => {
+  const { groups } = documentsIn('monitoring/millrace.rules.yaml')[0]
+  for (const { expr } of groups.flatMap(({ rules }: { rules: readonly { readonly expr: string }[] }) => rules))
+    expect(expr).not.toMatch(/\b(?:sum|max|min|avg|count)\b(?! without \(instance, pod, node, zone)/)
+  const { panels } = JSON.parse(textOf('monitoring/dashboard.json'))
+  for (const { expr } of panels.flatMap(({ targets = [] }) => targets))
+    expect(expr).not.toMatch(/\{(?!job="\$job",cluster="\$cluster",namespace="\$namespace")/)
+})
+
 test('Prometheus is told where the rules are, and the job has the name that they expect', () => {
   const { rule_files: files, scrape_configs: jobs } = documentsIn('monitoring/prometheus.yaml')[0]
   expect(files).toEqual(['millrace.rules.yaml'])
@@ -35,7 +44,11 @@ test('Prometheus is told where the rules are, and the job has the name that they
 
 const hasPromtool = spawnSync('promtool', ['--version']).status === 0
 
-test.runIf(hasPromtool)('each kind of alert fires when it should, and not before (needs promtool)', () => {
-  const run = spawnSync('promtool', ['test', 'rules', 'millrace.rules.test.yaml'], { cwd: folder, encoding: 'utf8' })
-  expect(run.status, run.stdout + run.stderr).toBe(0)
-})
+test.runIf(hasPromtool)(
+  'each kind of alert fires when it should, and not before (needs promtool)',
+  { tags: ['slow'] },
+  () => {
+    const run = spawnSync('promtool', ['test', 'rules', 'millrace.rules.test.yaml'], { cwd: folder, encoding: 'utf8' })
+    expect(run.status, run.stdout + run.stderr).toBe(0)
+  },
+)

@@ -8,11 +8,16 @@ export interface GroupTotals {
   readonly group: string
   /** Records that it has done in partitions that this node led at that time, since the start of the node. */
   readonly doneHere: number
+  /** The same for attempts that have failed. */
+  readonly failedHere: number
+  readonly isPaused: boolean
   partitions: number
   /** Records that are not done. */
   unsettled: number
   handedOut: number
   waiting: number
+  /** Records that wait for a later time, and those of their keys behind them. */
+  delayed: number
   parked: number
   removed: number
   heldBack: number
@@ -50,7 +55,7 @@ export class GroupTotalsReader {
     for (const one of progress) {
       let totals = groups.get(one.id)
       if (totals === undefined) {
-        totals = nothing(one, consumers.doneHere(one.id))
+        totals = nothing(one, consumers)
         groups.set(one.id, totals)
       }
       add(totals, one, times.get(nameOf(one)))
@@ -64,10 +69,10 @@ export class GroupTotalsReader {
     const { consumers } = this.#topics
     if (consumers.kafkaMembers === undefined) return
     const names = new Map(this.#topics.list().map(({ id, name }) => [id, name]))
-    for (const { id, topicId, name: group } of consumers.list()) {
+    for (const { id, topicId, name: group, isPaused } of consumers.list()) {
       const topic = names.get(topicId) ?? ''
       for (const { member } of consumers.kafkaMembers(topic, group)) {
-        const totals = groups.get(id) ?? nothing({ id, topic, group }, consumers.doneHere(id))
+        const totals = groups.get(id) ?? nothing({ id, topic, group, isPaused }, consumers)
         totals.members.add(member)
         groups.set(id, totals)
       }
@@ -79,14 +84,19 @@ function nameOf({ id, partition }: GroupProgress): string {
   return `${id}/${partition}`
 }
 
-function nothing({ id, topic, group }: Pick<GroupProgress, 'id' | 'topic' | 'group'>, doneHere: number): GroupTotals {
-  const records = { unsettled: 0, handedOut: 0, waiting: 0, parked: 0, removed: 0, appended: 0 }
+function nothing(
+  { id, topic, group, isPaused }: Pick<GroupProgress, 'id' | 'topic' | 'group' | 'isPaused'>,
+  consumers: Topics['consumers'],
+): GroupTotals {
+  const records = { unsettled: 0, handedOut: 0, waiting: 0, delayed: 0, parked: 0, removed: 0, appended: 0 }
   const times = { oldestMs: Number.POSITIVE_INFINITY, heldSinceMs: Number.POSITIVE_INFINITY }
   return {
     id,
     topic,
     group,
-    doneHere,
+    doneHere: consumers.doneHere(id),
+    failedHere: consumers.failedHere(id),
+    isPaused,
     partitions: 0,
     heldBack: 0,
     stopped: 0,
@@ -101,6 +111,7 @@ function add(totals: GroupTotals, one: GroupProgress, oldestMs: number = Number.
   totals.unsettled += one.unsettled
   totals.handedOut += one.handedOut
   totals.waiting += one.waiting
+  totals.delayed += one.delayed
   totals.parked += one.parked
   totals.removed += one.removed
   totals.heldBack += Number(one.isHeldBack)

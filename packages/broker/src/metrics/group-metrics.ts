@@ -24,6 +24,36 @@ const METRICS: readonly LabelledMetric<GroupTotals>[] = [
     read: ({ oldestMs }) => Math.max(0, wallMs() - oldestMs) / 1_000,
   },
   {
+    name: 'millrace_group_ready_records',
+    type: 'gauge',
+    help: 'Records that workers could get now, unless the group is paused: not handed out, parked or waiting for a later time.',
+    read: ({ unsettled, handedOut, delayed, parked }) => Math.max(0, unsettled - handedOut - delayed - parked),
+  },
+  {
+    name: 'millrace_group_handed_out_records',
+    type: 'gauge',
+    help: 'Records that workers have.',
+    read: ({ handedOut }) => handedOut,
+  },
+  {
+    name: 'millrace_group_held_seconds',
+    type: 'gauge',
+    help: 'How long a worker has had the first of them; 0: there is none.',
+    read: ({ heldSinceMs }) => Math.max(0, wallMs() - heldSinceMs) / 1_000,
+  },
+  {
+    name: 'millrace_group_failed_attempts_total',
+    type: 'counter',
+    help: 'Attempts of a consumer group that failed in partitions that this node led.',
+    read: ({ failedHere }) => failedHere,
+  },
+  {
+    name: 'millrace_group_paused',
+    type: 'gauge',
+    help: '1 while a consumer group is paused.',
+    read: ({ isPaused }) => Number(isPaused),
+  },
+  {
     name: 'millrace_group_done_records_total',
     type: 'counter',
     help: 'Records that a consumer group has done in partitions that this node led.',

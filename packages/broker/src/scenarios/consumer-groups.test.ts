@@ -175,6 +175,26 @@ test('what a member holds stays its own over a restart of all nodes', { tags: ['
   expect((await take(2, 'max=10&waitMs=5000')).records).toHaveLength(1)
 })
 
+test('metrics count as ready only what a worker could get now', async () => {
+  for (const key of ['later', 'later', 'held']) await call(0, `/jobs/records?partition=0&key=${key}`, 'job')
+  const sums = async (): Promise<readonly number[]> => {
+    const pages = await Promise.all(cluster.nodes.map(async node => (await fetch(`${node!.adminUrl}/metrics`)).text()))
+    return ['ready_records', 'handed_out_records', 'failed_attempts_total', 'paused'].map(name =>
+      [...pages.join('').matchAll(new RegExp(`^millrace_group_${name}\\S+ (\\S+)$`, 'gm'))].reduce(
+        (sum, [, value]) => sum + Number(value),
+        0,
+      ),
+    )
+  }
+  const [first] = (await take(0, 'max=1&waitMs=5000')).records
+  expect(await sums()).toEqual([2, 1, 0, 0])
+  await call(0, '/jobs/groups/billing/settle', { nack: [{ receipt: first!.receipt, delayMs: 3_600_000 }] })
+  await take(0, 'max=1&waitMs=5000')
+  expect(await sums()).toEqual([0, 1, 1, 0])
+  await call(0, '/jobs/groups/billing', { paused: true }, 'PATCH')
+  await expect.poll(async () => (await sums())[3]).toBeGreaterThan(0)
+})
+
 test('records that a group has not done are removed only by force', async () => {
   await append('a')
   await take(0)

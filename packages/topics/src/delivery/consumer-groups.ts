@@ -40,6 +40,9 @@ export interface GroupProgress {
   readonly heldSinceMs: number | undefined
   /** Records that failed and come again. */
   readonly waiting: number
+  /** Records that wait for a later time, and those of their keys behind them. */
+  readonly delayed: number
+  readonly isPaused: boolean
   readonly highWatermark: number
   /** The state is contradicted: nothing is handed out until a seek. */
   readonly isStopped: boolean
@@ -68,6 +71,7 @@ export class ConsumerGroups {
   readonly #options: ConsumerGroupsOptions
   readonly #hosts = new WeakMap<Partition, ConsumerHost>()
   readonly #done = new Map<number, number>()
+  readonly #failed = new Map<number, number>()
   readonly #places = new WeakMap<CatalogueTopicEntry['growths'], KeyPlaces>()
 
   constructor(options: ConsumerGroupsOptions) {
@@ -136,6 +140,7 @@ export class ConsumerGroups {
         groupOf: id => this.#groupOf(id),
         places: () => this.#placesOf(partition.topic),
         done: (id, records) => this.#done.set(id, (this.#done.get(id) ?? 0) + records),
+        failed: (id, records) => this.#failed.set(id, (this.#failed.get(id) ?? 0) + records),
         openKeys: (group, question) => this.openKeys!(group, question),
       })
       this.#hosts.set(partition, host)
@@ -189,6 +194,7 @@ export class ConsumerGroups {
         const members = this.#hosts.get(replica)?.members(info.id) ?? []
         const firstOpen = state?.firstOpen ?? firstUnsettled(info, replica)
         const parked = state === undefined ? 0 : countParked(state)
+        const notDue = state === undefined ? 0 : countNotDue(state, this.#options.timeMs())
         const [firstFence] = state?.handOuts.keys() ?? []
         const isStopped = state !== undefined && state.stoppedAt > 0
         return {
@@ -203,6 +209,8 @@ export class ConsumerGroups {
           handedOut: state?.handedOut ?? 0,
           heldSinceMs: firstFence === undefined ? undefined : fenceTimeMs(firstFence),
           waiting: (state?.listed.size ?? 0) - parked,
+          delayed: notDue + (this.#hosts.get(replica)?.countBehindWaiting(info.id) ?? 0),
+          isPaused: info.isPaused,
           highWatermark,
           isStopped,
           isHeldBack: isStopped || (state !== undefined && state.roomForNew <= 0),
@@ -215,6 +223,11 @@ export class ConsumerGroups {
   /** How many records a group has done in partitions that this node led at that time, since its start. */
   doneHere(id: number): number {
     return this.#done.get(id) ?? 0
+  }
+
+  /** The same for attempts that have failed. */
+  failedHere(id: number): number {
+    return this.#failed.get(id) ?? 0
   }
 
   /** Must be called when the catalogue has changed. */
@@ -267,6 +280,12 @@ export class ConsumerGroups {
 function countParked({ listed }: ConsumerGroupState): number {
   let count = 0
   for (const { dueMs } of listed.values()) if (dueMs === undefined) count++
+  return count
+}
+
+function countNotDue({ listed }: ConsumerGroupState, timeMs: number): number {
+  let count = 0
+  for (const { dueMs = 0 } of listed.values()) if (dueMs > timeMs) count++
   return count
 }
 

@@ -240,6 +240,11 @@ export class ConsumerHost {
     return this.#groups.get(id)?.leader?.members() ?? []
   }
 
+  /** Records that wait behind one of their key that comes again later. They are known only while the group has members. */
+  countBehindWaiting(id: number): number {
+    return this.#groups.get(id)?.leader?.dispatcher.countBehindWaiting() ?? 0
+  }
+
   get #name(): string {
     return `${this.#replica.topic}/${this.#replica.partition}`
   }
