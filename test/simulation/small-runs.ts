@@ -1,4 +1,4 @@
-/** Runs seeds of the simulations in which Raft is reduced to its results. A seed takes about a tenth of a second or less. */
+/** Runs seeds of the simulations beside that of Raft groups. A seed takes a tenth of a second or less, one of elections seconds. */
 import { smallSeedPool } from './seed-pool.ts'
 import { CHECKOUT, type SmallSimulation } from './sources.ts'
 
@@ -15,6 +15,7 @@ const TITLES: Readonly<Record<SmallSimulation, string>> = {
   schedules: 'scheduled records',
   mixed: 'all clients at once',
   changes: 'changes',
+  elections: 'elections',
 }
 const PROGRESS_MS = 10_000
 

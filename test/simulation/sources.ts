@@ -1,6 +1,7 @@
 /** Loads the simulations from the checkout, or from a copy with a planted defect. */
 import { pathToFileURL } from 'node:url'
 import type * as changes from '../../packages/testkit/src/change-simulation/index.ts'
+import type * as elections from '../../packages/testkit/src/election-simulation/index.ts'
 import type * as partitions from '../../packages/testkit/src/partition-simulation/index.ts'
 import type * as simulation from '../../packages/testkit/src/simulation/index.ts'
 
@@ -17,7 +18,7 @@ export async function load(sources: Sources): Promise<Library> {
   return (await import(pathToFileURL(index).href)) as Library
 }
 
-/** The simulations in which Raft is reduced to its results. Those between the first and the last are one focus of the first. */
+/** The simulations beside that of Raft groups. Those from `appends` to `mixed` are one focus of the first. */
 export const SMALL_SIMULATIONS = [
   'partitions',
   'appends',
@@ -26,6 +27,7 @@ export const SMALL_SIMULATIONS = [
   'schedules',
   'mixed',
   'changes',
+  'elections',
 ] as const
 
 export type SmallSimulation = (typeof SMALL_SIMULATIONS)[number]
@@ -42,7 +44,7 @@ export interface SmallRun {
 const TWICE_EVERY = 32
 
 /**
- * @param print gets a line for each event, in simulations of partitions
+ * @param print gets a line for each event in simulations of partitions, and the times in that of elections
  * @returns runs a seed
  */
 export async function loadSmall(
@@ -51,6 +53,13 @@ export async function loadSmall(
   print?: (line: string) => void,
 ): Promise<(seed: number) => SmallRun | Promise<SmallRun>> {
   const from = (folder: string): string => pathToFileURL(`${sources}/packages/testkit/src/${folder}/index.ts`).href
+  if (name === 'elections') {
+    const { simulateElections } = (await import(from('election-simulation'))) as typeof elections
+    return async seed => {
+      const { failure, counts } = await simulateElections(seed, print)
+      return { seed, failure: plain(failure), counts }
+    }
+  }
   if (name !== 'changes') {
     const { simulatePartitions } = (await import(from('partition-simulation'))) as typeof partitions
     const focus = name === 'partitions' ? undefined : name

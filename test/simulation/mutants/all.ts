@@ -5,6 +5,7 @@ import { CONSUMERS } from './consumers.ts'
 import { ELECTION } from './election.ts'
 import { HOST } from './host.ts'
 import { LOG_STORE } from './log-store.ts'
+import { MANY_ELECTIONS } from './many-elections.ts'
 import { MEMBERSHIP_AND_READS } from './membership-and-reads.ts'
 import { MOVED_KEYS } from './moved-keys.ts'
 import type { Mutant } from './mutant.ts'
@@ -26,4 +27,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...MOVED_KEYS,
   ...SCHEDULES,
   ...CHANGES,
+  ...MANY_ELECTIONS,
 ]

@@ -43,6 +43,8 @@ export interface NodeOptions {
    * it has the group, even if its replica is unused or lost. Default: as far as the log of the replica shows.
    */
   readonly isFounded?: (group: number) => boolean
+  /** A node runs a limited number of elections at a time. Those of these groups never wait for others. Default: none. */
+  readonly urgentGroups?: readonly number[]
   /** For simulators, which observe the core or change its settings. Default: a plain `RaftGroup`. */
   readonly createCore?: CreateCore
   /** For simulators, whose nodes have few groups. Default: `GROUPS_TICKED_SINGLY_MAX`. */

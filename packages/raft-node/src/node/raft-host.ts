@@ -10,6 +10,7 @@ import { leaseMsOf, needsRoomForLeases } from '../base/lease-duration.ts'
 import { systemClock, systemRandomInt } from '../base/system-clock.ts'
 import { electionTicksOf, resolveTiming } from '../base/timing.ts'
 import { DiskSpeeds } from '../consensus/disk-speeds.ts'
+import { ElectionPlaces } from '../consensus/election-places.ts'
 import { openGroup } from '../consensus/group-opening.ts'
 import { InboundCredit } from '../consensus/inbound-credit.ts'
 import type { GroupFounding } from '../group/group-founding.ts'
@@ -121,6 +122,8 @@ class RaftHost implements RaftNode, TransportHandler {
       }),
       repairs: new RepairBudget(clock),
       elections: { started: 0, won: 0 },
+      electionPlaces: new ElectionPlaces(),
+      urgentGroups: options.urgentGroups ?? [],
       fetchFrames: (node, request) => options.transport.fetchFrames(node, request),
       fetchState: (node, request) => options.transport.fetchState(node, request),
       post: (node, message) => outbox.post(node, message),

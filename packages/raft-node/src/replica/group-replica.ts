@@ -32,6 +32,7 @@ import { GroupSnapshots } from './group-snapshots.ts'
 import { GroupStepper } from './group-stepper.ts'
 import { HoleRepair } from './hole-repair.ts'
 import type { HostServices } from './host-services.ts'
+import { LimitedElection } from './limited-election.ts'
 import { RepairedLog } from './repaired-log.ts'
 import { ReplicaState } from './replica-state.ts'
 import type { TurnLoop } from './turn-loop.ts'
@@ -67,6 +68,7 @@ export class GroupReplica {
   readonly snapshots: GroupSnapshots
   readonly state: ReplicaState
   readonly failover: Failover
+  readonly election: LimitedElection = new LimitedElection(this)
   readonly observers: Observers<Parameters<GroupObserver>[0]> = new Observers()
   /** Node of the leader that all voters were created with, if this replica is new; otherwise 0. */
   readonly initialLeaderNode: number
@@ -270,6 +272,7 @@ export class GroupReplica {
       const ask = (context: number): StepResult => this.stepper.step({ type: 'readIndex', context })
       this.reads.flush(ask, nowMs + timing.electionTimeoutMinMs)
       this.stepper.drain()
+      this.election.advance()
       if (ticks === 0) return
       this.leadership.expire(nowMs)
       this.reads.expire(nowMs)
@@ -367,6 +370,7 @@ export class GroupReplica {
     void this.filesClosed()
     this.repair.close()
     this.failover.stop()
+    this.election.end()
     this.stepper.quietness.end()
     this.inbox.close()
     this.credit.close()
@@ -384,6 +388,7 @@ export class GroupReplica {
 
   #leaderNews(): void {
     const { role, term, leading } = this.leadership
+    if (leading) this.election.end()
     this.snapshots.leadershipChanged()
     this.repair.leadershipChanged()
     if (this.leadership.leader === NONE) this.failover.connectivity()

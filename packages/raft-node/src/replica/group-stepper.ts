@@ -192,6 +192,7 @@ export class GroupStepper {
     if (message.type === 'appendResponse' && !message.rejected) {
       services.disks.stored(places.nodeOf(message.from), group, message.index)
     }
+    if (message.type === 'preVoteResponse' && this.#replica.election.keeps(message)) return
     this.quietness.beforeStep(message)
     if (message.type !== 'append' || message.entries.length === 0) {
       this.#core.step({ type: 'message', message })

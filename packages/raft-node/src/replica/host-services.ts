@@ -6,6 +6,7 @@ import type { LeaseClock } from '../base/lease-clock.ts'
 import type { NodeEvent } from '../base/node-event.ts'
 import type { NodeTiming } from '../base/timing.ts'
 import type { DiskSpeeds } from '../consensus/disk-speeds.ts'
+import type { ElectionPlaces } from '../consensus/election-places.ts'
 import type { InboundCredit } from '../consensus/inbound-credit.ts'
 import type { EntryTime } from '../consensus/log-tail.ts'
 import type { EntryPayload } from '../group/entry-frame.ts'
@@ -28,6 +29,9 @@ export interface HostServices {
   readonly repairs: RepairBudget
   /** Of all groups, since the start of the node. */
   readonly elections: { started: number; won: number }
+  readonly electionPlaces: ElectionPlaces
+  /** @see NodeOptions.urgentGroups */
+  readonly urgentGroups: readonly number[]
   /** @see Transport.fetchFrames */
   fetchFrames(node: number, request: FrameRequest): Promise<FrameAnswer>
   /** @see Transport.fetchState */

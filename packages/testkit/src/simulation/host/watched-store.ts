@@ -27,7 +27,7 @@ function writeOf(log: GroupLog, watch: WriteWatch): GroupLog['write'] {
 }
 
 /** A proxy of an object that overrides some of its methods. */
-function replacing<T extends object>(target: T, own: Partial<T>): T {
+export function replacing<T extends object>(target: T, own: Partial<T>): T {
   return new Proxy(target, {
     get(_, key) {
       const value: unknown = Reflect.get(key in own ? own : target, key, target)

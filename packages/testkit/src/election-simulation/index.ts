@@ -1,0 +1,1 @@
+export { simulateElections } from './simulate-elections.ts'
