@@ -67,6 +67,22 @@ tests:
               summary: 'Group billing of jobs has done nothing for a while, and 7 records wait'
               description: '`millrace groups describe` says which worker has them, and since when.'
   - interval: 1m
+    name: a Kafka consumer that began at the end of a quiet topic, and later hangs
+    input_series:
+      - { series: 'millrace_group_ready_records{job="millrace",instance="a",topic="jobs",group="billing"}', values: '20x30 21x30' }
+      - { series: 'millrace_group_unbegun_records{job="millrace",instance="a",topic="jobs",group="billing"}', values: '20x60' }
+      - { series: 'millrace_group_members{job="millrace",instance="a",topic="jobs",group="billing"}', values: '1x60' }
+      - { series: 'millrace_group_done_records_total{job="millrace",instance="a",topic="jobs",group="billing"}', values: '11x60' }
+    alert_rule_test:
+      - { eval_time: 30m, alertname: MillraceWorkersStuck, exp_alerts: [] }
+      - eval_time: 50m
+        alertname: MillraceWorkersStuck
+        exp_alerts:
+          - exp_labels: { severity: page, job: millrace, topic: jobs, group: billing }
+            exp_annotations:
+              summary: 'Group billing of jobs has done nothing for a while, and 21 records wait'
+              description: '`millrace groups describe` says which worker has them, and since when.'
+  - interval: 1m
     name: a worker that is busy
     input_series:
       - { series: 'millrace_group_unsettled_records{job="millrace",instance="a",topic="jobs",group="billing"}', values: '9x40' }

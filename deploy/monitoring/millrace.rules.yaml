@@ -174,10 +174,12 @@ groups:
         labels: { severity: page }
         annotations:
           summary: '{{ $value }} records of {{ $labels.topic }} wait for group {{ $labels.group }}, and no worker runs'
+      # A Kafka consumer that begins at the end of a partition commits nothing there until a record comes.
       - alert: MillraceWorkersStuck
         expr: >-
           millrace:group_ready_records > 0 and millrace:group_members > 0 and millrace:group_done_records:rate10m == 0
           unless millrace:group_handed_out_records > 0
+          unless millrace:group_ready_records <= sum without (instance, pod, node, zone) (millrace_group_unbegun_records)
         for: 15m
         labels: { severity: page }
         annotations:

@@ -14,6 +14,8 @@ export interface GroupTotals {
   partitions: number
   /** Records that are not done. */
   unsettled: number
+  /** Those of them in partitions where the group has no position. */
+  unbegun: number
   handedOut: number
   waiting: number
   /** Records that wait for a later time, and those of their keys behind them. */
@@ -98,6 +100,7 @@ function nothing(
     failedHere: consumers.failedHere(id),
     isPaused,
     partitions: 0,
+    unbegun: 0,
     heldBack: 0,
     stopped: 0,
     ...records,
@@ -109,6 +112,7 @@ function nothing(
 function add(totals: GroupTotals, one: GroupProgress, oldestMs: number = Number.POSITIVE_INFINITY): void {
   totals.partitions++
   totals.unsettled += one.unsettled
+  if (one.isUnbegun) totals.unbegun += one.unsettled
   totals.handedOut += one.handedOut
   totals.waiting += one.waiting
   totals.delayed += one.delayed

@@ -30,6 +30,12 @@ const METRICS: readonly LabelledMetric<GroupTotals>[] = [
     read: ({ unsettled, handedOut, delayed, parked }) => Math.max(0, unsettled - handedOut - delayed - parked),
   },
   {
+    name: 'millrace_group_unbegun_records',
+    type: 'gauge',
+    help: 'Those of them in partitions where the group has no position yet. A Kafka consumer that began at the end has skipped them.',
+    read: ({ unbegun }) => unbegun,
+  },
+  {
     name: 'millrace_group_handed_out_records',
     type: 'gauge',
     help: 'Records that workers have.',

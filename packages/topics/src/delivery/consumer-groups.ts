@@ -30,6 +30,8 @@ export interface GroupProgress {
   readonly id: number
   readonly group: string
   readonly unsettled: number
+  /** No worker has come here, nothing was committed, and nobody has moved the group. */
+  readonly isUnbegun: boolean
   /** The first record that is neither done nor parked; undefined: there is none. */
   readonly firstOpen: number | undefined
   readonly parked: number
@@ -204,6 +206,7 @@ export class ConsumerGroups {
           group: info.name,
           firstOpen: firstOpen < highWatermark ? firstOpen : undefined,
           unsettled: state?.unsettledBelow(highWatermark) ?? highWatermark - firstUnsettled(info, replica),
+          isUnbegun: machine.consumers.positionOf(info.id) === undefined,
           parked,
           removed: state?.removed ?? 0,
           handedOut: state?.handedOut ?? 0,

@@ -84,8 +84,12 @@ test('every node shows the members, and commits as done, also where the coordina
   expect(await new GroupMetrics(coordinator.topics).render()).toMatch(/^millrace_group_members\{.*\} 2$/m)
 
   const payload = encodeRecordSet([{ key: null, value: 'x', createTime: 5 }]).bytes
-  await leader.cluster.appendUntilStored(topic, 0, { payload, payloadCrc: crc32(payload), count: 1, codec: 0 })
+  const batch = { payload, payloadCrc: crc32(payload), count: 1, codec: 0 } as const
+  for (let i = 0; i < 2; i++) await leader.cluster.appendUntilStored(topic, 0, batch)
+  expect(await new GroupMetrics(leader.topics).render()).toMatch(/^millrace_group_unbegun_records\{.*\} 2$/m)
   const positions = [{ topic, partition: 0, offset: 1n }]
   await leader.context.call(GroupService.method.commitOffsets, { group: 'g', term: 1n, positions })
-  expect(await new GroupMetrics(leader.topics).render()).toMatch(/^millrace_group_done_records_total\{.*\} 1$/m)
+  const metrics = await new GroupMetrics(leader.topics).render()
+  expect(metrics).toMatch(/^millrace_group_done_records_total\{.*\} 1$/m)
+  expect(metrics).toMatch(/^millrace_group_unbegun_records\{.*\} 0$/m)
 })
