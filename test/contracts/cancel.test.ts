@@ -104,3 +104,15 @@ test('a cancel waits for a record that was sent, although its caller has given u
   thaw.resolve()
   expect(await cancelled).toBe(true)
 })
+
+test('a signal ends the wait of a record behind its cancel', async () => {
+  isHeld = method => method === 'CancelScheduled'
+  const abort = new AbortController()
+  const cancelled = mails.schedules.cancel({ id: 'behind' })
+  const scheduled = mails.schedule({ id: 'behind', ...LATER, signal: abort.signal })
+  abort.abort()
+  await expect(scheduled).rejects.toMatchObject({ code: 'CANCELLED', outcome: 'not_stored' })
+  thaw.resolve()
+  await cancelled
+  expect(await mails.schedules.cancel({ id: 'behind' })).toBe(false)
+})
