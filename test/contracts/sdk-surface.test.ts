@@ -12,7 +12,7 @@ import {
   text,
   values,
 } from '@millrace/client'
-import { firstValueFrom, lastValueFrom, type Observable, take } from 'rxjs'
+import { finalize, firstValueFrom, lastValueFrom, type Observable, take } from 'rxjs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 
 let broker: Broker
@@ -191,6 +191,17 @@ describe('a reader', () => {
     await expect(source.ready).rejects.toMatchObject({ code: 'CANCELLED' })
     const failLate = (): Promise<void> => source.ready.then(() => new Promise((_, fail) => setImmediate(fail)))
     source.pipe(processEach(failLate)).subscribe({ error: () => {} })
+    await expect(source.caughtUp).rejects.toMatchObject({ code: 'CANCELLED' })
+  })
+
+  test.for([0, 2])('has not caught up where record %i of 3 fails after the end of the topic', async failing => {
+    const source = (await newTopic(1, 3)).observe({ from: 'earliest', live: false })
+    const end = Promise.withResolvers<void>()
+    const handle = async ({ offset }: { readonly offset: number }): Promise<void> => {
+      await end.promise
+      if (offset === failing) throw new Error('failed')
+    }
+    source.pipe(finalize(end.resolve), processEach(handle)).subscribe({ error: () => {} })
     await expect(source.caughtUp).rejects.toMatchObject({ code: 'CANCELLED' })
   })
 })

@@ -11,6 +11,12 @@ export interface Processable<T, K> {
   fail?(error: unknown): void
 }
 
+/**
+ * By the signal of its deliveries: tells a subscription that an operator has ended with work left. One that has completed
+ * does not hear of that through RxJS.
+ */
+export const workLeft: WeakMap<AbortSignal, () => void> = new WeakMap()
+
 /** How a delivery was settled. */
 export type Settlement = 'ack' | 'nack'
 

@@ -9,7 +9,7 @@ import { callSite } from '../base/caller-error.ts'
 import { cancelled } from '../base/cancellation.ts'
 import { LatestMilestone } from '../base/milestone.ts'
 import type { TopicRead } from '../reader/topic-read.ts'
-import { Delivery, type Settlement } from './delivery.ts'
+import { Delivery, type Settlement, workLeft } from './delivery.ts'
 import { DeliveryWindow, type WindowLimits, type WindowReport } from './delivery-window.ts'
 
 export interface ObserveSource<T, K> {
@@ -45,13 +45,19 @@ export class Observation<T, K = string> extends Observable<Delivery<T, K>> {
         return error
       }
       let ended = false
+      const stopped = (): void => {
+        // Once, however many deliveries are left.
+        workLeft.delete(abort.signal)
+        reject(cancelled(closed.aborted ? closed : abort.signal))
+      }
+      workLeft.set(abort.signal, stopped)
       closed.addEventListener('abort', close, { once: true })
       subscriber.add(() => {
         closed.removeEventListener('abort', close)
         // At the end of the topic the work on what was delivered goes on, and its results are wanted.
         if (!ended) {
           abort.abort()
-          reject(cancelled(closed.aborted ? closed : abort.signal))
+          stopped()
         }
         window.close()
       })

@@ -2,7 +2,7 @@
 import { checkField, checkNumber, checkOptions, GROUP_FIELDS } from '@millrace/record'
 import { Observable, type OperatorFunction } from 'rxjs'
 import type { ReceivedRecord } from '../reader/received-record.ts'
-import type { Processable } from './delivery.ts'
+import { type Processable, workLeft } from './delivery.ts'
 import { decodingError, type UndecodableHandler } from './undecodable.ts'
 
 export interface ProcessEachOptions<T = unknown, K = unknown> {
@@ -83,6 +83,7 @@ export function processEach<T, K>(
           if (error === undefined) subscriber.next(record)
         } catch (error) {
           if (delivery.fail === undefined) {
+            workLeft.get(delivery.signal)?.()
             delivery.nack()
             subscriber.error(error)
           } else delivery.fail(error)
@@ -105,7 +106,7 @@ export function processEach<T, K>(
       return () => {
         subscription.unsubscribe()
         over.abort()
-        waiting.length = 0
+        for (const { delivery } of waiting.splice(0)) workLeft.get(delivery.signal)?.()
       }
     })
 }
