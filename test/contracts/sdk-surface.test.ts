@@ -12,7 +12,7 @@ import {
   text,
   values,
 } from '@millrace/client'
-import { finalize, firstValueFrom, lastValueFrom, type Observable, take } from 'rxjs'
+import { finalize, firstValueFrom, lastValueFrom, mergeMap, type Observable, take } from 'rxjs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 
 let broker: Broker
@@ -204,6 +204,16 @@ describe('a reader', () => {
     source.pipe(finalize(end.resolve), processEach(handle)).subscribe({ error: () => {} })
     await expect(source.caughtUp).rejects.toMatchObject({ code: 'CANCELLED' })
   })
+})
+
+test.for(['nack', 'release'] as const)('the delay of %s counts beside an unknown option', async name => {
+  const topic = await newTopic(1, 1)
+  const options = { delayMs: 3_600_000, priority: 1 }
+  const settle = async (delivery: GroupDelivery<string>): Promise<void> =>
+    await expect(delivery[name](options)).rejects.toThrow('option priority')
+  await firstValueFrom(topic.consume({ group: 'g' }).pipe(mergeMap(settle)))
+  const { records } = await client.groups.openRecords(topic.name, 'g')
+  expect(records[0]?.dueTime).toBeGreaterThan(Date.now() + 3_000_000)
 })
 
 describe('when the observable of a group ends', () => {

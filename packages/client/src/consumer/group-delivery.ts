@@ -83,19 +83,19 @@ export class GroupDelivery<T, K = string> implements Processable<T, K> {
   /**
    * Failed: the record comes again, and later records of its key wait for it.
    *
-   * A `delayMs` that is no number, negative, or above 2^32 - 1 (49.7 days) is refused, as is an unknown option: the record
-   * comes again by the backoff of the group,
-   * its reason says why, `onFailure` gets the error, and waiting for the result rejects with it. Nothing is
-   * thrown here, since this may be a callback, where an error would end the program.
+   * A `delayMs` that is no number, negative, or above 2^32 - 1 (49.7 days) is refused: the record comes again by the backoff
+   * of the group, its reason says why, `onFailure` gets the error, and waiting for the result rejects with it. An unknown
+   * option is reported in the same way, and a delay beside it counts. Nothing is thrown here, since this may be a callback,
+   * where an error would end the program.
    */
   nack(options: NackOptions = {}): Confirmation {
     const { delayMs, reason } = options ?? {}
     const refusal = optionsError('nack()', options, ['delayMs', 'reason']) ?? delayError(delayMs)
     const error = reason === undefined ? undefined : failureReason(reason)
-    if (refusal === undefined)
-      return this.#end('failed', { ...(delayMs !== undefined && { delayMs }), ...(error !== undefined && { error }) })
+    const delay = delayMs !== undefined && isInRange('delayMs', delayMs) && { delayMs }
+    if (refusal === undefined) return this.#end('failed', { ...delay, ...(error !== undefined && { error }) })
     if (!this.settled) this.#refusal = refusal
-    return refused(refusal, this.#end('failed', { error: [refusal.message, error ?? []].flat().join('; ') }))
+    return refused(refusal, this.#end('failed', { ...delay, error: [refusal.message, error ?? []].flat().join('; ') }))
   }
 
   /** Why `nack` has not taken its options. */
@@ -115,9 +115,11 @@ export class GroupDelivery<T, K = string> implements Processable<T, K> {
   release(options: LaterOptions = {}): Confirmation {
     const { delayMs = this.#held.isInterrupted ? 0 : LATER_MS } = options ?? {}
     const refusal = optionsError('release()', options, ['delayMs']) ?? delayError(delayMs)
-    if (refusal === undefined) return this.#end('returned', delayMs > 0 ? { delayMs } : {})
+    const waitMs = isInRange('delayMs', delayMs) ? delayMs : LATER_MS
+    const details = waitMs > 0 ? { delayMs: waitMs } : {}
+    if (refusal === undefined) return this.#end('returned', details)
     if (!this.settled) this.#refusal = refusal
-    return refused(refusal, this.#end('returned', { delayMs: LATER_MS }))
+    return refused(refusal, this.#end('returned', details))
   }
 
   /**
