@@ -99,4 +99,5 @@ function fail(message: string): void {
 
 // As a node that is served: buffers count in the limit of the heap, so that they do not make V8 collect all of it.
 setFlagsFromString('--external-memory-accounted-in-global-limit')
-await main(process.argv.slice(2))
+// pnpm passes on the `--` that npm wants before the arguments of a script.
+await main(process.argv.slice(2).filter(word => word !== '--'))

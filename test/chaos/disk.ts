@@ -4,6 +4,7 @@
  * Lists what this machine does not allow, and ends with `N passed, N failed`.
  */
 import { parseArgs } from 'node:util'
+import { scriptArguments } from '../script-arguments.ts'
 import { explorationPart } from './exploration.ts'
 import { FDATASYNC_PARTS } from './failing-fdatasync.ts'
 import { ROUND_PARTS } from './failing-round.ts'
@@ -12,7 +13,7 @@ import { DEFECT_PARTS } from './planted-defects.ts'
 import { POWER_LOSS_PARTS } from './power-loss.ts'
 import { runParts } from './verdict.ts'
 
-const { values } = parseArgs({ options: { seeds: { type: 'string', default: '4' } } })
+const { values } = parseArgs({ args: scriptArguments, options: { seeds: { type: 'string', default: '4' } } })
 const seeds = Number(values.seeds)
 if (!Number.isSafeInteger(seeds) || seeds < 1) throw new RangeError(`--seeds ${values.seeds}: a number ≥ 1 is needed`)
 

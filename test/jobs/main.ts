@@ -4,12 +4,13 @@
  * topic changes, and jobs block or end their workers. Ends with `N passed, N failed`.
  */
 import { parseArgs } from 'node:util'
+import { scriptArguments } from '../script-arguments.ts'
 import type { JobsVerdict } from './check-jobs.ts'
 import { runDifficultJobs } from './difficult-jobs.ts'
 import { GROWTH_RUN } from './growing-cluster.ts'
 import { type JobsRun, killInTurn, restartInTurn, runJobs } from './run-jobs.ts'
 
-const { values } = parseArgs({ options: { minutes: { type: 'string', default: '5' } } })
+const { values } = parseArgs({ args: scriptArguments, options: { minutes: { type: 'string', default: '5' } } })
 const seconds = Number(values.minutes) * 60
 if (!(seconds >= 0.5)) throw new RangeError(`--minutes ${values.minutes}: a number is needed`)
 

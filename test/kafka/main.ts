@@ -10,6 +10,7 @@ import { sleep } from '@millrace/record/real-timers'
 import type { NotRun } from '../../bench/src/peers/cluster.ts'
 import { startKafkaCluster } from '../../bench/src/peers/servers/kafka.ts'
 import { startCluster, type TestCluster, temporaryFolder } from '../../packages/testkit/src/index.ts'
+import { scriptArguments } from '../script-arguments.ts'
 import { answersOf, compare, type Shared } from './comparison/compare.ts'
 import type { Answers } from './comparison/conversation.ts'
 import { appendLines, CODECS, firstDifference, readLines } from './kcat.ts'
@@ -188,7 +189,7 @@ const JUDGES: Readonly<Record<string, () => Promise<Result | NotRun>>> = {
   restarts: onThreeNodes(restarts),
 }
 
-const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(JUDGES)
+const names = scriptArguments.length > 0 ? scriptArguments : Object.keys(JUDGES)
 const unknown = names.find(name => JUDGES[name] === undefined)
 if (unknown !== undefined) throw new RangeError(`there is no ${unknown}, only ${Object.keys(JUDGES).join(', ')}`)
 const total = { passed: 0, failed: 0 }

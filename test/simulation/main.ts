@@ -18,6 +18,7 @@ import {
   simulate,
   withSealedGlobals,
 } from '../../packages/testkit/src/simulation/index.ts'
+import { scriptArguments } from '../script-arguments.ts'
 import { coverageText, failureText } from './report.ts'
 import { seedPool } from './seed-pool.ts'
 import type { SeedReport } from './seed-worker.ts'
@@ -35,6 +36,7 @@ const TWICE_EVERY = 4
 const PARTITION_SEEDS = 3
 
 const { values } = parseArgs({
+  args: scriptArguments,
   options: {
     seeds: { type: 'string', default: '20' },
     seconds: { type: 'string' },

@@ -5,6 +5,7 @@
  */
 import { parseArgs } from 'node:util'
 import { testDay } from '../../packages/log-store/src/testing/daily-share.ts'
+import { scriptArguments } from '../script-arguments.ts'
 import { MutantCopy } from './mutant-copy.ts'
 import { MUTANTS } from './mutants/all.ts'
 import { type Mutant, SEEDS } from './mutants/mutant.ts'
@@ -115,7 +116,11 @@ function chosen(names: readonly string[], rotate: string | undefined): readonly 
   return Array.from({ length: count }, (_, i) => common[(first + i) % common.length] as Mutant)
 }
 
-const { values, positionals } = parseArgs({ options: { rotate: { type: 'string' } }, allowPositionals: true })
+const { values, positionals } = parseArgs({
+  args: scriptArguments,
+  options: { rotate: { type: 'string' } },
+  allowPositionals: true,
+})
 let passed = 0
 let failed = 0
 for (const mutant of chosen(positionals, values.rotate)) {
