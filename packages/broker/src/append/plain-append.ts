@@ -3,7 +3,15 @@
  * partition and appends each on its leader. Records without a key stay together and in order.
  */
 import type { Expectation as WireExpectation, ProducerPosition as WireProducer } from '@millrace/proto'
-import { keyHash, MillraceError, partitionOf, type RecordInput, RecordSetBuilder, routingBytes } from '@millrace/record'
+import {
+  fullSetError,
+  keyHash,
+  MillraceError,
+  partitionOf,
+  type RecordInput,
+  RecordSetBuilder,
+  routingBytes,
+} from '@millrace/record'
 import type { AppendBatch, Appended, TopicInfo } from '@millrace/topics'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { inPieces, isStepEnd, type Steps } from '../pieces/in-pieces.ts'
@@ -70,7 +78,7 @@ export function* encodeRecords(records: readonly RecordInput[]): Steps<Uint8Arra
   const builder = new RecordSetBuilder()
   for (const [at, record] of records.entries()) {
     if (isStepEnd(at)) yield
-    if (!builder.add(record)) throw builder.fullError()
+    if (!builder.add(record)) throw fullSetError(builder)
   }
   return builder.build().bytes
 }

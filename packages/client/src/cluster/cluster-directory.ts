@@ -116,17 +116,6 @@ export class ClusterDirectory {
     return this.#addresses.routeTo(url)
   }
 
-  /** The way to the leader of a partition for a stream that every node passes on to the `node` that is meant. */
-  async memberRoute(
-    topic: string,
-    partition: number,
-    signal: AbortSignal,
-  ): Promise<{ readonly url: string; readonly node: number }> {
-    const { leaderNodes } = await this.topic(topic, signal)
-    const { url } = await this.route(topic, partition, signal)
-    return { url, node: leaderNodes[partition] ?? 0 }
-  }
-
   /** The URL of {@link route}. */
   async leaderUrl(topic: string, partition: number, signal?: AbortSignal): Promise<string> {
     return (await this.route(topic, partition, signal)).url

@@ -35,11 +35,11 @@ function startMember({
   const node = new GroupNode()
   const status = new StatusBoard()
   const reset = vi.fn<(reason: Error) => void>()
-  const describe = () => topic().then(() => ({ partitions: 2 }))
+  const describe = () => topic().then(() => ({ partitions: 2, leaderNodes: [1, 1] }))
   const directory = {
     topic: describe,
     refresh: describe,
-    memberRoute: async () => ({ url: 'http://127.0.0.1:7070', node: 1 }),
+    route: async () => ({ url: 'http://127.0.0.1:7070' }),
     known: () => ({ id: 1 }),
     forget: () => {},
     noteAnswer: () => {},

@@ -282,7 +282,10 @@ export class GroupMember implements PlaceUser, RoomUser {
     if (this.#over.signal.aborted) return
     const { directory, now } = this.#context
     try {
-      const { url, node } = await directory.memberRoute(this.#options.topic, partition.partition, this.#over.signal)
+      const { leaderNodes } = await directory.topic(this.#options.topic, this.#over.signal)
+      const { url } = await directory.route(this.#options.topic, partition.partition, this.#over.signal)
+      // Every node passes the stream on to the one that is meant.
+      const node = leaderNodes[partition.partition] ?? 0
       if (this.#over.signal.aborted) return
       const link = this.#linkTo(url, node)
       partition.join(link, now(), elapsedMs())

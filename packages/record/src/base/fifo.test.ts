@@ -1,12 +1,12 @@
 import { expect, test, vi } from 'vitest'
 import { collectGarbage } from '../testing/index.ts'
-import { Fifo } from './fifo.ts'
+import { Fifo, lastWhere } from './fifo.ts'
 
 test('an item is found among thousands by looking at a few', () => {
   const fifo = new Fifo<number>()
   for (let i = 0; i < 10_000; i++) fifo.push(2 * i)
   for (let i = 0; i < 5_000; i++) fifo.shift()
-  const find = (below: number): number | undefined => fifo.lastWhere(item => item <= below)
+  const find = (below: number): number | undefined => lastWhere(fifo, item => item <= below)
   expect([9_999, 10_000, 10_001, 15_555, 19_998, 30_000].map(find)).toEqual([
     undefined,
     10_000,
@@ -16,7 +16,7 @@ test('an item is found among thousands by looking at a few', () => {
     19_998,
   ])
   const looks = vi.fn((item: number) => item <= 12_345)
-  fifo.lastWhere(looks)
+  lastWhere(fifo, looks)
   expect(looks.mock.calls.length).toBeLessThan(20)
 })
 

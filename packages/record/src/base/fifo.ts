@@ -39,15 +39,9 @@ export class Fifo<T> {
     this.#head = 0
   }
 
-  /** The last item that passes the test, which all items before it must pass as well. */
-  lastWhere(passes: (item: T) => boolean): T | undefined {
-    let from = this.#head
-    for (let to = this.#items.length; from < to; ) {
-      const middle = (from + to) >>> 1
-      if (passes(this.#items[middle]!)) from = middle + 1
-      else to = middle
-    }
-    return from === this.#head ? undefined : this.#items[from - 1]
+  /** @param index from the first item on */
+  at(index: number): T | undefined {
+    return this.#items[this.#head + index]
   }
 
   /** Puts an item before those that are after it. Most items come last, so it looks from the end. */
@@ -56,4 +50,15 @@ export class Fifo<T> {
     while (at > this.#head && isAfter(this.#items[at - 1]!)) at--
     this.#items.splice(at, 0, item)
   }
+}
+
+/** The last item that passes the test, which all items before it must pass as well. */
+export function lastWhere<T>(fifo: Fifo<T>, passes: (item: T) => boolean): T | undefined {
+  let from = 0
+  for (let to = fifo.length; from < to; ) {
+    const middle = (from + to) >>> 1
+    if (passes(fifo.at(middle)!)) from = middle + 1
+    else to = middle
+  }
+  return from === 0 ? undefined : fifo.at(from - 1)
 }

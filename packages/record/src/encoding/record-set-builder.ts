@@ -146,11 +146,6 @@ export class RecordSetBuilder {
     return true
   }
 
-  /** For a caller whose records must fit into one set, after `add` has returned false. */
-  fullError(): MillraceError {
-    return tooLarge(`record set bytes at record ${this.#count}`, this.#byteLength, 'recordSetBytesMax')
-  }
-
   /** Adds a record that has waited in the partition; as {@link add}. @param number under which it waits */
   release(record: RecordInput, number: number): boolean {
     if (!this.add(record)) return false
@@ -349,8 +344,13 @@ export function encodeRecordSet(
 ): EncodedRecordSet {
   if (records.length > LIMITS.recordsPerSetMax) throw tooLarge('records', records.length, 'recordsPerSetMax')
   const builder = new RecordSetBuilder(options)
-  for (const record of records) if (!builder.add(record)) throw builder.fullError()
+  for (const record of records) if (!builder.add(record)) throw fullSetError(builder)
   return builder.build()
+}
+
+/** For a caller whose records must fit into one set, after `add` has returned false. */
+export function fullSetError({ count, byteLength }: RecordSetBuilder): MillraceError {
+  return tooLarge(`record set bytes at record ${count}`, byteLength, 'recordSetBytesMax')
 }
 
 const utf8 = new TextEncoder()

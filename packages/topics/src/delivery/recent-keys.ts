@@ -4,7 +4,7 @@
  *
  * Invariant: the batches in it follow each other without a gap.
  */
-import { Fifo, type RecordSetIndex, recordSetIndex } from '@millrace/record'
+import { Fifo, lastWhere, type RecordSetIndex, recordSetIndex } from '@millrace/record'
 
 /** Records that are kept at most, apart from the last batch. */
 const RECORDS_MAX = 65_536
@@ -47,7 +47,7 @@ export class RecentKeys {
 
   /** @returns those of one batch, from the record at `offset` on; undefined if that is not among the last ones */
   from(offset: number): Uint32Array | undefined {
-    const batch = this.#batches.lastWhere(({ baseOffset }) => baseOffset <= offset)
+    const batch = lastWhere(this.#batches, ({ baseOffset }) => baseOffset <= offset)
     return hashesFrom(batch, offset)
   }
 
