@@ -31,7 +31,7 @@ async function answerTo(known: readonly string[] | undefined): Promise<unknown> 
   const response = { writeHead: () => undefined, end: answer.resolve }
   readyzRoute({
     context: { readiness },
-    access: { may } as CallAccess,
+    access: { may, needForState: Permission.KNOWN } as CallAccess,
     response: response as unknown as NodeResponse,
   })
   return (JSON.parse(await answer.promise) as { reasons: unknown }).reasons

@@ -102,9 +102,9 @@ test('positions of more partitions than one piece has are all answered', async (
 })
 
 test('a setting with the longest name is refused like other unknown ones', async () => {
-  const resources = ['x', 'x'.repeat(32_767)].map(name => {
-    return { resourceType: 2, resourceName: 'orders', configs: [{ name, value: '1' }] }
-  })
-  const { responses } = await admin.ask(APIS.incrementalAlterConfigs, { resources }, 0)
-  expect(responses.map(({ errorCode }) => errorCode)).toEqual(Array(2).fill(KafkaError.INVALID_CONFIG))
+  for (const name of ['x', 'x'.repeat(32_767)]) {
+    const resources = [{ resourceType: 2, resourceName: 'orders', configs: [{ name, value: '1' }] }]
+    const { responses } = await admin.ask(APIS.incrementalAlterConfigs, { resources }, 0)
+    expect(responses).toMatchObject([{ errorCode: KafkaError.INVALID_CONFIG }])
+  }
 })
