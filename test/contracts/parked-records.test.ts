@@ -57,6 +57,15 @@ test('parked records are retried and dropped by their reason, in portions, and n
   expect(await post('retry', { offsets: [1], max: 1 })).toMatchObject({ error: { code: 'INVALID_ARGUMENT' } })
 })
 
+test('an empty list of offsets names no record', async () => {
+  await park(['no stock', 'no stock'])
+  expect(await client.groups.drop('jobs', 'g', { offsets: [] })).toBe(0)
+  expect(await client.groups.retry('jobs', 'g', { offsets: [] })).toBe(0)
+  expect(await post('drop', { offsets: [] })).toEqual({ released: 0 })
+  expect(await countParked()).toBe(2)
+  expect(await post('drop', {})).toEqual({ released: 2 })
+})
+
 test('codes tell reasons apart, and no record is dropped whose reason has other numbers', async () => {
   await park([
     'HTTP 404 for 1',
@@ -100,8 +109,8 @@ test('others get what is taken from a worker that is stuck', async () => {
   expect(taken).toBeGreaterThanOrEqual(1)
   expect(await told.promise).toBe('the record was taken away')
   await expect.poll(() => handled).toEqual(['first', 'second'])
-  expect(await post('take-back', {})).toEqual({ taken: 0 })
   await other.stop()
+  expect(await post('take-back', {})).toEqual({ taken: 0 })
   end.resolve()
   await stuck.stop()
 })

@@ -106,7 +106,7 @@ export interface SoughtPartition {
 export interface ParkedOptions extends CallOptions {
   /** Default: all. */
   readonly partition?: number | undefined
-  /** Default: all. */
+  /** An empty list names no record. Default: all. */
   readonly offsets?: readonly number[] | undefined
 }
 
@@ -305,6 +305,7 @@ export class GroupAdmin {
     checkOptions('groups.takeBack()', options, ['member', 'partition', 'offsets', 'signal'])
     const { member = 0, signal } = options
     const request = { topic, group, member: BigInt(checkNumber('member', member)), ...wireRecords(options) }
+    if (options.offsets?.length === 0) return 0
     return (await this.#directory.callOnce(({ groups }, call) => groups.takeBack(request, call), signal)).taken
   }
 
@@ -345,16 +346,18 @@ export class GroupAdmin {
     options: ParkedOptions | MatchingOptions,
   ): Promise<number> {
     checkOptions(`groups.${name}()`, options, PARKED)
-    const { signal } = options
+    const { offsets, signal }: ParkedOptions = options
     const { reason, parkedBefore, max }: MatchingOptions = options
     if (what.drop && reason === '')
-      throw new MillraceError('INVALID_ARGUMENT', 'reason: is empty; to drop all parked records, leave it out')
+      throw new MillraceError('INVALID_ARGUMENT', 'reason: is empty; leave it out to drop all')
     if (reason !== undefined || parkedBefore !== undefined || max !== undefined) {
       const matched = { ...what, ...wireMatching(options) }
       return (await this.#directory.callOnce(({ groups }, call) => groups.releaseMatching(matched, call), signal))
         .released
     }
     const request = { ...what, ...wireRecords(options) }
+    // On the wire, an empty list means all.
+    if (offsets?.length === 0) return 0
     const answer = await this.#directory.call(({ groups }, call) => groups.releaseParked(request, call), signal)
     return answer.released
   }
@@ -382,10 +385,7 @@ function wireMatching(options: MatchingOptions & Pick<ParkedOptions, 'offsets'>)
 } {
   const { partition, offsets, reason = '', parkedBefore, max } = options
   if (offsets !== undefined)
-    throw new MillraceError(
-      'INVALID_ARGUMENT',
-      'offsets: they name the records; leave out reason, parkedBefore and max',
-    )
+    throw new MillraceError('INVALID_ARGUMENT', 'offsets: leave out reason, parkedBefore and max')
   if (partition !== undefined) checkNumber('partition', partition)
   return {
     error: reason,

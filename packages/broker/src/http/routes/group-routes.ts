@@ -206,7 +206,7 @@ export async function seekRoute(route: RouteCall): Promise<void> {
   })
 }
 
-const some = { partition: v.optional(numberOf('partition')), offsets: v.optional(v.array(numberOf('offset')), []) }
+const some = { partition: v.optional(numberOf('partition')), offsets: v.optional(v.array(numberOf('offset'))) }
 const parked = {
   ...some,
   reason: v.optional(v.string('must be text')),
@@ -214,6 +214,14 @@ const parked = {
   max: v.optional(numberOf('releaseMax')),
 }
 const parkedSchema = v.object(parked)
+
+/** @returns 0 for an empty list, which would mean all records to the method */
+async function countOf(
+  offsets: readonly number[] | undefined,
+  act: (offsets: bigint[]) => Promise<number>,
+): Promise<number> {
+  return offsets?.length === 0 ? 0 : await act(offsets?.map(BigInt) ?? [])
+}
 
 /** Hands out parked records again. */
 export const retryRoute = (call: RouteCall): Promise<void> => releaseRoute(call, false)
@@ -234,16 +242,19 @@ export async function releaseRoute(route: RouteCall, drop?: boolean): Promise<vo
       ? await readObject(route, eitherSchema, example, list)
       : { ...(await readObject(route, parkedSchema, example, list)), drop }
   if (reason === undefined && parkedBefore === undefined && max === undefined) {
-    const { released } = await call(groups.releaseParked, { topic, group, offsets: offsets.map(BigInt), ...release })
+    const released = await countOf(
+      offsets,
+      async offsets => (await call(groups.releaseParked, { topic, group, offsets, ...release })).released,
+    )
     sendJson(response, 200, { released })
     return
   }
-  if (offsets.length > 0) {
+  if (offsets !== undefined && offsets.length > 0) {
     const remedy = 'leave out reason, parkedBefore and max'
     throw new MillraceError('INVALID_ARGUMENT', `offsets: they name the records; ${remedy}`)
   }
   if (release.drop && reason === '')
-    throw new MillraceError('INVALID_ARGUMENT', 'reason: is empty; to drop all parked records, leave it out')
+    throw new MillraceError('INVALID_ARGUMENT', 'reason: is empty; leave it out to drop all')
   const matching = { error: reason ?? '', recordsMax: max ?? 0 }
   const before = parkedBefore === undefined ? {} : { parkedBefore: BigInt(parkedBefore) }
   const { released, more } = await call(groups.releaseMatching, { topic, group, ...matching, ...before, ...release })
@@ -257,8 +268,11 @@ export async function takeBackRoute(route: RouteCall): Promise<void> {
   const { call, topic, query, response, group } = route
   parseQuery(query, [])
   const body = await readObject(route, takeBackSchema, '{"member":4242}', groups.takeBack.input.field.offsets)
-  const wanted = { ...body, offsets: body.offsets.map(BigInt), member: BigInt(body.member) }
-  const { taken } = await call(groups.takeBack, { topic, group, ...wanted })
+  const wanted = { topic, group, ...body, member: BigInt(body.member) }
+  const taken = await countOf(
+    body.offsets,
+    async offsets => (await call(groups.takeBack, { ...wanted, offsets })).taken,
+  )
   sendJson(response, 200, { taken })
 }
 
@@ -270,7 +284,10 @@ export async function retryNowRoute(route: RouteCall): Promise<void> {
   const { retryNow } = ConsoleService.method
   parseQuery(query, [])
   const body = await readObject(route, retryNowSchema, '{"partition":0,"offsets":[42]}', retryNow.input.field.offsets)
-  const { retried } = await call(retryNow, { topic, group, ...body, offsets: body.offsets.map(BigInt) })
+  const retried = await countOf(
+    body.offsets,
+    async offsets => (await call(retryNow, { topic, group, ...body, offsets })).retried,
+  )
   sendJson(response, 200, { retried })
 }
 
