@@ -32,6 +32,18 @@ test('reports a certificate that ends soon', () => {
   expect(nodeProblems(context)).toEqual([{ code: 'CERTIFICATE_ENDS', message: problem }])
 })
 
+test('reports a disk that hangs, and not one that is slow', () => {
+  const of = (stuckMs: number): BrokerContext =>
+    ({
+      topics: { retention: () => ({}), replicas: () => [], schedules: { progress: () => [] } },
+      failedReplicas: () => [],
+      members: { nodes: () => [] },
+      logStore: { stats: () => ({ stuckMs }) },
+    }) as unknown as BrokerContext
+  expect(nodeProblems(of(2_000))).toEqual([])
+  expect(nodeProblems(of(12_000))).toEqual([{ code: 'DISK_STUCK', message: expect.stringContaining('for 12 s') }])
+})
+
 test('reports records that are late, and why', () => {
   const of = (acceptsAppends: boolean): BrokerContext =>
     ({
@@ -47,7 +59,7 @@ test('reports records that are late, and why', () => {
       },
       failedReplicas: () => [],
       members: { nodes: () => [] },
-      logStore: { acceptsAppends },
+      logStore: { acceptsAppends, stats: () => ({ stuckMs: 0 }) },
     }) as unknown as BrokerContext
   const late = 'scheduled records of mails/2 are 12 s late: '
   expect(nodeProblems(of(true))).toEqual([{ code: 'SCHEDULE_LATE', message: `${late}the log of the node may say why` }])

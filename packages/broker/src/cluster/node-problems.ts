@@ -19,6 +19,7 @@ const SOURCES: readonly ProblemSource[] = [
   haltedReplicas,
   refusedReplicas,
   unreadableRecords,
+  stuckDisk,
   outOfTouch,
   certificateEnds,
   unreachablePeers,
@@ -51,6 +52,17 @@ function refusedReplicas({ failedReplicas }: BrokerContext): readonly NodeProble
 
 function unreadableRecords({ topics }: BrokerContext): readonly NodeProblem[] {
   return damagedRecords(topics).map(message => ({ code: 'RECORDS_DAMAGED', message }))
+}
+
+/** Shorter waits happen on a busy machine. */
+const STUCK_MS = 10_000
+
+/** Nothing else shows it while few records come: the node answers, and its replicas are only a few entries behind. */
+function stuckDisk({ logStore }: BrokerContext): readonly NodeProblem[] {
+  const stuckMs = logStore?.stats().stuckMs ?? 0
+  if (stuckMs < STUCK_MS) return []
+  const message = `its disk has not finished a write for ${Math.round(stuckMs / 1_000)} s, so its replicas store nothing: check the disk`
+  return [{ code: 'DISK_STUCK', message }]
 }
 
 function outOfTouch({ isOutOfTouch }: BrokerContext): readonly NodeProblem[] {

@@ -11,6 +11,7 @@ interface TestNode {
   readonly replica?: number
   readonly stopStage?: StopStage
   readonly isDown?: boolean
+  readonly problems?: { readonly code: string }[]
 }
 
 /** Nodes from 1 with one partition, which node 1 leads. */
@@ -18,11 +19,11 @@ function cluster(...nodes: readonly TestNode[]): NodeReport[] {
   const followers = nodes
     .map(({ follower }, at) => ({ node: at + 1, replica: at + 1, recentlyActive: true, ...follower }))
     .slice(1)
-  return nodes.map(({ isDown, stopStage = StopStage.UNSPECIFIED, replica }, at) => {
+  return nodes.map(({ isDown, stopStage = StopStage.UNSPECIFIED, replica, problems = [] }, at) => {
     const node = at + 1
     const role = node === 1 ? { role: 'leader', followers } : { role: 'follower' }
     const own = { group: 1n, topic: 't', term: 2n, leaderNode: 1, replica: replica ?? node, ...role }
-    const status = create(NodeStatusResponseSchema, { node, stopStage, replicas: replica === 0 ? [] : [own] })
+    const status = create(NodeStatusResponseSchema, { node, stopStage, problems, replicas: replica === 0 ? [] : [own] })
     return { node, url: '', status: isDown === true ? undefined : status }
   })
 }
@@ -35,6 +36,7 @@ const LEAVING = { stopStage: StopStage.LEAVING }
 test.each([
   ['does not answer', DOWN],
   ['is about to stop', LEAVING],
+  ['has a disk that hangs', { problems: [{ code: 'DISK_STUCK' }] }],
   ['does not have its replica yet', { replica: 0 }],
   ['does not have its replica yet', { replica: 4 }],
   ['is out of contact', { follower: { recentlyActive: false } }],

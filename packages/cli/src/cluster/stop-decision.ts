@@ -21,7 +21,13 @@ export interface StopVerdict {
 export type Commits = ReadonlyMap<bigint, bigint>
 
 /** What is known of the nodes, by their numbers. */
-type Nodes = ReadonlyMap<number, { readonly isLeaving: boolean; readonly replicas: ReadonlyMap<bigint, ReplicaStatus> }>
+type Nodes = ReadonlyMap<number, KnownNode>
+
+interface KnownNode {
+  readonly isLeaving: boolean
+  readonly isDiskStuck: boolean
+  readonly replicas: ReadonlyMap<bigint, ReplicaStatus>
+}
 
 const VOTERS_MIN = 3
 
@@ -84,7 +90,8 @@ function nodesOf(reports: readonly NodeReport[]): Nodes {
     reports.flatMap(({ node, status }) => {
       if (status === undefined) return []
       const replicas = new Map(status.replicas.map(replica => [replica.group, replica]))
-      return [[node, { isLeaving: status.stopStage === StopStage.LEAVING, replicas }] as const]
+      const isDiskStuck = status.problems.some(({ code }) => code === 'DISK_STUCK')
+      return [[node, { isLeaving: status.stopStage === StopStage.LEAVING, isDiskStuck, replicas }] as const]
     }),
   )
 }
@@ -113,6 +120,7 @@ function votersOf(leader: Leader, nodes: Nodes, earlier: Commits): readonly Vote
 function nodeTrouble(node: number, nodes: Nodes): string | undefined {
   const known = nodes.get(node)
   if (known === undefined) return 'does not answer'
+  if (known.isDiskStuck) return 'has a disk that hangs'
   return known.isLeaving ? 'is about to stop' : undefined
 }
 
