@@ -106,6 +106,25 @@ describe.runIf(hasChromium).each([
     expect(later.filter(({ dueTime }) => dueTime! > Date.now())).toEqual([])
   })
 
+  test('opened without a majority, a group shows no zeros, and offers its actions when the cluster is back', async () => {
+    // As a node answers that is alone.
+    await page.route('**/DescribeCaller', async route => {
+      const json = { ...(await (await route.fetch()).json()), permissions: ['PERMISSION_MONITOR'] }
+      await route.fulfill({ json })
+    })
+    await page.route('**/DescribeGroup', async route => {
+      const json = (await (await route.fetch()).json()) as { partitions: object[] }
+      const partitions = json.partitions.map(known => ({ ...known, leaderNode: 0, parked: 0, members: [] }))
+      await route.fulfill({ json: { ...json, partitions } })
+    })
+    await seen.open('#/groups/orders/packing')
+    await page.getByText('No leader answers:').waitFor()
+    await expect.poll(() => button('Pause').getAttribute('title')).toBe('needs manage:orders')
+    expect(await page.getByText(/None. A record is parked|Nobody works|Wait for a worker/).count()).toBe(0)
+    await page.unrouteAll({ behavior: 'wait' })
+    await button('Pause').click({ trial: true })
+  })
+
   test('a group: pause, settings, move', async () => {
     await seen.open('#/groups/orders/packing')
     await button('Pause').click()
@@ -151,13 +170,23 @@ describe.runIf(hasChromium).each([
     expect(partitions.every(({ handedOut }) => handedOut === 0)).toBe(true)
     end.resolve()
     await stuck.stop()
-    await inDialog('Close').click()
+    // The focus has gone with the button.
+    await page.keyboard.press('Escape')
+    await isClosed()
     await button('Settings').click()
     await button('Delete this group…').click()
     await page.getByLabel('Type stuck to go on').fill('stuck')
     await inDialog('Delete').click()
     await page.getByRole('heading', { name: 'Groups' }).waitFor()
     expect((await client.groups.list('orders')).map(({ group }) => group)).toEqual(['packing'])
+  })
+
+  test('a group that somebody else deletes is not shown as it was', async () => {
+    await client.groups.ensure('orders', 'passing')
+    await seen.open('#/groups/orders/passing')
+    await button('Pause').waitFor()
+    await client.groups.delete('orders', 'passing')
+    await button('Pause').waitFor({ state: 'detached' })
   })
 
   test('records: find one, see what became of it, append a copy, save', async () => {
@@ -242,8 +271,9 @@ describe.runIf(hasChromium).each([
     await page.getByRole('link', { name: /^Later/ }).click()
     await page
       .getByRole('row', { name: /report/ })
-      .getByRole('button', { name: 'Cancel' })
+      .getByRole('button', { name: 'Cancel…' })
       .click()
+    await inDialog('Remove it').click()
     await page.getByText('Nothing waits.').waitFor()
 
     await page.getByRole('link', { name: 'Partitions' }).click()
@@ -283,8 +313,20 @@ describe.runIf(hasChromium).each([
     await page.getByRole('link', { name: 'Activity' }).click()
     await page.getByText('delete topic mails').waitFor()
     await page.getByLabel('Filter by topic, group or who').fill('node 2')
-    await page.getByText('drain node node 2').first().waitFor()
+    await page.getByText('undo the drain of node 2').first().waitFor()
     await page.getByText('delete topic mails').waitFor({ state: 'detached' })
+  })
+
+  testIfSecure('a token that sees only the nodes is not told that there are no topics', async () => {
+    await seen.open('#/access')
+    await button('Create a token…').click()
+    await field('Name').fill('watcher')
+    await field('May').fill('monitor')
+    await inDialog('Create').click()
+    const token = await page.getByRole('dialog').locator('code').textContent()
+    await using watcher = await visit(browser, cluster, { token: token! })
+    await watcher.open('')
+    await watcher.page.getByText('You may see no topics').waitFor()
   })
 
   testIfSecure('access: a token that is made here works, with what it may do and no more', async () => {

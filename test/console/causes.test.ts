@@ -93,6 +93,7 @@ describe.runIf(hasChromium)('the console tells the cause (needs Chromium)', () =
   test('a dead node', async () => {
     await cluster.nodes[2]!.crash()
     await shows('', /^node 3 does not answer/)
+    await shows('#/topics/orders/partitions', 'no answer from node 3')
   })
 
   test('lost partitions, by name', async () => {

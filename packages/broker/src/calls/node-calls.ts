@@ -10,6 +10,7 @@ import { checkRequest, sizeOf } from '../access/check-request.ts'
 import { needOf, targetOf } from '../access/needs.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { AnswerOf, HandledCall, NodeCall, PlacedCall, RequestOf } from '../cluster/node-call.ts'
+import { actOf } from '../console/activity.ts'
 import { consoleOf } from '../console/console.ts'
 import { CALLS } from './call-table.ts'
 import type { Row } from './row.ts'
@@ -61,7 +62,7 @@ function noteAct(context: BrokerContext, access: CallRights, method: DescMethodU
   const subject = [topic, group].filter(Boolean).join('/') || name || (node === undefined ? '' : `node ${node}`)
   consoleOf(context).activity.add({
     code: 'CALL',
-    message: `${method.name.replaceAll(/(?<=[a-z])[A-Z]/g, letter => ` ${letter}`).toLowerCase()} ${subject}`.trim(),
+    message: `${actOf(method.name, request as object)} ${subject}`.trim(),
     identity: access.identity,
     address: access.address,
     topic,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Activity } from './activity.ts'
+import { Activity, actOf } from './activity.ts'
 
 function watched(reachable: readonly number[], leads: number): Parameters<Activity['watch']>[0] {
   const replica = (i: number) => ({ topic: 'orders', partition: i, handle: { leading: i < leads } })
@@ -26,6 +26,18 @@ test('nodes that go and come back, and the leaders that move with them', () => {
     'node 3 can be reached again',
     'this node leads 2 partitions, and led 4',
   ])
+})
+
+test.each([
+  ['pause group', 'AlterGroup', { settings: { paused: true } }],
+  ['resume group', 'AlterGroup', { settings: { paused: false } }],
+  ['alter group', 'AlterGroup', { settings: {} }],
+  ['drop parked records of', 'ReleaseMatching', { drop: true }],
+  ['retry parked records of', 'ReleaseParked', { drop: false }],
+  ['drain', 'DrainNode', { undo: false }],
+  ['undo the drain of', 'DrainNode', { undo: true }],
+])('opposites are told apart: %s', (words, method, request) => {
+  expect(actOf(method, request)).toBe(words)
 })
 
 test('the oldest go when there are many', () => {

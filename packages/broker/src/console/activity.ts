@@ -17,6 +17,21 @@ type Watched = Pick<BrokerContext, 'members' | 'nodeId' | 'isConnected' | 'topic
 
 const HAPPENINGS_MAX = 1_000
 
+/** What a request says about which of two things its method does. */
+interface Choices {
+  readonly drop?: boolean
+  readonly undo?: boolean
+  readonly settings?: { readonly paused?: boolean }
+}
+
+/** A call in the words of the console's buttons, to stand in front of its subject: `pause group`. */
+export function actOf(method: string, { drop, undo, settings }: Choices): string {
+  if (method === 'ReleaseParked' || method === 'ReleaseMatching') return `${drop ? 'drop' : 'retry'} parked records of`
+  if (method === 'DrainNode') return undo ? 'undo the drain of' : 'drain'
+  if (method === 'AlterGroup' && settings?.paused !== undefined) return settings.paused ? 'pause group' : 'resume group'
+  return method.replaceAll(/(?<=[a-z])[A-Z]/g, letter => ` ${letter}`).toLowerCase()
+}
+
 export class Activity {
   readonly #happenings: Happening[] = []
   #reachable: ReadonlySet<number> | undefined

@@ -52,15 +52,22 @@ test('a group needs attention for an old record that nobody takes, and not for o
   const groups = `${nodes[0]!.url}/v1/topics/orders/groups`
   const post = async (path: string, body?: object) =>
     (await fetch(groups + path, { method: 'POST', body: JSON.stringify(body) ?? null })).json()
-  await append(0, 'x')
+  for (const body of ['first', 'second'])
+    await fetch(`${nodes[0]!.url}/v1/topics/orders/records?key=k`, { method: 'POST', body })
   await post('', { group: 'idle' })
   const { records } = (await post('/dunning/take?waitMs=5s')) as { records: { receipt: string }[] }
   await post('/dunning/settle', { nack: [{ receipt: records[0]!.receipt, delayMs: 86_400_000 }] })
+  // Nor for the one behind it, which is known while the group has a member.
+  const taken = post('/dunning/take?waitMs=30s')
+  const dunning = () => consoleOf(0).listGroupRows({ page: { filter: 'dunning' } })
+  await vi.waitUntil(async () => (await dunning()).groups[0]!.delayed === 2, { timeout: 10_000 })
   const clock = vi.spyOn(timers, 'wallMs').mockReturnValue(Date.now() + 60_000)
   const rows = await consoleOf(0)
     .listGroupRows({ needsAttention: true })
     .finally(() => clock.mockRestore())
   expect(rows.groups.map(({ group }) => group!.group)).toEqual(['idle'])
+  await consoleOf(0).retryNow({ topic: 'orders', group: 'dunning' })
+  await taken
 })
 
 test('a search looks at every record once, in all partitions, in as many calls as it takes', async () => {

@@ -75,7 +75,7 @@ function addTotals(row: GroupRow, totals: GroupTotals): void {
   row.open = BigInt(Math.max(0, unsettled - handedOut - waiting - parked))
   row.handedOut = handedOut
   row.waiting = waiting
-  row.delayed = waiting
+  row.delayed = totals.delayed
   row.parked = parked
   row.removed = BigInt(removed)
   row.members = totals.members.size

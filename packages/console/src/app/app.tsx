@@ -12,7 +12,7 @@ import { OverviewPage } from '../cluster/overview-page.tsx'
 import { GroupPage } from '../groups/group-page.tsx'
 import { GroupsPage } from '../groups/groups-page.tsx'
 import { Problem } from '../parts/button.tsx'
-import { type Caller, describeCaller, SessionContext } from '../parts/session.tsx'
+import { CALLER_POLL_MS, type Caller, describeCaller, SessionContext } from '../parts/session.tsx'
 import { Title } from '../parts/sheet.tsx'
 import { TopicPage } from '../topics/topic-page.tsx'
 import { TopicsPage } from '../topics/topics-page.tsx'
@@ -23,7 +23,7 @@ import { SignIn } from './sign-in.tsx'
 
 export function App(): VNode {
   const place = usePlace()
-  const polled = usePoll(signal => describeCaller('', '', signal), 'caller', 60_000)
+  const polled = usePoll(signal => describeCaller('', '', signal), 'caller', CALLER_POLL_MS)
   const [utc, setUtc] = useState(showsUtc)
   const { data: caller, error, reload } = polled
   useEffect(() => {

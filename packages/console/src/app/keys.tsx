@@ -18,9 +18,10 @@ export function Keys(): VNode | null {
   const [isOff, setOff] = useState(() => localStorage.getItem(KEY) === 'off')
   useEffect(() => {
     const press = (event: KeyboardEvent): void => {
-      const isTyping =
-        event.target instanceof Element && event.target.closest('input, textarea, select, dialog') !== null
-      if (isOff || isTyping || event.ctrlKey || event.metaKey || event.altKey) return
+      const isTyping = event.target instanceof Element && event.target.closest('input, textarea, select') !== null
+      // The focus leaves a dialog with a button that goes away.
+      const isInDialog = document.querySelector('dialog[open]') !== null
+      if (isOff || isTyping || isInDialog || event.ctrlKey || event.metaKey || event.altKey) return
       if (event.key === '/') document.getElementById('find')?.focus()
       else if (event.key === '?') setShown(true)
       else if (event.key === 'j') moveBy(1)

@@ -1,4 +1,4 @@
-/** Asks again and again while somebody looks. What came last stays when an answer is missing. */
+/** Asks again and again while somebody looks. What came last stays when an answer is missing, unless it was deleted. */
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
 import { CallError } from './call.ts'
 
@@ -14,6 +14,7 @@ export interface Polled<T> {
 const NOTHING = { data: undefined, error: undefined, atMs: 0 }
 /** After an error that may pass, however seldom the answer is needed otherwise. */
 const AGAIN_MS = 2_000
+const GONE_CODES: readonly string[] = ['UNKNOWN_TOPIC', 'UNKNOWN_GROUP']
 
 /**
  * @param subject what is asked for: another one starts from nothing
@@ -39,7 +40,8 @@ export function usePoll<T>(load: (signal: AbortSignal) => Promise<T>, subject: s
       } catch (error) {
         if (stop.signal.aborted) return
         const shown = error instanceof CallError ? error : new CallError('INTERNAL', String(error))
-        setState(before => ({ ...(before.subject === subject ? before : NOTHING), subject, error: shown }))
+        const isGone = GONE_CODES.includes(shown.code)
+        setState(before => ({ ...(before.subject === subject && !isGone ? before : NOTHING), subject, error: shown }))
         if (shown.mayPass) waitMs = AGAIN_MS
       }
       if (waitMs > 0 && !stop.signal.aborted) timer = setTimeout(look, waitMs)

@@ -10,7 +10,7 @@ import { type GroupRow, numbersOfRow, troubleOf } from '../groups/group-state.ts
 import { CopyButton } from '../parts/button.tsx'
 import { type Point, Spark } from '../parts/chart.tsx'
 import { useHistory } from '../parts/history.ts'
-import { missingIn, useCaller } from '../parts/session.tsx'
+import { missingIn, useCaller, useSeesAllTopics } from '../parts/session.tsx'
 import { Freshness, Sheet, Title } from '../parts/sheet.tsx'
 import type { TopicRow } from '../topics/topics-page.tsx'
 import { Busiest } from './busiest.tsx'
@@ -22,6 +22,7 @@ const TROUBLES_MAX = 10
 
 export function OverviewPage(): VNode {
   const mayMonitor = missingIn(useCaller(), '', 'monitor') === undefined
+  const seesAll = useSeesAllTopics()
   // Apart from the lists: a node without a majority may refuse those, and still say what is wrong.
   const ofNodes = usePoll(
     async signal => (mayMonitor ? await call('ConsoleService', 'describeNodes', {}, signal) : null),
@@ -48,14 +49,15 @@ export function OverviewPage(): VNode {
     problems.length > 0 ? (
       <b>{counted(problems.length + moreGroups, 'thing')} to look at.</b>
     ) : (
-      isKnown && <b class="ok">Everything works.</b>
+      isKnown && <b class="ok">{seesAll ? 'Everything works.' : 'What you may see works.'}</b>
     )
   return (
     <>
       <Title state={state}>Overview</Title>
       <Freshness {...(ofNodes.error === undefined ? ofLists : ofNodes)} />
       {problems.length > 0 && <Troubles problems={problems} allGroups={moreGroups > 0 ? groups?.total : undefined} />}
-      {topics?.total === 0 && <FirstSteps />}
+      {topics?.total === 0 &&
+        (seesAll ? <FirstSteps /> : <p class="soft">You may see no topics, so troubles of groups are not shown.</p>)}
       {nodes !== undefined && <NodeSheet nodes={nodes} atMs={ofNodes.atMs} />}
       {topics !== undefined && topics.total > 0 && <Busiest />}
     </>
@@ -115,7 +117,7 @@ function NodeSheet({ nodes: { nodes, partitions }, atMs }: { readonly nodes: Nod
   const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0)
   const series = [
     { title: 'Appended', points: all('appended', sum), now: rates.appended },
-    { title: 'Read', points: all('read', sum), now: rates.read },
+    { title: 'Read, workers not counted', points: all('read', sum), now: rates.read },
     { title: 'Slowest appends', points: all('p99', values => Math.max(...values)), write: milliseconds },
   ]
   return (
@@ -130,7 +132,7 @@ function NodeSheet({ nodes: { nodes, partitions }, atMs }: { readonly nodes: Nod
         ))}
       </div>
       <ul class="nodes">
-        {nodes.map(({ node, answers, diskFreeBytes, diskSizeBytes, leads }) => (
+        {nodes.map(({ node, answers, diskFreeBytes, diskSizeBytes, leads, drained }) => (
           <li key={node}>
             <a href={link(['nodes'])}>node {node}</a>{' '}
             {answers ? (
@@ -141,6 +143,7 @@ function NodeSheet({ nodes: { nodes, partitions }, atMs }: { readonly nodes: Nod
             ) : (
               <span class="bad">no answer</span>
             )}
+            {drained && <span class="warn"> drained</span>}
           </li>
         ))}
       </ul>

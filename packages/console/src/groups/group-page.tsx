@@ -38,6 +38,8 @@ export function GroupPage({ topic, group }: GroupName): VNode {
   const numbers = data && numbersOf(data, row)
   const rates = useRates(numbers?.missing === 0 ? { appended: numbers.appended, done: numbers.done } : undefined, atMs)
   const lost = data?.partitions.flatMap(({ partition, leaderNode }) => (leaderNode === 0 ? partition : [])) ?? []
+  // Without any leader all numbers are 0, which would say that nothing waits and nobody works.
+  const isKnown = lost.length !== data?.partitions.length
   return (
     <>
       <GroupTitle name={name} polled={polled} missing={missing}>
@@ -47,15 +49,17 @@ export function GroupPage({ topic, group }: GroupName): VNode {
       <Freshness {...polled} />
       {data !== undefined && numbers !== undefined && (
         <>
-          <Race topic={topic} numbers={numbers} rates={rates} />
+          {isKnown && <Race topic={topic} numbers={numbers} rates={rates} />}
           <div class="two">
             <GroupChart name={name} numbers={numbers} atMs={atMs} />
-            <Workers name={name} described={data} atMs={atMs} missing={missing} />
+            {isKnown && <Workers name={name} described={data} atMs={atMs} missing={missing} />}
           </div>
           {numbers.waiting > 0 && (
             <WaitingRecords name={name} waiting={numbers.waiting} missing={missing} onRetried={polled.reload} />
           )}
-          <ParkedRecords name={name} parked={numbers.parked} missing={missing} />
+          {(lost.length === 0 || numbers.parked > 0) && (
+            <ParkedRecords name={name} parked={numbers.parked} missing={missing} />
+          )}
         </>
       )}
     </>
@@ -91,13 +95,15 @@ function GroupTitle({ name, polled, missing, children }: GroupTitleProps): VNode
     polled.reload()
   }
   const needs = missing('manage')
+  const hasKafka = (polled.data?.kafkaMembers.length ?? 0) > 0
+  const cannotPause = hasKafka && !isPaused ? 'Kafka consumers cannot be paused from here: stop them' : undefined
   const close = (): void => {
     setDialog(undefined)
     polled.reload()
   }
   const actions = (
     <>
-      <ActionButton onClick={pause} missing={needs}>
+      <ActionButton onClick={pause} missing={needs ?? cannotPause}>
         {isPaused ? 'Resume' : 'Pause'}
       </ActionButton>
       <Button onClick={() => setDialog('move')}>Move…</Button>
@@ -109,7 +115,7 @@ function GroupTitle({ name, polled, missing, children }: GroupTitleProps): VNode
       <Title actions={settings !== undefined && actions} state={children}>
         <a href={link(['topics', topic])}>{topic}</a> <span class="soft">→</span> {group}
       </Title>
-      {dialog === 'move' && <MoveDialog name={name} missing={needs} onClose={close} />}
+      {dialog === 'move' && <MoveDialog name={name} hasKafka={hasKafka} missing={needs} onClose={close} />}
       {dialog === 'settings' && (
         <GroupSettingsDialog name={name} described={polled.data!} missing={needs} onClose={close} />
       )}

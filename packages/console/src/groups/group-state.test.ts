@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { type GroupNumbers, stateOf, troubleOf } from './group-state.ts'
+import { type GroupNumbers, numbersOf, stateOf, troubleOf } from './group-state.ts'
 
 const NOW = 1_000_000_000
 const QUIET: GroupNumbers = {
@@ -19,6 +19,7 @@ const QUIET: GroupNumbers = {
   missing: 0,
   appended: 100,
   done: 100,
+  rateMax: 0,
 }
 const WAITING = { open: 1_200, oldestTime: NOW - 30_000 }
 
@@ -45,9 +46,39 @@ test.each<[string, Partial<GroupNumbers>, { appended?: number; done?: number }]>
     WAITING,
     { appended: 20, done: 20 },
   ],
+  [
+    'warn: Paused, but not for Kafka consumers: they read on until you stop them.',
+    { ...WAITING, isPaused: true, kafka: { members: 1, partitions: 2 } },
+    {},
+  ],
+  [
+    'bad: Falling behind: 600 more wait each minute. Each partition has its Kafka consumer, so more of them would not help.',
+    { ...WAITING, kafka: { members: 2, partitions: 2 } },
+    { appended: 20, done: 10 },
+  ],
+  [
+    'bad: Falling behind: 600 more wait each minute. Its settings allow 10/s.',
+    { ...WAITING, rateMax: 10 },
+    { appended: 20, done: 10 },
+  ],
+  [
+    'bad: Falling behind: 60 more wait each minute. Its workers take none: their handlers may hang.',
+    WAITING,
+    { appended: 1, done: 0 },
+  ],
 ])('%s', (expected, numbers, rates) => {
   const { tone, title, text } = stateOf({ ...QUIET, ...numbers }, rates, NOW)
   expect(`${tone}: ${title} ${text}`.trim()).toBe(expected)
+})
+
+test('records that came behind waiting ones since the row was read are not taken for a backlog', () => {
+  const counts = { unsettled: '12', handedOut: 0, waiting: 2, parked: 0, oldestOpenTime: String(NOW - 60_000) }
+  const partitions = [{ ...counts, leaderNode: 1, stoppedAt: '0', members: [{ member: '1', connected: true }] }]
+  const described = { group: { settings: {} }, partitions, kafkaMembers: [] }
+  const numbers = numbersOf(described as never, { open: '9', waiting: 2, delayed: 11, rate: 0 } as never)
+  expect(stateOf(numbers, { appended: 1, done: 0 }, NOW).text).toBe(
+    '2 records wait for another attempt, and 10 more with the same keys.',
+  )
 })
 
 test('what cannot go on comes before everything else', () => {

@@ -1,5 +1,5 @@
 /** What a consumer group does now, and what keeps it from more. Pure. */
-import { count, counted, duration } from '../base/quantities.ts'
+import { count, counted, duration, rate } from '../base/quantities.ts'
 import type { Answer } from '../base/wire.ts'
 
 type Described = Answer<'GroupService', 'describeGroup'>
@@ -26,6 +26,10 @@ export interface GroupNumbers {
   readonly missing: number
   readonly appended: number
   readonly done: number
+  /** Records that may be handed out in a second; 0: any number. */
+  readonly rateMax: number
+  /** Only the description of a group tells its Kafka consumers from other members. */
+  readonly kafka?: { readonly members: number; readonly partitions: number }
 }
 
 export function numbersOfRow(row: GroupRow): GroupNumbers {
@@ -46,6 +50,7 @@ export function numbersOfRow(row: GroupRow): GroupNumbers {
     missing: row.partitionsMissing,
     appended: Number(row.appended),
     done: Number(row.done),
+    rateMax: row.group!.settings!.ratePerSecond ?? 0,
   }
 }
 
@@ -58,14 +63,17 @@ export function numbersOf({ group, partitions, kafkaMembers }: Described, row?: 
   const handedOut = sum(partition => partition.handedOut)
   const [waiting, parked] = [sum(partition => partition.waiting), sum(partition => partition.parked)]
   const appended = sum(({ highWatermark }) => Number(highWatermark))
+  const open = Math.max(0, unsettled - handedOut - waiting - parked)
+  // The row is of another moment. Records that came since then must not look as if workers could have them.
+  const ready = row === undefined || waiting === 0 ? open : Number(row.open) + row.waiting - row.delayed
   return {
     isPaused: group!.settings!.paused === true,
-    open: Math.max(0, unsettled - handedOut - waiting - parked),
+    open,
     oldestTime: least(partitions.map(({ oldestOpenTime }) => optional(oldestOpenTime))),
     handedOut,
     heldSince: least(members.map(({ heldSince }) => optional(heldSince))),
     waiting,
-    delayed: row?.delayed ?? waiting,
+    delayed: Math.max(0, open + waiting - Math.max(0, ready)),
     rate: row?.rate ?? 0,
     parked,
     removed: sum(({ removed }) => Number(removed)),
@@ -75,6 +83,8 @@ export function numbersOf({ group, partitions, kafkaMembers }: Described, row?: 
     missing: sum(({ leaderNode }) => Number(leaderNode === 0)),
     appended,
     done: appended - unsettled,
+    rateMax: group!.settings!.ratePerSecond ?? 0,
+    ...(kafkaMembers.length > 0 && { kafka: { members: kafkaMembers.length, partitions: partitions.length } }),
   }
 }
 
@@ -115,6 +125,8 @@ export function stateOf(
     const text = `in ${counted(numbers.stopped, 'partition')} the log contradicts the state of the group. Move it to go on.`
     return { tone: 'bad', title: 'Stopped:', text }
   }
+  if (numbers.isPaused && numbers.kafka !== undefined)
+    return { tone: 'warn', title: 'Paused, but not for Kafka consumers:', text: 'they read on until you stop them.' }
   if (numbers.isPaused) return { tone: 'warn', title: 'Paused:', text: `${recordsWait(open)} until you resume it.` }
   if (open + handedOut + waiting === 0) return { tone: 'ok', title: 'Up to date.', text: '' }
   if (members === 0 && ready > 0)
@@ -129,7 +141,7 @@ export function stateOf(
   const readyMax = delayed > 0 ? ((rates.done ?? numbers.rate) * BEHIND_MS) / 1_000 : 0
   if (ready <= readyMax || oldestTime === undefined || nowMs - oldestTime < BEHIND_MS)
     return { tone: 'ok', title: 'Keeps up.', text: delayText(numbers) }
-  return behind(ready, rates)
+  return behind(ready, rates, numbers)
 }
 
 function recordsWait(records: number): string {
@@ -154,7 +166,7 @@ export function troubleOf(
   return { text: reasons.join(' ') || otherwise, isWarning: tone !== 'bad' && parked === 0 }
 }
 
-function behind(open: number, { appended, done }: Parameters<typeof stateOf>[1]): GroupState {
+function behind(open: number, { appended, done }: Parameters<typeof stateOf>[1], numbers: GroupNumbers): GroupState {
   if (appended === undefined || done === undefined)
     return { tone: 'warn', title: 'Behind:', text: `${recordsWait(open)} for a worker.` }
   const gain = done - appended
@@ -164,5 +176,14 @@ function behind(open: number, { appended, done }: Parameters<typeof stateOf>[1])
   }
   const more = Math.round(-gain * 60)
   const text = more > 0 ? `${count(more)} more wait each minute.` : `${recordsWait(open)}, and they do not get fewer.`
-  return { tone: 'bad', title: 'Falling behind:', text: `${text} More workers would help.` }
+  return { tone: 'bad', title: 'Falling behind:', text: `${text} ${advice(numbers, done)}` }
+}
+
+function advice({ kafka, rateMax, handedOut }: GroupNumbers, done: number): string {
+  if (kafka !== undefined && kafka.members >= kafka.partitions)
+    return 'Each partition has its Kafka consumer, so more of them would not help.'
+  // Partitions have shares of the limit, so a group seldom reaches all of it.
+  if (kafka === undefined && rateMax > 0 && done > rateMax / 2) return `Its settings allow ${rate(rateMax)}.`
+  const isIdle = kafka === undefined && rateMax === 0 && handedOut === 0 && done === 0
+  return isIdle ? 'Its workers take none: their handlers may hang.' : 'More workers would help.'
 }

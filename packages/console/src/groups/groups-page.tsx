@@ -9,6 +9,7 @@ import { usePoll } from '../base/use-poll.ts'
 import { Spark } from '../parts/chart.tsx'
 import { useHistory } from '../parts/history.ts'
 import { changed, Filter, Pages, RowTable, rowPage, unlessLost } from '../parts/row-list.tsx'
+import { useSeesAllTopics } from '../parts/session.tsx'
 import { Freshness, Title } from '../parts/sheet.tsx'
 import { type GroupRow, numbersOfRow, stateOf } from './group-state.ts'
 
@@ -77,11 +78,10 @@ export function GroupList({ place, topic = '' }: { readonly place: Place; readon
 }
 
 function NoGroups({ isFiltered }: { readonly isFiltered: boolean }): VNode {
-  return (
-    <p class="empty">
-      {isFiltered ? 'No group matches.' : 'No consumer groups yet. The first worker of a group creates it.'}
-    </p>
-  )
+  const none = useSeesAllTopics()
+    ? 'No consumer groups yet. The first worker of a group creates it.'
+    : 'No consumer groups that you may see.'
+  return <p class="empty">{isFiltered ? 'No group matches.' : none}</p>
 }
 
 function seriesOf({ group }: GroupRow): string {

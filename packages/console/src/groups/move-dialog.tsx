@@ -16,11 +16,12 @@ interface Sought {
 
 interface MoveDialogProps {
   readonly name: GroupName
+  readonly hasKafka: boolean
   readonly missing: string | undefined
   readonly onClose: () => void
 }
 
-export function MoveDialog({ name: { topic, group }, missing, onClose }: MoveDialogProps): VNode {
+export function MoveDialog({ name: { topic, group }, hasKafka, missing, onClose }: MoveDialogProps): VNode {
   const [where, setWhere] = useState('earliest')
   const [time, setTime] = useState('1h')
   // An age would be another time with each drawing.
@@ -62,6 +63,9 @@ export function MoveDialog({ name: { topic, group }, missing, onClose }: MoveDia
       )}
       <Freshness {...polled} data={polled.data ?? null} />
       {polled.data !== undefined && <p>{consequence(polled.data)}</p>}
+      {hasKafka && (
+        <p class="warn">Stop the Kafka consumers of this group first, or their next commit undoes the move.</p>
+      )}
       <p class="soft">Records that workers have now are taken from them, and parked records are forgotten.</p>
     </FormDialog>
   )

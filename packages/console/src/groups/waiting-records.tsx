@@ -53,7 +53,9 @@ export function WaitingRecords({ name, waiting, missing, onRetried }: WaitingRec
     onRetried()
   }
   const needs = missing('manage')
-  const records = polled.data?.records ?? []
+  // Those that are due need nobody, and would hide the others.
+  const isDue = ({ record }: Waiting): number => Number(!(Number(record!.dueTime) > nowMs()))
+  const records = (polled.data?.records ?? []).toSorted((a, b) => isDue(a) - isDue(b))
   const actions = (
     <Button missing={needs} onClick={() => setAsking(true)}>
       Retry all now…

@@ -194,6 +194,7 @@ function WorkerDialog({ name: { topic, group }, worker, missing, onClose }: Work
         <>
           <p>
             Others get what you take back. The <code>signal</code> of its handler fires, and its result does not count.
+            A handler that ignores it keeps its place in the worker, until you restart that.
           </p>
           <table>
             <Heads columns={RECORD_COLUMNS} />

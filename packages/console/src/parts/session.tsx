@@ -33,9 +33,17 @@ export function missingIn({ permissions }: Caller, subject: string, permission: 
   return `needs ${permission}${subject === '' ? '' : `:${subject}`}`
 }
 
+/** Otherwise lists leave topics and groups out, and an empty one does not mean that there are none. */
+export function useSeesAllTopics(): boolean {
+  return useCaller().permissions.some(permission => permission !== 'PERMISSION_MONITOR')
+}
+
+/** A node without a majority grants only `monitor`: the rest comes back with the cluster. */
+export const CALLER_POLL_MS = 5_000
+
 /** What the caller lacks for a topic, or a group of it. While that is not known, nothing is offered. */
 export function useMissing(topic: string, group = ''): Missing {
-  const { data } = usePoll(signal => describeCaller(topic, group, signal), `${topic}/${group}`, 0)
+  const { data } = usePoll(signal => describeCaller(topic, group, signal), `${topic}/${group}`, CALLER_POLL_MS)
   return permission => {
     if (data === undefined) return 'one moment'
     return missingIn(data, group === '' || permission !== 'consume' ? topic : `${topic}/${group}`, permission)

@@ -6,7 +6,8 @@ import { CallError, pathOf, route } from '../base/call.ts'
 import { duration } from '../base/quantities.ts'
 import { clock, nowMs } from '../base/time.ts'
 import { usePoll } from '../base/use-poll.ts'
-import { ActionButton } from '../parts/button.tsx'
+import { Button } from '../parts/button.tsx'
+import { FormDialog } from '../parts/dialog.tsx'
 import { ACTIONS, Heads } from '../parts/heads.tsx'
 import type { Missing } from '../parts/session.tsx'
 import { Freshness } from '../parts/sheet.tsx'
@@ -30,6 +31,7 @@ interface Page {
 
 export function LaterView({ topic, missing }: { readonly topic: string; readonly missing: Missing }): VNode {
   const [after, setAfter] = useState('')
+  const [chosen, setChosen] = useState<Scheduled>()
   const needs = missing('read')
   const path = `topics/${pathOf(topic)}/schedules`
   const polled = usePoll(
@@ -70,9 +72,9 @@ export function LaterView({ topic, missing }: { readonly topic: string; readonly
                   <td class="code cut">{oneLine(scheduled.key ?? '')}</td>
                   <td class="minor">{againText(scheduled)}</td>
                   <td class="n">
-                    <ActionButton missing={missing('append')} onClick={() => cancel(scheduled)}>
-                      Cancel
-                    </ActionButton>
+                    <Button missing={missing('append')} onClick={() => setChosen(scheduled)}>
+                      Cancel…
+                    </Button>
                   </td>
                 </tr>
               ))}
@@ -93,6 +95,18 @@ export function LaterView({ topic, missing }: { readonly topic: string; readonly
             </button>
           )}
         </div>
+      )}
+      {chosen !== undefined && (
+        <FormDialog
+          title={`Cancel ${oneLine(chosen.id)}`}
+          action="Remove it"
+          isDangerous
+          command={['schedules', 'cancel', topic, chosen.id, ...(chosen.key === null ? [] : ['--key', chosen.key])]}
+          onSubmit={() => cancel(chosen)}
+          onClose={() => setChosen(undefined)}
+        >
+          <p>{againText(chosen) === '' ? 'The record is never appended.' : 'The record never comes again.'}</p>
+        </FormDialog>
       )}
     </section>
   )

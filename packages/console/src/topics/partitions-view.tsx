@@ -1,13 +1,13 @@
 /** Where the records of a topic are. */
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
-import { pathOf, route } from '../base/call.ts'
-import { count, counted } from '../base/quantities.ts'
+import { call, pathOf, route } from '../base/call.ts'
+import { count, counted, named } from '../base/quantities.ts'
 import { usePoll } from '../base/use-poll.ts'
 import { Button } from '../parts/button.tsx'
 import { FormDialog } from '../parts/dialog.tsx'
 import { ACTIONS, Heads } from '../parts/heads.tsx'
-import type { Missing } from '../parts/session.tsx'
+import { type Missing, missingIn, useCaller } from '../parts/session.tsx'
 import { Field, Freshness } from '../parts/sheet.tsx'
 
 const COLUMNS = [
@@ -40,6 +40,7 @@ export function PartitionsView({ topic, missing }: PartitionsViewProps): VNode {
   )
   const [trimmed, setTrimmed] = useState<Partition>()
   const needs = missing('manage')
+  const silent = useSilentNodes()
   return (
     <section class="sheet" aria-label="Partitions">
       <Freshness {...polled} />
@@ -50,6 +51,7 @@ export function PartitionsView({ topic, missing }: PartitionsViewProps): VNode {
             <tbody>
               {polled.data.partitions.map(partition => {
                 const { partition: number, leaderNode, nodes, logStartOffset, highWatermark } = partition
+                const lost = nodes.filter(node => silent.includes(node))
                 const isUnknown = leaderNode === 0 && highWatermark === 0
                 const known = (value: number): string => (isUnknown ? '–' : count(value))
                 return (
@@ -58,7 +60,10 @@ export function PartitionsView({ topic, missing }: PartitionsViewProps): VNode {
                     <td class={leaderNode === 0 ? 'bad' : undefined}>
                       {leaderNode === 0 ? 'none' : `node ${leaderNode}`}
                     </td>
-                    <td>{nodes.join(', ')}</td>
+                    <td>
+                      {nodes.join(', ')}
+                      {lost.length > 0 && <span class="bad"> · no answer from {named('node', lost)}</span>}
+                    </td>
                     <td class="n">{known(highWatermark - logStartOffset)}</td>
                     <td class="n minor">{known(logStartOffset)}</td>
                     <td class="n minor">{known(highWatermark)}</td>
@@ -96,6 +101,17 @@ export function PartitionsView({ topic, missing }: PartitionsViewProps): VNode {
       )}
     </section>
   )
+}
+
+/** None for callers who may not ask the nodes. */
+function useSilentNodes(): readonly number[] {
+  const mayMonitor = missingIn(useCaller(), '', 'monitor') === undefined
+  const { data } = usePoll(
+    async signal => (mayMonitor ? await call('ConsoleService', 'describeNodes', {}, signal) : undefined),
+    String(mayMonitor),
+    5_000,
+  )
+  return data?.nodes.flatMap(({ node, answers }) => (answers ? [] : node)) ?? []
 }
 
 interface TrimDialogProps {

@@ -12,6 +12,7 @@ import type { Answer } from '../base/wire.ts'
 import { Button } from '../parts/button.tsx'
 import { FormDialog } from '../parts/dialog.tsx'
 import { Filter, Pages, RowTable, rowPage, unlessLost } from '../parts/row-list.tsx'
+import { useSeesAllTopics } from '../parts/session.tsx'
 import { Field, Freshness, Title } from '../parts/sheet.tsx'
 import { keptText, RetentionFields, type RetentionInput, retentionOf } from './retention.tsx'
 
@@ -57,9 +58,7 @@ export function TopicList({ place }: { readonly place: Place }): VNode {
   return (
     <>
       <Freshness {...polled} />
-      {polled.data !== undefined && rows.length === 0 && (
-        <p class="empty">{page.filter === '' ? 'No topics yet. Create one, or append to one.' : 'No topic matches.'}</p>
-      )}
+      {polled.data !== undefined && rows.length === 0 && <NoTopics isFiltered={page.filter !== ''} />}
       {rows.length > 0 && (
         <RowTable place={place} columns={columns}>
           {rows.map(row => (
@@ -128,4 +127,9 @@ function CreateDialog({ onClose }: { readonly onClose: () => void }): VNode {
       <RetentionFields value={retention} onChange={setRetention} />
     </FormDialog>
   )
+}
+
+function NoTopics({ isFiltered }: { readonly isFiltered: boolean }): VNode {
+  const none = useSeesAllTopics() ? 'No topics yet. Create one, or append to one.' : 'No topics that you may see.'
+  return <p class="empty">{isFiltered ? 'No topic matches.' : none}</p>
 }
