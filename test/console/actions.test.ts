@@ -1,7 +1,7 @@
 // @module-tag slow
 // @module-tag one-mode
 /** Everything that somebody can do in the console, in a real browser. Each result is checked by the SDK. */
-import { readFileSync } from 'node:fs'
+import { globSync, readFileSync } from 'node:fs'
 import { type Client, json, type ReadFrom, type ReceivedRecord, type Topic, text } from '@millrace/client'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -14,6 +14,17 @@ async function recordsOf<T>(topic: Topic<T>, from: ReadFrom): Promise<ReceivedRe
   for await (const { records } of topic.read({ from })) all.push(...records)
   return all
 }
+
+test('the commands that dialogs offer exist', () => {
+  const root = `${import.meta.dirname}/../..`
+  const reference = readFileSync(`${root}/docs/reference/cli.md`, 'utf8')
+  const known = Array.from(reference.matchAll(/`millrace (\w+ [\w-]+)/g), ([, command]) => command)
+  const offered = globSync(`${root}/packages/console/src/**/*.tsx`)
+    .flatMap(file => [...readFileSync(file, 'utf8').matchAll(/command=\{[^[}]*\[\s*'(\w+)',\s*'([\w-]+)'/g)])
+    .map(([, noun, verb]) => `${noun} ${verb}`)
+  expect(offered).toContain('groups drop')
+  expect(offered.filter(command => !known.includes(command))).toEqual([])
+})
 
 describe.runIf(hasChromium).each([
   ['plain', false],
@@ -94,11 +105,10 @@ describe.runIf(hasChromium).each([
       method: 'POST',
       body: JSON.stringify({ release: nack }),
     })
-    await page.route('**/DescribeCaller', route => route.fulfill({ status: 503, json: { code: 'unavailable' } }), {
-      times: 1,
-    })
+    await page.route('**/DescribeCaller', route => route.abort(), { times: 1 })
     await seen.open('#/groups/orders/packing')
     await page.getByText('This page keeps asking').waitFor()
+    expect(await page.getByText('It may have happened').count()).toBe(0)
     const waiting = page.getByRole('row', { name: /in 24 h/ })
     await waiting.getByRole('button', { name: /^Retry now/ }).click()
     await waiting.waitFor({ state: 'detached' })

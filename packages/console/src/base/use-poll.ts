@@ -39,7 +39,9 @@ export function usePoll<T>(load: (signal: AbortSignal) => Promise<T>, subject: s
         if (!stop.signal.aborted) setState({ subject, data, error: undefined, atMs: Date.now() })
       } catch (error) {
         if (stop.signal.aborted) return
-        const shown = error instanceof CallError ? error : new CallError('INTERNAL', String(error))
+        const { code, message } = error instanceof CallError ? error : { code: 'INTERNAL', message: String(error) }
+        // Without its outcome: looking changes nothing.
+        const shown = new CallError(code, message)
         const isGone = GONE_CODES.includes(shown.code)
         setState(before => ({ ...(before.subject === subject && !isGone ? before : NOTHING), subject, error: shown }))
         if (shown.mayPass) waitMs = AGAIN_MS

@@ -156,7 +156,7 @@ function DrainDialog({
     <FormDialog
       title={drained ? `Use node ${node} again` : `Drain node ${node}`}
       action={drained ? 'Use it again' : 'Drain'}
-      command={['cluster', 'drain', node, ...(drained ? ['--undo'] : [])]}
+      command={['cluster', 'drain-node', node, ...(drained ? ['--undo'] : [])]}
       onSubmit={() => call('ClusterService', 'drainNode', { node, undo: drained })}
       onClose={onClose}
     >
