@@ -37,10 +37,20 @@ export async function listWithoutReason({ topic, group }: Name, max: number, sig
   }
 }
 
-/** The reasons of a first page, and last the records without one, which nodes do not count. */
-export function reasonsOf({ records, reasons, more }: Page, parked: number): readonly ReasonCount[] {
+/**
+ * The reasons of a first page, and last the records without one, which nodes do not count.
+ *
+ * @param parked is of an earlier moment, and may count records that were dropped since
+ * @param findWithout looks for a record without a reason on all pages
+ */
+export async function reasonsOf(
+  { records, reasons, more }: Page,
+  parked: number,
+  findWithout: () => Promise<readonly Parked[]>,
+): Promise<readonly ReasonCount[]> {
   const seen = records.filter(({ record }) => record!.error === '').length
   const rest = parked - reasons.reduce((sum, reason) => sum + reason.records, 0)
   const without = more && reasons.length < REASONS_MAX ? Math.max(seen, rest) : seen
-  return without === 0 ? reasons : [...reasons, { error: '', records: without }]
+  if (without === 0 || (seen === 0 && (await findWithout()).length === 0)) return reasons
+  return [...reasons, { error: '', records: without }]
 }

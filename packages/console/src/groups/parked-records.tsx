@@ -45,7 +45,7 @@ export function ParkedRecords({ name, parked, missing }: ParkedRecordsProps): VN
       const page = await listParked(name, '', signal)
       return {
         ...page,
-        reasons: reasonsOf(page, parked),
+        reasons: await reasonsOf(page, parked, () => listWithoutReason(name, 1, signal)),
         seenMs,
         values: await valuesOf(topic, page.records, missing, signal),
       }
