@@ -22,9 +22,10 @@ test('end-to-end tests with two modes have one of them today, and the other one 
   expect(secureFiles('secure')).toContain('test/end-to-end/crash.test.ts')
 })
 
-test('each long file runs on one day of three, and all other slow files every day', () => {
+test('each long file runs on one day of five, and all other slow files every day', () => {
   vi.stubEnv('LONG_TESTS', undefined)
-  const days = ['2026-12-29', '2026-12-30', '2026-12-31'].map(day => {
+  const days = TURNS.map((_, turn) => {
+    const day = `2030-01-0${turn + 1}`
     vi.stubEnv('TEST_DAY', day)
     return selected('slow')
   })
@@ -32,5 +33,5 @@ test('each long file runs on one day of three, and all other slow files every da
   const all = selected('slow')
   expect(all).toEqual(expect.arrayContaining(TURNS.flat()))
   for (const file of all)
-    expect(days.filter(files => files.includes(file)).length, file).toBe(TURNS.flat().includes(file) ? 1 : 3)
+    expect(days.filter(files => files.includes(file)).length, file).toBe(TURNS.flat().includes(file) ? 1 : TURNS.length)
 })
