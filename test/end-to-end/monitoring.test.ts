@@ -24,6 +24,8 @@ it.runIf(hasProgram('prometheus'))(
     await client.topics.create('jobs', { partitions: 3 })
     const jobs = client.topic('jobs', { value: json<number>() })
     const worker = jobs.consume({ group: 'billing' }).run(() => undefined)
+    await client.groups.ensure('jobs', 'resting')
+    await client.groups.alter('jobs', 'resting', { paused: true })
     const load = setInterval(() => void jobs.append({ value: 1 }).catch(() => undefined), 50)
 
     using folder = temporaryFolder('prometheus')
@@ -54,14 +56,22 @@ it.runIf(hasProgram('prometheus'))(
         query
           .replaceAll('$__rate_interval', '10s')
           .replaceAll('$job', 'millrace')
+          // A threshold hides what is healthy.
+          .replace(/ > \d+$/, '')
+          // Grafana leaves a variable empty where no series has its label.
+          .replace(/\$(cluster|namespace)/g, '')
           .replace(/\$(instance|topic|group)/g, '.*'),
       )
       const { groups } = parse(readFileSync(rules, 'utf8')) as Rules
-      const names = groups.flatMap(group => group.rules.flatMap(({ expr }) => expr.match(/\bmillrace\w*:?\w+/g) ?? []))
+      const names = groups.flatMap(group => group.rules.flatMap(({ expr }) => expr.match(/\bmillrace[\w:]*/g) ?? []))
       const metrics = new Set(names.filter(name => name !== 'millrace' && name !== ABSENT))
       expect(asked.length + metrics.size).toBeGreaterThan(40)
-      for (const query of [...asked, ...metrics])
-        await expect.poll(() => find(query).catch(() => -1), { timeout: 30_000, message: query }).toBeGreaterThan(0)
+      const missing = new Set([...asked, ...metrics])
+      const stillMissing = async (): Promise<string[]> => {
+        for (const query of missing) if ((await find(query).catch(() => -1)) > 0) missing.delete(query)
+        return [...missing]
+      }
+      await expect.poll(stillMissing, { timeout: 45_000, interval: 500 }).toEqual([])
     } finally {
       clearInterval(load)
       server.kill()
