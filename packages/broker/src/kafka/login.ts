@@ -70,7 +70,10 @@ export class Login {
     return answerTo(APIS.saslHandshake, head, { errorCode, mechanisms: MECHANISMS })
   }
 
-  /** @returns the answer, and why the connection has to end after it, if it has to */
+  /**
+   * @returns the answer, and why the connection has to end after it, if it has to
+   * @throws MillraceError while this node cannot tell: clients give up after a refusal, and try again after a closed connection
+   */
   async authenticate(
     head: RequestHead,
     bytes: Uint8Array,
@@ -97,7 +100,9 @@ export class Login {
       this.#know(access)
       return { errorCode: KafkaError.NONE, errorMessage: null }
     } catch (error) {
-      return { errorCode: KafkaError.SASL_AUTHENTICATION_FAILED, errorMessage: toMillraceError(error).message }
+      const { code, message } = toMillraceError(error)
+      if (code !== 'UNAUTHENTICATED') throw error
+      return { errorCode: KafkaError.SASL_AUTHENTICATION_FAILED, errorMessage: message }
     }
   }
 }

@@ -1,6 +1,8 @@
 /** Who has not logged in costs next to nothing. */
 import { APIS, KafkaError } from '@millrace/kafka'
-import { expect, onTestFinished, test } from 'vitest'
+import { Permission } from '@millrace/proto'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { CatalogueContact } from '../../access/catalogue-contact.ts'
 import { startKafkaPort } from '../../testing/kafka-port.ts'
 import { TIME_LIMITS } from './time-limits.ts'
 
@@ -28,6 +30,21 @@ test('a stranger may send few and small requests, and one wrong token', async ()
   const { errorCode } = await wrong.client.ask(APIS.saslAuthenticate, { authBytes: Buffer.from('\0x\0wrong') })
   expect(errorCode).toBe(KafkaError.SASL_AUTHENTICATION_FAILED)
   await Promise.all([many.closed, large.closed, wrong.closed])
+})
+
+test('a node that cannot check tokens closes the connection, since clients take a refusal for final', async () => {
+  const port = await startKafkaPort({ settings })
+  const token = await port.grant('shop', Permission.READ, 'orders')
+  const { client, closed } = await port.connect()
+  await client.ask(APIS.saslHandshake, { mechanism: 'PLAIN' })
+  const isCurrent = vi.spyOn(CatalogueContact.prototype, 'isCurrent', 'get').mockReturnValue(false)
+  onTestFinished(() => isCurrent.mockRestore())
+  await expect(client.ask(APIS.saslAuthenticate, { authBytes: Buffer.from(`\0x\0${token}`) })).rejects.toThrow()
+  await closed
+  expect(port.lines.join()).toContain('has lost touch with the leader of the catalogue')
+
+  isCurrent.mockRestore()
+  await (await port.connect(token)).client.ask(APIS.metadata, { topics: [] })
 })
 
 test('strangers cannot use up the connections, or fill the log', async () => {
