@@ -57,6 +57,14 @@ test('parked records are retried and dropped by their reason, in portions, and n
   expect(await post('retry', { offsets: [1], max: 1 })).toMatchObject({ error: { code: 'INVALID_ARGUMENT' } })
 })
 
+test('an empty list of partitions moves the group nowhere', async () => {
+  await park(['no stock'])
+  expect(await client.groups.seek('jobs', 'g', 'earliest', { partitions: [] })).toEqual([])
+  expect(await post('seek', { to: 'earliest', partitions: [] })).toEqual({ dryRun: false, partitions: [] })
+  const all = await client.groups.seek('jobs', 'g', 'earliest', { dryRun: true })
+  expect(all.filter(({ from }) => from === 1)).toHaveLength(1)
+})
+
 test('an empty list of offsets names no record', async () => {
   await park(['no stock', 'no stock'])
   expect(await client.groups.drop('jobs', 'g', { offsets: [] })).toBe(0)

@@ -91,7 +91,7 @@ export interface GroupDescription extends ConsumerGroup {
 }
 
 export interface SeekOptions extends CallOptions {
-  /** Default: all. */
+  /** An empty list names no partition. Default: all. */
   readonly partitions?: readonly number[] | undefined
   /** Only says what would happen. */
   readonly dryRun?: boolean | undefined
@@ -277,6 +277,7 @@ export class GroupAdmin {
     options: SeekOptions = {},
   ): Promise<SoughtPartition[]> {
     checkOptions('groups.seek()', options, ['partitions', 'dryRun', 'signal'])
+    if (options.partitions?.length === 0) return []
     const named = typeof to === 'object' && 'partition' in to && to.partition !== undefined ? [to.partition] : []
     const { partitions = named, dryRun = false, signal } = options
     for (const partition of partitions) checkNumber('partition', partition)

@@ -182,7 +182,7 @@ export async function deleteGroupRoute({ call, topic, query, response, group }: 
 
 const seekSchema = v.object({
   to: v.union([v.string(), numberOf('offset')], 'must be "earliest", "latest", a time or an offset'),
-  partitions: v.optional(v.array(numberOf('partition')), []),
+  partitions: v.optional(v.array(numberOf('partition'))),
   dryRun: v.optional(v.boolean('must be true or false'), false),
 })
 
@@ -195,7 +195,9 @@ export async function seekRoute(route: RouteCall): Promise<void> {
     '{"to":"earliest"}',
     groups.seekGroup.input.field.partitions,
   )
-  const sought = await call(groups.seekGroup, { topic, group, to: positionOf('to', String(to)), partitions, dryRun })
+  const request = { topic, group, to: positionOf('to', String(to)), partitions: partitions ?? [], dryRun }
+  // To the method, an empty list would mean all.
+  const sought = partitions?.length === 0 ? { partitions: [] } : await call(groups.seekGroup, request)
   sendJson(response, 200, {
     dryRun,
     partitions: sought.partitions.map(({ partition, from, to: now }) => ({
