@@ -17,6 +17,8 @@ import type { Turns } from './turn-meter.ts'
 const HEAP_MB = 512
 /** A call that takes so much processor time is large, also on a slow machine. */
 const LARGE_CALL_MS = 800
+/** So much processor time leaves room for an answer of /livez. */
+const ANSWERED_CALL_MS = 400
 const LIVEZ_PAUSE_MS = 50
 
 export interface WatchedCall extends Turns {
@@ -70,7 +72,7 @@ export class WatchedNode implements AsyncDisposable {
    */
   get faults(): readonly string[] {
     const stoodStill = ({ isLarge, longestTurnMs, busyMs, livezAnswers }: WatchedCall): boolean =>
-      isLarge && (livezAnswers === 0 || longestTurnMs > busyMs / 2)
+      (livezAnswers === 0 && (isLarge || busyMs > ANSWERED_CALL_MS)) || (isLarge && longestTurnMs > busyMs / 2)
     return this.calls.filter(stoodStill).map(described)
   }
 
