@@ -3,7 +3,7 @@
  * once on a slow machine, answers take longer than an election timeout, and these groups elect again, behind the same queue.
  *
  * An election needs a place from the moment at which a pre-vote is granted, since pre-votes write nothing: a group without a
- * quorum, or a replica with an outdated log, never takes one. Places go out in the order of the requests.
+ * quorum, or a replica with an outdated log, never takes one. Those that wait get places in the order of their requests.
  *
  * - Elections that rely on the same voter get half of the places at most, so a node that grants pre-votes and cannot store votes
  *   does not hold up groups that do without it.
