@@ -43,7 +43,10 @@ export interface NodeOptions {
    * it has the group, even if its replica is unused or lost. Default: as far as the log of the replica shows.
    */
   readonly isFounded?: (group: number) => boolean
-  /** A node runs a limited number of elections at a time. Those of these groups never wait for others. Default: none. */
+  /**
+   * A node runs a limited number of elections at a time. Those of these groups never wait for others, and the first
+   * replica has a head start in their first election. Default: none.
+   */
   readonly urgentGroups?: readonly number[]
   /** For simulators, which observe the core or change its settings. Default: a plain `RaftGroup`. */
   readonly createCore?: CreateCore

@@ -39,6 +39,16 @@ test('at start a leader is elected as soon as a quorum is connected', async () =
   await c.converged(1)
 })
 
+test('the first node leads a new urgent group, also when it starts a little after the others', async () => {
+  const clock = passingTime()
+  const c = new TestCluster({ groups: [0], urgentGroups: [0], timing: PATIENT, clock: () => clock, network: { clock } })
+  running.push(c)
+  for (const id of [2, 3]) await c.startNode(id)
+  await new Promise<void>(resolve => clock.setTimer(100, resolve))
+  await c.startNode(1)
+  expect(await c.leader()).toBe(1)
+})
+
 test('a leader whose process is gone is replaced without waiting for the election timeout, again and again', async () => {
   const c = await cluster()
   for (let round = 0; round < 3; round++) {

@@ -10,12 +10,18 @@
  * votes take longer than these waits, as with a thousand new groups, replicas would otherwise depose each other indefinitely.
  */
 import { NONE, type ReplicaId, type Term } from '@millrace/raft-core'
+import { BIRTH_TERM } from '../group/initial-record.ts'
 import type { GroupReplica } from './group-replica.ts'
 
 /** Refused pre-votes are asked for again after this time, and up to half as much by chance. */
 const RETRY_MS = 50
 /** A candidate that has this replica's vote gets this time to win before the vote counts as split; each try takes a term. */
 const VOTE_MS = 200
+/**
+ * Ranks are so many times further apart in the first election of an urgent group. Its nodes all run, and open it at slightly
+ * different times: that should not decide which one leads a new cluster.
+ */
+const FOUNDING_RANKS = 10
 
 export class Failover {
   readonly #replica: GroupReplica
@@ -110,7 +116,8 @@ export class Failover {
     // While this log is damaged a replica with a whole one is the better leader.
     const rank = repair.isNeeded ? ranked.length : (at + group) % ranked.length
     const jitterMs = ranked.length === 1 ? 0 : randomInt(Math.ceil(rankDelayMs / 2))
-    this.#attemptAfter(rank * rankDelayMs + jitterMs, clock.monotonicMs() + timing.electionTimeoutMinMs)
+    const spread = this.#term === BIRTH_TERM && services.urgentGroups.includes(group) ? FOUNDING_RANKS : 1
+    this.#attemptAfter(rank * spread * rankDelayMs + jitterMs, clock.monotonicMs() + timing.electionTimeoutMinMs)
   }
 
   /** `ms`, doubled so many times, and no more than an election timeout. */

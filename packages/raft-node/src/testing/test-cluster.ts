@@ -84,6 +84,7 @@ export interface TestClusterOptions {
   readonly configuration?: GroupConfiguration
   /** The node whose replicas all voters are created with a vote for. Default: none. */
   readonly initialLeader?: number
+  readonly urgentGroups?: readonly number[]
   readonly timing?: NodeTiming
   readonly inbound?: InboundLimits
   readonly clock?: (node: number) => Clock
@@ -130,6 +131,7 @@ export class TestCluster {
       logStore: store,
       transport,
       timing: this.#options.timing ?? FAST,
+      urgentGroups: this.#options.urgentGroups ?? [],
       inbound: this.#options.inbound ?? {},
       ...(this.#options.clock && { clock: this.#options.clock(id) }),
       log: event => events.push(event),
