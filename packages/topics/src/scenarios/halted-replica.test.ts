@@ -59,6 +59,8 @@ async function valuesOn(node: number): Promise<string[]> {
 async function expectOnAll(values: readonly string[]): Promise<void> {
   await until(() => cluster.ids.every(node => cluster.replica(node, 't', 0)?.highWatermark === values.length))
   await until(() => new Set(running().map(({ machine }) => machine.applied.index)).size === 1)
+  // A replica that has taken the state of another one refuses reads until its log is there, too.
+  await until(() => running().every(({ handle, machine }) => handle.status().commit >= machine.applied.index))
   for (const node of cluster.ids) expect(await valuesOn(node)).toEqual(values)
   expect(new Set(running().map(({ machine }) => machine.stateHash())).size).toBe(1)
 }
