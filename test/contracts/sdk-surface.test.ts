@@ -155,7 +155,7 @@ describe('a reader', () => {
     await subscription
   })
 
-  test.for([0, 1, 20])('has caught up when %i old records are handled, each time anew', async count => {
+  test.for([0, 1, 20])('has caught up when %i old records are handled, for each subscription', async count => {
     const source = (await newTopic(3, count)).observe({ from: 'earliest', window: { count: 4 } })
     for (let again = 0; again < 2; again++) {
       let handled = 0

@@ -103,7 +103,7 @@ export const INTENDED_DIFFERENCES: readonly IntendedDifference[] = [
     request: /^CreateTopics: the defaults/,
     path: /\/numPartitions$/,
     here: [3],
-    reason: 'Topics have the defaults of Millrace, whoever creates them.',
+    reason: 'Topics have the defaults of Millrace, also when a Kafka client creates them.',
     manual: '`num.partitions`',
   },
   {

@@ -2,7 +2,7 @@
 
 export type Milestone = PromiseWithResolvers<void>
 
-/** Its rejection does not end the program: whoever does not wait for it hears the error in another way. */
+/** Its rejection does not end the program: a caller that does not await it gets the error in another way. */
 export function milestone(): Milestone {
   const made = Promise.withResolvers<void>()
   made.promise.catch(() => {})

@@ -50,7 +50,7 @@ export function groupSettings(options: GroupSettings & { readonly paused?: boole
   return given
 }
 
-/** A group keeps the settings with which it was created. Whoever names others would wonder why they have no effect. */
+/** A group keeps the settings with which it was created. A caller that names others would wonder why they have no effect. */
 export function warnOfOtherSettings(
   found: Omit<NewGroupOptions, 'start'> & { readonly topic: string; readonly group: string },
   options: NewGroupOptions,

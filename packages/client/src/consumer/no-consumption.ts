@@ -17,7 +17,7 @@ export function noConsumption<T, K>(
     `browsers cannot consume as a member of a group; take records with ${route}`,
   )
   const ready = Promise.reject(error)
-  // Whoever does not wait for it hears the same of `finished`, or of the subscription.
+  // A caller that does not await it gets the same error from `finished`, or from the subscription.
   ready.catch(() => {})
   const stop = async (): Promise<void> => {}
   const run = (): Pick<GroupWorker, keyof GroupWorker> => {

@@ -188,7 +188,7 @@ export class GroupMember implements PlaceUser, RoomUser {
 
   /**
    * Does not wait for handlers: their records go to other members. Leaves when what was settled before is answered, or after
-   * `limitMs`, so that whoever waits for a result hears whether it counts.
+   * `limitMs`, so that a caller that awaits a settlement learns whether it counts.
    */
   leave(limitMs: number): Promise<void> {
     this.#leaving ??= this.#leave(limitMs)

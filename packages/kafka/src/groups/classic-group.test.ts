@@ -270,7 +270,7 @@ describe('two members with names', () => {
     expect(world.heartbeat(leader)).toBe(error)
   })
 
-  test('a name that nobody has is unknown, and an old process commits nothing, whoever coordinated it', () => {
+  test('a name that nobody has is unknown, and an old process commits nothing under any coordinator', () => {
     const { world, leader } = stable()
     const { memberId, generation } = leader
     expect(world.group.heartbeat({ memberId, instanceId: 'three', generation }, 1)).toBe(KafkaError.UNKNOWN_MEMBER_ID)
