@@ -3,7 +3,7 @@
  * partition-replica.ts.
  */
 
-import type { Frame, FrameCodec, MillraceError, RecordSetNotes } from '@millrace/record'
+import type { Frame, FrameCodec, MillraceError, RecordData, RecordSetNotes } from '@millrace/record'
 import type { IdAnswer, IdQuestion } from './identified-appends.ts'
 
 export interface ProducerPosition {
@@ -20,6 +20,16 @@ export type Expectation =
   | { readonly type: 'keyOffset'; readonly offset: number }
   | { readonly type: 'keyAbsent' }
 
+/** No record of a key may be stored behind an offset. */
+export interface KeyCondition {
+  /** The first record of the batch that has the key, from 0. */
+  readonly record: number
+  /** How many records, from that one on, stand under the condition: at least 1. All have its key. */
+  readonly count: number
+  /** −1: the partition must have no record of the key at all. */
+  readonly after: number
+}
+
 /** One record set to append. The partition takes ownership of `payload`; nobody may change it afterwards. */
 export interface AppendBatch {
   readonly payload: Uint8Array
@@ -31,6 +41,15 @@ export interface AppendBatch {
   /** Absent: the append is not idempotent. */
   readonly producer?: ProducerPosition
   readonly expect?: Expectation
+  /**
+   * In the order of their records. The batch is stored only if all of them hold. The details of the refusal,
+   * EXPECTATION_FAILED, name those that certainly do not: `records` has the `record` of each, and `offsets` where a record of
+   * its key stands in the way, both as numbers between commas. `actual` is the first of these offsets.
+   *
+   * Ids come first. If all records of a condition are known by their ids, it is a repeat and gets their places. If only some
+   * are known, it is refused, and `partlyKnown` lists it as well.
+   */
+  readonly conditions?: readonly KeyCondition[]
   /** What the record set says to the partition. Absent: nothing. */
   readonly notes?: RecordSetNotes
   /** The payload is a `PartitionCommand`, and `count` is 0. */
@@ -72,6 +91,28 @@ export interface ReadResult {
   /** Offset at which to continue. */
   readonly nextOffset: number
   readonly highWatermark: number
+}
+
+/** A record that was found by its key. Its bytes may be views of a whole batch. */
+export interface KeyRecord {
+  readonly offset: number
+  /** Leader's time of the append, milliseconds since 1970. */
+  readonly timestamp: number
+  readonly data: RecordData
+}
+
+export interface KeyReadResult {
+  /** In the order of the log. May be empty although `nextOffset` has moved on. */
+  readonly records: readonly KeyRecord[]
+  /** The reader now has all records of the key below this offset. */
+  readonly nextOffset: number
+  readonly highWatermark: number
+}
+
+export interface KeyWait {
+  /** Whether `wake` was called, or is about to be. */
+  readonly isOver: boolean
+  cancel(): void
 }
 
 /** No replica that runs can go on. */
@@ -128,6 +169,30 @@ export interface Partition {
    *   with a state that came in a snapshot; PARTITION_HALTED
    */
   read(fromOffset: number, bytesMax: number): Promise<ReadResult>
+
+  /**
+   * The records of a key from an offset on.
+   *
+   * @param bytesMax of records; one more may come
+   * @throws MillraceError as `read`; UNSUPPORTED where the topic has no index by key; REPLICA_BEHIND while it is being built
+   */
+  readKey(key: Uint8Array, fromOffset: number, bytesMax: number): Promise<KeyReadResult>
+
+  /**
+   * The newest record of a key that is applied here; undefined: there is none. The caller confirms the leadership.
+   *
+   * @throws MillraceError as `readKey`
+   */
+  latest(key: Uint8Array): Promise<KeyRecord | undefined>
+
+  /**
+   * Calls `wake` once, and never before this call returns: after a record that may have the key was applied, or when anything
+   * else may have changed for a reader (the leader, the index, `readRefusal`). Until then no record of the key is below
+   * `highWatermark` that was not there at the time of the call. So a reader waits first, and reads then.
+   *
+   * @throws MillraceError UNSUPPORTED where the topic has no index by key
+   */
+  waitForKey(key: Uint8Array, wake: () => void): KeyWait
 
   /** Offset of the first record appended at or after `timeMs`; the high watermark when there is none. */
   offsetAtTime(timeMs: number): Promise<number>

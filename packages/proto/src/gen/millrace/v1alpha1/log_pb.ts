@@ -13,7 +13,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/log.proto.
  */
 export const file_millrace_v1alpha1_log: GenFile = /*@__PURE__*/
-  fileDesc("ChttaWxscmFjZS92MWFscGhhMS9sb2cucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIqMCCg1BcHBlbmRSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhYKCXBhcnRpdGlvbhgCIAEoDUgBiAEBEhQKCnJlY29yZF9zZXQYAyABKAxIABIyCgdyZWNvcmRzGAQgASgLMh8ubWlsbHJhY2UudjFhbHBoYTEuUGxhaW5SZWNvcmRzSAASNQoIcHJvZHVjZXIYBSABKAsyIy5taWxscmFjZS52MWFscGhhMS5Qcm9kdWNlclBvc2l0aW9uEi4KBmV4cGVjdBgGIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkV4cGVjdGF0aW9uEhIKCnRpbWVvdXRfbXMYByABKA0SEAoIdG9waWNfaWQYCCABKARCBgoEYm9keUIMCgpfcGFydGl0aW9uIj8KDFBsYWluUmVjb3JkcxIvCgdyZWNvcmRzGAEgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuUGxhaW5SZWNvcmQilAIKC1BsYWluUmVjb3JkEhAKA2tleRgBIAEoDEgAiAEBEhIKBXZhbHVlGAIgASgMSAGIAQESFAoMY29udGVudF90eXBlGAMgASgJEjwKB2hlYWRlcnMYBCADKAsyKy5taWxscmFjZS52MWFscGhhMS5QbGFpblJlY29yZC5IZWFkZXJzRW50cnkSEwoLY3JlYXRlX3RpbWUYBSABKAMSNAoLaGVhZGVyX2xpc3QYBiADKAsyHy5taWxscmFjZS52MWFscGhhMS5SZWNvcmRIZWFkZXIaLgoMSGVhZGVyc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoDDoCOAFCBgoEX2tleUIICgZfdmFsdWUiPAoMUmVjb3JkSGVhZGVyEgwKBG5hbWUYASABKAkSDQoFdmFsdWUYAiABKAwSDwoHaXNfbnVsbBgDIAEoCCJOChBQcm9kdWNlclBvc2l0aW9uEgoKAmlkGAEgASgMEg0KBWVwb2NoGAIgASgNEhAKCHNlcXVlbmNlGAMgASgNEg0KBXJldHJ5GAQgASgIImIKC0V4cGVjdGF0aW9uEhoKEHBhcnRpdGlvbl9vZmZzZXQYASABKARIABIUCgprZXlfb2Zmc2V0GAIgASgESAASFAoKa2V5X2Fic2VudBgDIAEoCEgAQgsKCWNvbmRpdGlvbiI/Cg5BcHBlbmRSZXNwb25zZRItCghhcHBlbmRlZBgBIAMoCzIbLm1pbGxyYWNlLnYxYWxwaGExLkFwcGVuZGVkIqkBCghBcHBlbmRlZBIRCglwYXJ0aXRpb24YASABKA0SEwoLYmFzZV9vZmZzZXQYAiABKAQSDQoFY291bnQYAyABKA0SEQoJdGltZXN0YW1wGAQgASgDEhEKCWR1cGxpY2F0ZRgFIAEoCBItCgVrbm93bhgGIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLktub3duUmVjb3JkEhEKCWR1ZV90aW1lcxgHIAMoAyJmCgtLbm93blJlY29yZBIOCgZyZWNvcmQYASABKA0SDgoGb2Zmc2V0GAIgASgEEhEKCXRpbWVzdGFtcBgDIAEoAxIWCglwYXJ0aXRpb24YBCABKA1IAIgBAUIMCgpfcGFydGl0aW9uIlAKDkZpbmRJZHNSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhEKCXBhcnRpdGlvbhgCIAEoDRIMCgRmcm9tGAMgASgNEg4KBmhhc2hlcxgEIAMoDCJACg9GaW5kSWRzUmVzcG9uc2USLQoFa25vd24YASADKAsyHi5taWxscmFjZS52MWFscGhhMS5Lbm93blJlY29yZCJNChZDYW5jZWxTY2hlZHVsZWRSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEgoKAmlkGAIgASgJEhAKA2tleRgDIAEoDEgAiAEBQgYKBF9rZXkiLAoXQ2FuY2VsU2NoZWR1bGVkUmVzcG9uc2USEQoJY2FuY2VsbGVkGAEgASgIIlUKFExpc3RTY2hlZHVsZWRSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhEKCXBhcnRpdGlvbhgCIAEoDRINCgVhZnRlchgDIAEoBBIMCgRzaXplGAQgASgNIloKFUxpc3RTY2hlZHVsZWRSZXNwb25zZRIzCgdyZWNvcmRzGAEgAygLMiIubWlsbHJhY2UudjFhbHBoYTEuU2NoZWR1bGVkUmVjb3JkEgwKBG1vcmUYAiABKAgilAEKD1NjaGVkdWxlZFJlY29yZBIOCgZudW1iZXIYASABKAQSCgoCaWQYAiABKAkSEAoDa2V5GAMgASgMSACIAQESEAoDZHVlGAQgASgDSAGIAQESDAoEY3JvbhgFIAEoCRIRCgl0aW1lX3pvbmUYBiABKAkSEAoIZXZlcnlfbXMYByABKARCBgoEX2tleUIGCgRfZHVlIrICChNBcHBlbmRTdHJlYW1SZXF1ZXN0Ei0KBWhlbGxvGAEgASgLMh4ubWlsbHJhY2UudjFhbHBoYTEuQ2xpZW50SGVsbG8SCgoCaWQYAiABKAQSDQoFdG9waWMYAyABKAkSEQoJcGFydGl0aW9uGAQgASgNEjUKCHByb2R1Y2VyGAUgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuUHJvZHVjZXJQb3NpdGlvbhIuCgZleHBlY3QYBiABKAsyHi5taWxscmFjZS52MWFscGhhMS5FeHBlY3RhdGlvbhITCgtwYXlsb2FkX2NyYxgHIAEoDRINCgVjb3VudBgIIAEoDRINCgVjb2RlYxgJIAEoDRIQCgh0b3BpY19pZBgKIAEoBBISCgpyZWNvcmRfc2V0GA8gASgMIncKFEFwcGVuZFN0cmVhbVJlc3BvbnNlEi0KBWhlbGxvGAEgASgLMh4ubWlsbHJhY2UudjFhbHBoYTEuU2VydmVySGVsbG8SMAoHcmVzdWx0cxgCIAMoCzIfLm1pbGxyYWNlLnYxYWxwaGExLkFwcGVuZFJlc3VsdCKGAQoMQXBwZW5kUmVzdWx0EgoKAmlkGAEgASgEEi8KCGFwcGVuZGVkGAIgASgLMhsubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kZWRIABIvCgVlcnJvchgDIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkVycm9yRGV0YWlsSABCCAoGcmVzdWx0IkkKC0NsaWVudEhlbGxvEhQKDHByb3RvY29sX21pbhgBIAEoDRIUCgxwcm90b2NvbF9tYXgYAiABKA0SDgoGY2xpZW50GAMgASgJIl0KC1NlcnZlckhlbGxvEhAKCHByb3RvY29sGAEgASgNEgwKBG5vZGUYAiABKA0SEgoKY2x1c3Rlcl9pZBgDIAEoCRIaChJpbmZsaWdodF9ieXRlc19tYXgYBCABKAQinAIKC1JlYWRSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhEKCXBhcnRpdGlvbhgCIAEoDRIuCgRmcm9tGAMgASgLMiAubWlsbHJhY2UudjFhbHBoYTEuU3RhcnRQb3NpdGlvbhIpCgZmb3JtYXQYBCABKA4yGS5taWxscmFjZS52MWFscGhhMS5Gb3JtYXQSDAoEbGl2ZRgFIAEoCBITCgtyZWNvcmRzX21heBgGIAEoBBIXCg9iYXRjaF9ieXRlc19tYXgYByABKA0SLQoFaGVsbG8YCCABKAsyHi5taWxscmFjZS52MWFscGhhMS5DbGllbnRIZWxsbxITCgthbnlfcmVwbGljYRgJIAEoCBIQCgh0b3BpY19pZBgKIAEoBCKFAgoVUmVhZFBhcnRpdGlvbnNSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhAKCHRvcGljX2lkGAIgASgEEjUKCnBhcnRpdGlvbnMYAyADKAsyIS5taWxscmFjZS52MWFscGhhMS5QYXJ0aXRpb25TdGFydBIpCgZmb3JtYXQYBCABKA4yGS5taWxscmFjZS52MWFscGhhMS5Gb3JtYXQSDAoEbGl2ZRgFIAEoCBIXCg9iYXRjaF9ieXRlc19tYXgYBiABKA0SLQoFaGVsbG8YByABKAsyHi5taWxscmFjZS52MWFscGhhMS5DbGllbnRIZWxsbxITCgthbnlfcmVwbGljYRgIIAEoCCJTCg5QYXJ0aXRpb25TdGFydBIRCglwYXJ0aXRpb24YASABKA0SLgoEZnJvbRgCIAEoCzIgLm1pbGxyYWNlLnYxYWxwaGExLlN0YXJ0UG9zaXRpb24iqAEKFlJlYWRQYXJ0aXRpb25zUmVzcG9uc2USEQoJcGFydGl0aW9uGAEgASgNEi8KBHJlYWQYAiABKAsyHy5taWxscmFjZS52MWFscGhhMS5SZWFkUmVzcG9uc2VIABIwCgZmYWlsZWQYAyABKAsyHi5taWxscmFjZS52MWFscGhhMS5FcnJvckRldGFpbEgAEg8KBWVuZGVkGAQgASgISABCBwoFZXZlbnQiYwoNU3RhcnRQb3NpdGlvbhISCghlYXJsaWVzdBgBIAEoCEgAEhAKBmxhdGVzdBgCIAEoCEgAEhAKBm9mZnNldBgDIAEoBEgAEg4KBHRpbWUYBCABKANIAEIKCghwb3NpdGlvbiLZAQoMUmVhZFJlc3BvbnNlEjMKCnN1YnNjcmliZWQYASABKAsyHS5taWxscmFjZS52MWFscGhhMS5TdWJzY3JpYmVkSAASLwoGZnJhbWVzGAIgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuRnJhbWVCYXRjaEgAEjEKB3JlY29yZHMYAyABKAsyHi5taWxscmFjZS52MWFscGhhMS5SZWNvcmRCYXRjaEgAEicKBGlkbGUYBCABKAsyFy5taWxscmFjZS52MWFscGhhMS5JZGxlSABCBwoFZXZlbnQilQEKClN1YnNjcmliZWQSLQoFaGVsbG8YASABKAsyHi5taWxscmFjZS52MWFscGhhMS5TZXJ2ZXJIZWxsbxIUCgxzdGFydF9vZmZzZXQYAiABKAQSGAoQbG9nX3N0YXJ0X29mZnNldBgDIAEoBBIWCg5oaWdoX3dhdGVybWFyaxgEIAEoBBIQCgh0b3BpY19pZBgFIAEoBCI0CgpGcmFtZUJhdGNoEg4KBmZyYW1lcxgBIAEoDBIWCg5oaWdoX3dhdGVybWFyaxgCIAEoBCJVCgtSZWNvcmRCYXRjaBIuCgdyZWNvcmRzGAEgAygLMh0ubWlsbHJhY2UudjFhbHBoYTEuUmVhZFJlY29yZBIWCg5oaWdoX3dhdGVybWFyaxgCIAEoBCLjAgoKUmVhZFJlY29yZBIOCgZvZmZzZXQYASABKAQSEQoJdGltZXN0YW1wGAIgASgDEhMKC2NyZWF0ZV90aW1lGAMgASgDEhAKA2tleRgEIAEoDEgAiAEBEhIKBXZhbHVlGAUgASgMSAGIAQESFAoMY29udGVudF90eXBlGAYgASgJEjsKB2hlYWRlcnMYByADKAsyKi5taWxscmFjZS52MWFscGhhMS5SZWFkUmVjb3JkLkhlYWRlcnNFbnRyeRIaCg1zY2hlZHVsZWRfZm9yGAggASgDSAKIAQESNAoLaGVhZGVyX2xpc3QYCSADKAsyHy5taWxscmFjZS52MWFscGhhMS5SZWNvcmRIZWFkZXIaLgoMSGVhZGVyc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoDDoCOAFCBgoEX2tleUIICgZfdmFsdWVCEAoOX3NjaGVkdWxlZF9mb3IiHgoESWRsZRIWCg5oaWdoX3dhdGVybWFyaxgBIAEoBCJlChJMaXN0T2Zmc2V0c1JlcXVlc3QSDQoFdG9waWMYASABKAkSEgoKcGFydGl0aW9ucxgCIAMoDRIRCgR0aW1lGAMgASgDSACIAQESEAoIdG9waWNfaWQYBCABKARCBwoFX3RpbWUiTgoTTGlzdE9mZnNldHNSZXNwb25zZRI3CgpwYXJ0aXRpb25zGAEgAygLMiMubWlsbHJhY2UudjFhbHBoYTEuUGFydGl0aW9uT2Zmc2V0cyKBAQoQUGFydGl0aW9uT2Zmc2V0cxIRCglwYXJ0aXRpb24YASABKA0SGAoQbG9nX3N0YXJ0X29mZnNldBgCIAEoBBIWCg5oaWdoX3dhdGVybWFyaxgDIAEoBBIYCgt0aW1lX29mZnNldBgEIAEoBEgAiAEBQg4KDF90aW1lX29mZnNldCo0CgZGb3JtYXQSFgoSRk9STUFUX1VOU1BFQ0lGSUVEEAASEgoORk9STUFUX1JFQ09SRFMQATKiBgoKTG9nU2VydmljZRJTCgZBcHBlbmQSIC5taWxscmFjZS52MWFscGhhMS5BcHBlbmRSZXF1ZXN0GiEubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kUmVzcG9uc2UiBODgGAESaQoMQXBwZW5kU3RyZWFtEiYubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kU3RyZWFtUmVxdWVzdBonLm1pbGxyYWNlLnYxYWxwaGExLkFwcGVuZFN0cmVhbVJlc3BvbnNlIgTg4BgBKAEwARJPCgRSZWFkEh4ubWlsbHJhY2UudjFhbHBoYTEuUmVhZFJlcXVlc3QaHy5taWxscmFjZS52MWFscGhhMS5SZWFkUmVzcG9uc2UiBODgGAIwARJtCg5SZWFkUGFydGl0aW9ucxIoLm1pbGxyYWNlLnYxYWxwaGExLlJlYWRQYXJ0aXRpb25zUmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLlJlYWRQYXJ0aXRpb25zUmVzcG9uc2UiBODgGAIwARJiCgtMaXN0T2Zmc2V0cxIlLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RPZmZzZXRzUmVxdWVzdBomLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RPZmZzZXRzUmVzcG9uc2UiBODgGGQSVgoHRmluZElkcxIhLm1pbGxyYWNlLnYxYWxwaGExLkZpbmRJZHNSZXF1ZXN0GiIubWlsbHJhY2UudjFhbHBoYTEuRmluZElkc1Jlc3BvbnNlIgTg4BhmEm4KD0NhbmNlbFNjaGVkdWxlZBIpLm1pbGxyYWNlLnYxYWxwaGExLkNhbmNlbFNjaGVkdWxlZFJlcXVlc3QaKi5taWxscmFjZS52MWFscGhhMS5DYW5jZWxTY2hlZHVsZWRSZXNwb25zZSIE4OAYARJoCg1MaXN0U2NoZWR1bGVkEicubWlsbHJhY2UudjFhbHBoYTEuTGlzdFNjaGVkdWxlZFJlcXVlc3QaKC5taWxscmFjZS52MWFscGhhMS5MaXN0U2NoZWR1bGVkUmVzcG9uc2UiBODgGAJiBnByb3RvMw", [file_millrace_v1alpha1_access, file_millrace_v1alpha1_errors]);
+  fileDesc("ChttaWxscmFjZS92MWFscGhhMS9sb2cucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExItwCCg1BcHBlbmRSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhYKCXBhcnRpdGlvbhgCIAEoDUgBiAEBEhQKCnJlY29yZF9zZXQYAyABKAxIABIyCgdyZWNvcmRzGAQgASgLMh8ubWlsbHJhY2UudjFhbHBoYTEuUGxhaW5SZWNvcmRzSAASNQoIcHJvZHVjZXIYBSABKAsyIy5taWxscmFjZS52MWFscGhhMS5Qcm9kdWNlclBvc2l0aW9uEi4KBmV4cGVjdBgGIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkV4cGVjdGF0aW9uEhIKCnRpbWVvdXRfbXMYByABKA0SEAoIdG9waWNfaWQYCCABKAQSNwoOa2V5X2NvbmRpdGlvbnMYCSADKAsyHy5taWxscmFjZS52MWFscGhhMS5LZXlDb25kaXRpb25CBgoEYm9keUIMCgpfcGFydGl0aW9uIksKDEtleUNvbmRpdGlvbhIOCgZyZWNvcmQYASABKA0SDQoFY291bnQYAiABKA0SEgoFYWZ0ZXIYAyABKARIAIgBAUIICgZfYWZ0ZXIiPwoMUGxhaW5SZWNvcmRzEi8KB3JlY29yZHMYASADKAsyHi5taWxscmFjZS52MWFscGhhMS5QbGFpblJlY29yZCKUAgoLUGxhaW5SZWNvcmQSEAoDa2V5GAEgASgMSACIAQESEgoFdmFsdWUYAiABKAxIAYgBARIUCgxjb250ZW50X3R5cGUYAyABKAkSPAoHaGVhZGVycxgEIAMoCzIrLm1pbGxyYWNlLnYxYWxwaGExLlBsYWluUmVjb3JkLkhlYWRlcnNFbnRyeRITCgtjcmVhdGVfdGltZRgFIAEoAxI0CgtoZWFkZXJfbGlzdBgGIAMoCzIfLm1pbGxyYWNlLnYxYWxwaGExLlJlY29yZEhlYWRlchouCgxIZWFkZXJzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgMOgI4AUIGCgRfa2V5QggKBl92YWx1ZSI8CgxSZWNvcmRIZWFkZXISDAoEbmFtZRgBIAEoCRINCgV2YWx1ZRgCIAEoDBIPCgdpc19udWxsGAMgASgIIk4KEFByb2R1Y2VyUG9zaXRpb24SCgoCaWQYASABKAwSDQoFZXBvY2gYAiABKA0SEAoIc2VxdWVuY2UYAyABKA0SDQoFcmV0cnkYBCABKAgiYgoLRXhwZWN0YXRpb24SGgoQcGFydGl0aW9uX29mZnNldBgBIAEoBEgAEhQKCmtleV9vZmZzZXQYAiABKARIABIUCgprZXlfYWJzZW50GAMgASgISABCCwoJY29uZGl0aW9uIj8KDkFwcGVuZFJlc3BvbnNlEi0KCGFwcGVuZGVkGAEgAygLMhsubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kZWQiqQEKCEFwcGVuZGVkEhEKCXBhcnRpdGlvbhgBIAEoDRITCgtiYXNlX29mZnNldBgCIAEoBBINCgVjb3VudBgDIAEoDRIRCgl0aW1lc3RhbXAYBCABKAMSEQoJZHVwbGljYXRlGAUgASgIEi0KBWtub3duGAYgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuS25vd25SZWNvcmQSEQoJZHVlX3RpbWVzGAcgAygDImYKC0tub3duUmVjb3JkEg4KBnJlY29yZBgBIAEoDRIOCgZvZmZzZXQYAiABKAQSEQoJdGltZXN0YW1wGAMgASgDEhYKCXBhcnRpdGlvbhgEIAEoDUgAiAEBQgwKCl9wYXJ0aXRpb24iUQoNTGF0ZXN0UmVxdWVzdBINCgV0b3BpYxgBIAEoCRIQCgh0b3BpY19pZBgCIAEoBBILCgNrZXkYAyABKAwSEgoKcGFydGl0aW9ucxgEIAMoDSJkCg5MYXRlc3RSZXNwb25zZRItCgZyZWNvcmQYASABKAsyHS5taWxscmFjZS52MWFscGhhMS5SZWFkUmVjb3JkEhEKCXBhcnRpdGlvbhgCIAEoDRIQCgh0b3BpY19pZBgDIAEoBCJQCg5GaW5kSWRzUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SDAoEZnJvbRgDIAEoDRIOCgZoYXNoZXMYBCADKAwiQAoPRmluZElkc1Jlc3BvbnNlEi0KBWtub3duGAEgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuS25vd25SZWNvcmQiTQoWQ2FuY2VsU2NoZWR1bGVkUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIKCgJpZBgCIAEoCRIQCgNrZXkYAyABKAxIAIgBAUIGCgRfa2V5IiwKF0NhbmNlbFNjaGVkdWxlZFJlc3BvbnNlEhEKCWNhbmNlbGxlZBgBIAEoCCJVChRMaXN0U2NoZWR1bGVkUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SDQoFYWZ0ZXIYAyABKAQSDAoEc2l6ZRgEIAEoDSJaChVMaXN0U2NoZWR1bGVkUmVzcG9uc2USMwoHcmVjb3JkcxgBIAMoCzIiLm1pbGxyYWNlLnYxYWxwaGExLlNjaGVkdWxlZFJlY29yZBIMCgRtb3JlGAIgASgIIpQBCg9TY2hlZHVsZWRSZWNvcmQSDgoGbnVtYmVyGAEgASgEEgoKAmlkGAIgASgJEhAKA2tleRgDIAEoDEgAiAEBEhAKA2R1ZRgEIAEoA0gBiAEBEgwKBGNyb24YBSABKAkSEQoJdGltZV96b25lGAYgASgJEhAKCGV2ZXJ5X21zGAcgASgEQgYKBF9rZXlCBgoEX2R1ZSLrAgoTQXBwZW5kU3RyZWFtUmVxdWVzdBItCgVoZWxsbxgBIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkNsaWVudEhlbGxvEgoKAmlkGAIgASgEEg0KBXRvcGljGAMgASgJEhEKCXBhcnRpdGlvbhgEIAEoDRI1Cghwcm9kdWNlchgFIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLlByb2R1Y2VyUG9zaXRpb24SLgoGZXhwZWN0GAYgASgLMh4ubWlsbHJhY2UudjFhbHBoYTEuRXhwZWN0YXRpb24SEwoLcGF5bG9hZF9jcmMYByABKA0SDQoFY291bnQYCCABKA0SDQoFY29kZWMYCSABKA0SEAoIdG9waWNfaWQYCiABKAQSNwoOa2V5X2NvbmRpdGlvbnMYCyADKAsyHy5taWxscmFjZS52MWFscGhhMS5LZXlDb25kaXRpb24SEgoKcmVjb3JkX3NldBgPIAEoDCJ3ChRBcHBlbmRTdHJlYW1SZXNwb25zZRItCgVoZWxsbxgBIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLlNlcnZlckhlbGxvEjAKB3Jlc3VsdHMYAiADKAsyHy5taWxscmFjZS52MWFscGhhMS5BcHBlbmRSZXN1bHQihgEKDEFwcGVuZFJlc3VsdBIKCgJpZBgBIAEoBBIvCghhcHBlbmRlZBgCIAEoCzIbLm1pbGxyYWNlLnYxYWxwaGExLkFwcGVuZGVkSAASLwoFZXJyb3IYAyABKAsyHi5taWxscmFjZS52MWFscGhhMS5FcnJvckRldGFpbEgAQggKBnJlc3VsdCJJCgtDbGllbnRIZWxsbxIUCgxwcm90b2NvbF9taW4YASABKA0SFAoMcHJvdG9jb2xfbWF4GAIgASgNEg4KBmNsaWVudBgDIAEoCSJdCgtTZXJ2ZXJIZWxsbxIQCghwcm90b2NvbBgBIAEoDRIMCgRub2RlGAIgASgNEhIKCmNsdXN0ZXJfaWQYAyABKAkSGgoSaW5mbGlnaHRfYnl0ZXNfbWF4GAQgASgEIrYCCgtSZWFkUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SLgoEZnJvbRgDIAEoCzIgLm1pbGxyYWNlLnYxYWxwaGExLlN0YXJ0UG9zaXRpb24SKQoGZm9ybWF0GAQgASgOMhkubWlsbHJhY2UudjFhbHBoYTEuRm9ybWF0EgwKBGxpdmUYBSABKAgSEwoLcmVjb3Jkc19tYXgYBiABKAQSFwoPYmF0Y2hfYnl0ZXNfbWF4GAcgASgNEi0KBWhlbGxvGAggASgLMh4ubWlsbHJhY2UudjFhbHBoYTEuQ2xpZW50SGVsbG8SEwoLYW55X3JlcGxpY2EYCSABKAgSEAoIdG9waWNfaWQYCiABKAQSEAoDa2V5GAsgASgMSACIAQFCBgoEX2tleSKfAgoVUmVhZFBhcnRpdGlvbnNSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhAKCHRvcGljX2lkGAIgASgEEjUKCnBhcnRpdGlvbnMYAyADKAsyIS5taWxscmFjZS52MWFscGhhMS5QYXJ0aXRpb25TdGFydBIpCgZmb3JtYXQYBCABKA4yGS5taWxscmFjZS52MWFscGhhMS5Gb3JtYXQSDAoEbGl2ZRgFIAEoCBIXCg9iYXRjaF9ieXRlc19tYXgYBiABKA0SLQoFaGVsbG8YByABKAsyHi5taWxscmFjZS52MWFscGhhMS5DbGllbnRIZWxsbxITCgthbnlfcmVwbGljYRgIIAEoCBIQCgNrZXkYCSABKAxIAIgBAUIGCgRfa2V5IlMKDlBhcnRpdGlvblN0YXJ0EhEKCXBhcnRpdGlvbhgBIAEoDRIuCgRmcm9tGAIgASgLMiAubWlsbHJhY2UudjFhbHBoYTEuU3RhcnRQb3NpdGlvbiKoAQoWUmVhZFBhcnRpdGlvbnNSZXNwb25zZRIRCglwYXJ0aXRpb24YASABKA0SLwoEcmVhZBgCIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLlJlYWRSZXNwb25zZUgAEjAKBmZhaWxlZBgDIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkVycm9yRGV0YWlsSAASDwoFZW5kZWQYBCABKAhIAEIHCgVldmVudCJjCg1TdGFydFBvc2l0aW9uEhIKCGVhcmxpZXN0GAEgASgISAASEAoGbGF0ZXN0GAIgASgISAASEAoGb2Zmc2V0GAMgASgESAASDgoEdGltZRgEIAEoA0gAQgoKCHBvc2l0aW9uItkBCgxSZWFkUmVzcG9uc2USMwoKc3Vic2NyaWJlZBgBIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLlN1YnNjcmliZWRIABIvCgZmcmFtZXMYAiABKAsyHS5taWxscmFjZS52MWFscGhhMS5GcmFtZUJhdGNoSAASMQoHcmVjb3JkcxgDIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLlJlY29yZEJhdGNoSAASJwoEaWRsZRgEIAEoCzIXLm1pbGxyYWNlLnYxYWxwaGExLklkbGVIAEIHCgVldmVudCKlAQoKU3Vic2NyaWJlZBItCgVoZWxsbxgBIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLlNlcnZlckhlbGxvEhQKDHN0YXJ0X29mZnNldBgCIAEoBBIYChBsb2dfc3RhcnRfb2Zmc2V0GAMgASgEEhYKDmhpZ2hfd2F0ZXJtYXJrGAQgASgEEhAKCHRvcGljX2lkGAUgASgEEg4KBmJ5X2tleRgGIAEoCCI0CgpGcmFtZUJhdGNoEg4KBmZyYW1lcxgBIAEoDBIWCg5oaWdoX3dhdGVybWFyaxgCIAEoBCJqCgtSZWNvcmRCYXRjaBIuCgdyZWNvcmRzGAEgAygLMh0ubWlsbHJhY2UudjFhbHBoYTEuUmVhZFJlY29yZBIWCg5oaWdoX3dhdGVybWFyaxgCIAEoBBITCgtuZXh0X29mZnNldBgDIAEoBCLjAgoKUmVhZFJlY29yZBIOCgZvZmZzZXQYASABKAQSEQoJdGltZXN0YW1wGAIgASgDEhMKC2NyZWF0ZV90aW1lGAMgASgDEhAKA2tleRgEIAEoDEgAiAEBEhIKBXZhbHVlGAUgASgMSAGIAQESFAoMY29udGVudF90eXBlGAYgASgJEjsKB2hlYWRlcnMYByADKAsyKi5taWxscmFjZS52MWFscGhhMS5SZWFkUmVjb3JkLkhlYWRlcnNFbnRyeRIaCg1zY2hlZHVsZWRfZm9yGAggASgDSAKIAQESNAoLaGVhZGVyX2xpc3QYCSADKAsyHy5taWxscmFjZS52MWFscGhhMS5SZWNvcmRIZWFkZXIaLgoMSGVhZGVyc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoDDoCOAFCBgoEX2tleUIICgZfdmFsdWVCEAoOX3NjaGVkdWxlZF9mb3IiMwoESWRsZRIWCg5oaWdoX3dhdGVybWFyaxgBIAEoBBITCgtuZXh0X29mZnNldBgCIAEoBCJlChJMaXN0T2Zmc2V0c1JlcXVlc3QSDQoFdG9waWMYASABKAkSEgoKcGFydGl0aW9ucxgCIAMoDRIRCgR0aW1lGAMgASgDSACIAQESEAoIdG9waWNfaWQYBCABKARCBwoFX3RpbWUiTgoTTGlzdE9mZnNldHNSZXNwb25zZRI3CgpwYXJ0aXRpb25zGAEgAygLMiMubWlsbHJhY2UudjFhbHBoYTEuUGFydGl0aW9uT2Zmc2V0cyKBAQoQUGFydGl0aW9uT2Zmc2V0cxIRCglwYXJ0aXRpb24YASABKA0SGAoQbG9nX3N0YXJ0X29mZnNldBgCIAEoBBIWCg5oaWdoX3dhdGVybWFyaxgDIAEoBBIYCgt0aW1lX29mZnNldBgEIAEoBEgAiAEBQg4KDF90aW1lX29mZnNldCo0CgZGb3JtYXQSFgoSRk9STUFUX1VOU1BFQ0lGSUVEEAASEgoORk9STUFUX1JFQ09SRFMQATL3BgoKTG9nU2VydmljZRJTCgZBcHBlbmQSIC5taWxscmFjZS52MWFscGhhMS5BcHBlbmRSZXF1ZXN0GiEubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kUmVzcG9uc2UiBODgGAESaQoMQXBwZW5kU3RyZWFtEiYubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kU3RyZWFtUmVxdWVzdBonLm1pbGxyYWNlLnYxYWxwaGExLkFwcGVuZFN0cmVhbVJlc3BvbnNlIgTg4BgBKAEwARJPCgRSZWFkEh4ubWlsbHJhY2UudjFhbHBoYTEuUmVhZFJlcXVlc3QaHy5taWxscmFjZS52MWFscGhhMS5SZWFkUmVzcG9uc2UiBODgGAIwARJtCg5SZWFkUGFydGl0aW9ucxIoLm1pbGxyYWNlLnYxYWxwaGExLlJlYWRQYXJ0aXRpb25zUmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLlJlYWRQYXJ0aXRpb25zUmVzcG9uc2UiBODgGAIwARJiCgtMaXN0T2Zmc2V0cxIlLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RPZmZzZXRzUmVxdWVzdBomLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RPZmZzZXRzUmVzcG9uc2UiBODgGGQSUwoGTGF0ZXN0EiAubWlsbHJhY2UudjFhbHBoYTEuTGF0ZXN0UmVxdWVzdBohLm1pbGxyYWNlLnYxYWxwaGExLkxhdGVzdFJlc3BvbnNlIgTg4BgCElYKB0ZpbmRJZHMSIS5taWxscmFjZS52MWFscGhhMS5GaW5kSWRzUmVxdWVzdBoiLm1pbGxyYWNlLnYxYWxwaGExLkZpbmRJZHNSZXNwb25zZSIE4OAYZhJuCg9DYW5jZWxTY2hlZHVsZWQSKS5taWxscmFjZS52MWFscGhhMS5DYW5jZWxTY2hlZHVsZWRSZXF1ZXN0GioubWlsbHJhY2UudjFhbHBoYTEuQ2FuY2VsU2NoZWR1bGVkUmVzcG9uc2UiBODgGAESaAoNTGlzdFNjaGVkdWxlZBInLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RTY2hlZHVsZWRSZXF1ZXN0GigubWlsbHJhY2UudjFhbHBoYTEuTGlzdFNjaGVkdWxlZFJlc3BvbnNlIgTg4BgCYgZwcm90bzM", [file_millrace_v1alpha1_access, file_millrace_v1alpha1_errors]);
 
 /**
  * @generated from message millrace.v1alpha1.AppendRequest
@@ -76,6 +76,13 @@ export type AppendRequest = Message<"millrace.v1alpha1.AppendRequest"> & {
    * @generated from field: uint64 topic_id = 8;
    */
   topicId: bigint;
+
+  /**
+   * All records of the call must go to one partition then.
+   *
+   * @generated from field: repeated millrace.v1alpha1.KeyCondition key_conditions = 9;
+   */
+  keyConditions: KeyCondition[];
 };
 
 /**
@@ -84,6 +91,42 @@ export type AppendRequest = Message<"millrace.v1alpha1.AppendRequest"> & {
  */
 export const AppendRequestSchema: GenMessage<AppendRequest> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_log, 0);
+
+/**
+ * The batch is stored only if the partition has no record of a key behind an offset. Otherwise all of it is refused with
+ * EXPECTATION_FAILED, whose detail `records` names the conditions that do not hold. The topic needs `keys`.
+ *
+ * @generated from message millrace.v1alpha1.KeyCondition
+ */
+export type KeyCondition = Message<"millrace.v1alpha1.KeyCondition"> & {
+  /**
+   * The first record of the batch that has the key, from 0. Conditions come in the order of their records.
+   *
+   * @generated from field: uint32 record = 1;
+   */
+  record: number;
+
+  /**
+   * How many records, from that one on, stand under the condition. All have its key. 0: one.
+   *
+   * @generated from field: uint32 count = 2;
+   */
+  count: number;
+
+  /**
+   * Absent: the partition must have no record of the key at all.
+   *
+   * @generated from field: optional uint64 after = 3;
+   */
+  after?: bigint | undefined;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.KeyCondition.
+ * Use `create(KeyConditionSchema)` to create a new message.
+ */
+export const KeyConditionSchema: GenMessage<KeyCondition> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_log, 1);
 
 /**
  * @generated from message millrace.v1alpha1.PlainRecords
@@ -100,7 +143,7 @@ export type PlainRecords = Message<"millrace.v1alpha1.PlainRecords"> & {
  * Use `create(PlainRecordsSchema)` to create a new message.
  */
 export const PlainRecordsSchema: GenMessage<PlainRecords> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 1);
+  messageDesc(file_millrace_v1alpha1_log, 2);
 
 /**
  * @generated from message millrace.v1alpha1.PlainRecord
@@ -148,7 +191,7 @@ export type PlainRecord = Message<"millrace.v1alpha1.PlainRecord"> & {
  * Use `create(PlainRecordSchema)` to create a new message.
  */
 export const PlainRecordSchema: GenMessage<PlainRecord> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 2);
+  messageDesc(file_millrace_v1alpha1_log, 3);
 
 /**
  * @generated from message millrace.v1alpha1.RecordHeader
@@ -177,7 +220,7 @@ export type RecordHeader = Message<"millrace.v1alpha1.RecordHeader"> & {
  * Use `create(RecordHeaderSchema)` to create a new message.
  */
 export const RecordHeaderSchema: GenMessage<RecordHeader> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 3);
+  messageDesc(file_millrace_v1alpha1_log, 4);
 
 /**
  * Makes an append idempotent. A batch is stored at most once per (id, epoch, sequence) and partition.
@@ -218,7 +261,7 @@ export type ProducerPosition = Message<"millrace.v1alpha1.ProducerPosition"> & {
  * Use `create(ProducerPositionSchema)` to create a new message.
  */
 export const ProducerPositionSchema: GenMessage<ProducerPosition> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 4);
+  messageDesc(file_millrace_v1alpha1_log, 5);
 
 /**
  * A conditional append: refused unless it holds when the leader takes the batch.
@@ -239,7 +282,7 @@ export type Expectation = Message<"millrace.v1alpha1.Expectation"> & {
     case: "partitionOffset";
   } | {
     /**
-     * Offset of the newest record with the batch's key.
+     * No record with the key of the batch's first record lies behind this offset. See KeyCondition.
      *
      * @generated from field: uint64 key_offset = 2;
      */
@@ -247,7 +290,7 @@ export type Expectation = Message<"millrace.v1alpha1.Expectation"> & {
     case: "keyOffset";
   } | {
     /**
-     * No record has the batch's key.
+     * No record has the key of the batch's first record.
      *
      * @generated from field: bool key_absent = 3;
      */
@@ -261,7 +304,7 @@ export type Expectation = Message<"millrace.v1alpha1.Expectation"> & {
  * Use `create(ExpectationSchema)` to create a new message.
  */
 export const ExpectationSchema: GenMessage<Expectation> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 5);
+  messageDesc(file_millrace_v1alpha1_log, 6);
 
 /**
  * @generated from message millrace.v1alpha1.AppendResponse
@@ -280,7 +323,7 @@ export type AppendResponse = Message<"millrace.v1alpha1.AppendResponse"> & {
  * Use `create(AppendResponseSchema)` to create a new message.
  */
 export const AppendResponseSchema: GenMessage<AppendResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 6);
+  messageDesc(file_millrace_v1alpha1_log, 7);
 
 /**
  * @generated from message millrace.v1alpha1.Appended
@@ -335,7 +378,7 @@ export type Appended = Message<"millrace.v1alpha1.Appended"> & {
  * Use `create(AppendedSchema)` to create a new message.
  */
 export const AppendedSchema: GenMessage<Appended> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 7);
+  messageDesc(file_millrace_v1alpha1_log, 8);
 
 /**
  * @generated from message millrace.v1alpha1.KnownRecord
@@ -373,7 +416,74 @@ export type KnownRecord = Message<"millrace.v1alpha1.KnownRecord"> & {
  * Use `create(KnownRecordSchema)` to create a new message.
  */
 export const KnownRecordSchema: GenMessage<KnownRecord> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 8);
+  messageDesc(file_millrace_v1alpha1_log, 9);
+
+/**
+ * @generated from message millrace.v1alpha1.LatestRequest
+ */
+export type LatestRequest = Message<"millrace.v1alpha1.LatestRequest"> & {
+  /**
+   * @generated from field: string topic = 1;
+   */
+  topic: string;
+
+  /**
+   * As in AppendRequest.
+   *
+   * @generated from field: uint64 topic_id = 2;
+   */
+  topicId: bigint;
+
+  /**
+   * @generated from field: bytes key = 3;
+   */
+  key: Uint8Array;
+
+  /**
+   * Empty: all partitions.
+   *
+   * @generated from field: repeated uint32 partitions = 4;
+   */
+  partitions: number[];
+};
+
+/**
+ * Describes the message millrace.v1alpha1.LatestRequest.
+ * Use `create(LatestRequestSchema)` to create a new message.
+ */
+export const LatestRequestSchema: GenMessage<LatestRequest> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_log, 10);
+
+/**
+ * @generated from message millrace.v1alpha1.LatestResponse
+ */
+export type LatestResponse = Message<"millrace.v1alpha1.LatestResponse"> & {
+  /**
+   * Absent: there is none. Where several partitions have the key, the one that was appended last, by its timestamp.
+   *
+   * @generated from field: millrace.v1alpha1.ReadRecord record = 1;
+   */
+  record?: ReadRecord | undefined;
+
+  /**
+   * Where the record is.
+   *
+   * @generated from field: uint32 partition = 2;
+   */
+  partition: number;
+
+  /**
+   * @generated from field: uint64 topic_id = 3;
+   */
+  topicId: bigint;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.LatestResponse.
+ * Use `create(LatestResponseSchema)` to create a new message.
+ */
+export const LatestResponseSchema: GenMessage<LatestResponse> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_log, 11);
 
 /**
  * @generated from message millrace.v1alpha1.FindIdsRequest
@@ -409,7 +519,7 @@ export type FindIdsRequest = Message<"millrace.v1alpha1.FindIdsRequest"> & {
  * Use `create(FindIdsRequestSchema)` to create a new message.
  */
 export const FindIdsRequestSchema: GenMessage<FindIdsRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 9);
+  messageDesc(file_millrace_v1alpha1_log, 12);
 
 /**
  * @generated from message millrace.v1alpha1.FindIdsResponse
@@ -428,7 +538,7 @@ export type FindIdsResponse = Message<"millrace.v1alpha1.FindIdsResponse"> & {
  * Use `create(FindIdsResponseSchema)` to create a new message.
  */
 export const FindIdsResponseSchema: GenMessage<FindIdsResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 10);
+  messageDesc(file_millrace_v1alpha1_log, 13);
 
 /**
  * @generated from message millrace.v1alpha1.CancelScheduledRequest
@@ -457,7 +567,7 @@ export type CancelScheduledRequest = Message<"millrace.v1alpha1.CancelScheduledR
  * Use `create(CancelScheduledRequestSchema)` to create a new message.
  */
 export const CancelScheduledRequestSchema: GenMessage<CancelScheduledRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 11);
+  messageDesc(file_millrace_v1alpha1_log, 14);
 
 /**
  * @generated from message millrace.v1alpha1.CancelScheduledResponse
@@ -476,7 +586,7 @@ export type CancelScheduledResponse = Message<"millrace.v1alpha1.CancelScheduled
  * Use `create(CancelScheduledResponseSchema)` to create a new message.
  */
 export const CancelScheduledResponseSchema: GenMessage<CancelScheduledResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 12);
+  messageDesc(file_millrace_v1alpha1_log, 15);
 
 /**
  * @generated from message millrace.v1alpha1.ListScheduledRequest
@@ -512,7 +622,7 @@ export type ListScheduledRequest = Message<"millrace.v1alpha1.ListScheduledReque
  * Use `create(ListScheduledRequestSchema)` to create a new message.
  */
 export const ListScheduledRequestSchema: GenMessage<ListScheduledRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 13);
+  messageDesc(file_millrace_v1alpha1_log, 16);
 
 /**
  * @generated from message millrace.v1alpha1.ListScheduledResponse
@@ -534,7 +644,7 @@ export type ListScheduledResponse = Message<"millrace.v1alpha1.ListScheduledResp
  * Use `create(ListScheduledResponseSchema)` to create a new message.
  */
 export const ListScheduledResponseSchema: GenMessage<ListScheduledResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 14);
+  messageDesc(file_millrace_v1alpha1_log, 17);
 
 /**
  * @generated from message millrace.v1alpha1.ScheduledRecord
@@ -585,7 +695,7 @@ export type ScheduledRecord = Message<"millrace.v1alpha1.ScheduledRecord"> & {
  * Use `create(ScheduledRecordSchema)` to create a new message.
  */
 export const ScheduledRecordSchema: GenMessage<ScheduledRecord> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 15);
+  messageDesc(file_millrace_v1alpha1_log, 18);
 
 /**
  * @generated from message millrace.v1alpha1.AppendStreamRequest
@@ -652,6 +762,11 @@ export type AppendStreamRequest = Message<"millrace.v1alpha1.AppendStreamRequest
   topicId: bigint;
 
   /**
+   * @generated from field: repeated millrace.v1alpha1.KeyCondition key_conditions = 11;
+   */
+  keyConditions: KeyCondition[];
+
+  /**
    * @generated from field: bytes record_set = 15;
    */
   recordSet: Uint8Array;
@@ -662,7 +777,7 @@ export type AppendStreamRequest = Message<"millrace.v1alpha1.AppendStreamRequest
  * Use `create(AppendStreamRequestSchema)` to create a new message.
  */
 export const AppendStreamRequestSchema: GenMessage<AppendStreamRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 16);
+  messageDesc(file_millrace_v1alpha1_log, 19);
 
 /**
  * @generated from message millrace.v1alpha1.AppendStreamResponse
@@ -686,7 +801,7 @@ export type AppendStreamResponse = Message<"millrace.v1alpha1.AppendStreamRespon
  * Use `create(AppendStreamResponseSchema)` to create a new message.
  */
 export const AppendStreamResponseSchema: GenMessage<AppendStreamResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 17);
+  messageDesc(file_millrace_v1alpha1_log, 20);
 
 /**
  * @generated from message millrace.v1alpha1.AppendResult
@@ -720,7 +835,7 @@ export type AppendResult = Message<"millrace.v1alpha1.AppendResult"> & {
  * Use `create(AppendResultSchema)` to create a new message.
  */
 export const AppendResultSchema: GenMessage<AppendResult> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 18);
+  messageDesc(file_millrace_v1alpha1_log, 21);
 
 /**
  * Versions of the protocol that the sender speaks.
@@ -749,7 +864,7 @@ export type ClientHello = Message<"millrace.v1alpha1.ClientHello"> & {
  * Use `create(ClientHelloSchema)` to create a new message.
  */
 export const ClientHelloSchema: GenMessage<ClientHello> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 19);
+  messageDesc(file_millrace_v1alpha1_log, 22);
 
 /**
  * @generated from message millrace.v1alpha1.ServerHello
@@ -785,7 +900,7 @@ export type ServerHello = Message<"millrace.v1alpha1.ServerHello"> & {
  * Use `create(ServerHelloSchema)` to create a new message.
  */
 export const ServerHelloSchema: GenMessage<ServerHello> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 20);
+  messageDesc(file_millrace_v1alpha1_log, 23);
 
 /**
  * @generated from message millrace.v1alpha1.ReadRequest
@@ -851,6 +966,13 @@ export type ReadRequest = Message<"millrace.v1alpha1.ReadRequest"> & {
    * @generated from field: uint64 topic_id = 10;
    */
   topicId: bigint;
+
+  /**
+   * Only records with this key, always as `records`, whatever `format` says. The topic needs `keys`.
+   *
+   * @generated from field: optional bytes key = 11;
+   */
+  key?: Uint8Array | undefined;
 };
 
 /**
@@ -858,7 +980,7 @@ export type ReadRequest = Message<"millrace.v1alpha1.ReadRequest"> & {
  * Use `create(ReadRequestSchema)` to create a new message.
  */
 export const ReadRequestSchema: GenMessage<ReadRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 21);
+  messageDesc(file_millrace_v1alpha1_log, 24);
 
 /**
  * @generated from message millrace.v1alpha1.ReadPartitionsRequest
@@ -907,6 +1029,13 @@ export type ReadPartitionsRequest = Message<"millrace.v1alpha1.ReadPartitionsReq
    * @generated from field: bool any_replica = 8;
    */
   anyReplica: boolean;
+
+  /**
+   * As in ReadRequest.
+   *
+   * @generated from field: optional bytes key = 9;
+   */
+  key?: Uint8Array | undefined;
 };
 
 /**
@@ -914,7 +1043,7 @@ export type ReadPartitionsRequest = Message<"millrace.v1alpha1.ReadPartitionsReq
  * Use `create(ReadPartitionsRequestSchema)` to create a new message.
  */
 export const ReadPartitionsRequestSchema: GenMessage<ReadPartitionsRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 22);
+  messageDesc(file_millrace_v1alpha1_log, 25);
 
 /**
  * @generated from message millrace.v1alpha1.PartitionStart
@@ -936,7 +1065,7 @@ export type PartitionStart = Message<"millrace.v1alpha1.PartitionStart"> & {
  * Use `create(PartitionStartSchema)` to create a new message.
  */
 export const PartitionStartSchema: GenMessage<PartitionStart> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 23);
+  messageDesc(file_millrace_v1alpha1_log, 26);
 
 /**
  * Something of one partition. Partitions take turns; within one, events come as in Read.
@@ -982,7 +1111,7 @@ export type ReadPartitionsResponse = Message<"millrace.v1alpha1.ReadPartitionsRe
  * Use `create(ReadPartitionsResponseSchema)` to create a new message.
  */
 export const ReadPartitionsResponseSchema: GenMessage<ReadPartitionsResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 24);
+  messageDesc(file_millrace_v1alpha1_log, 27);
 
 /**
  * @generated from message millrace.v1alpha1.StartPosition
@@ -1029,7 +1158,7 @@ export type StartPosition = Message<"millrace.v1alpha1.StartPosition"> & {
  * Use `create(StartPositionSchema)` to create a new message.
  */
 export const StartPositionSchema: GenMessage<StartPosition> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 25);
+  messageDesc(file_millrace_v1alpha1_log, 28);
 
 /**
  * @generated from message millrace.v1alpha1.ReadResponse
@@ -1072,7 +1201,7 @@ export type ReadResponse = Message<"millrace.v1alpha1.ReadResponse"> & {
  * Use `create(ReadResponseSchema)` to create a new message.
  */
 export const ReadResponseSchema: GenMessage<ReadResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 26);
+  messageDesc(file_millrace_v1alpha1_log, 29);
 
 /**
  * @generated from message millrace.v1alpha1.Subscribed
@@ -1104,6 +1233,13 @@ export type Subscribed = Message<"millrace.v1alpha1.Subscribed"> & {
    * @generated from field: uint64 topic_id = 5;
    */
   topicId: bigint;
+
+  /**
+   * The node has understood `key`. One of an earlier version sends all records instead.
+   *
+   * @generated from field: bool by_key = 6;
+   */
+  byKey: boolean;
 };
 
 /**
@@ -1111,7 +1247,7 @@ export type Subscribed = Message<"millrace.v1alpha1.Subscribed"> & {
  * Use `create(SubscribedSchema)` to create a new message.
  */
 export const SubscribedSchema: GenMessage<Subscribed> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 27);
+  messageDesc(file_millrace_v1alpha1_log, 30);
 
 /**
  * @generated from message millrace.v1alpha1.FrameBatch
@@ -1135,7 +1271,7 @@ export type FrameBatch = Message<"millrace.v1alpha1.FrameBatch"> & {
  * Use `create(FrameBatchSchema)` to create a new message.
  */
 export const FrameBatchSchema: GenMessage<FrameBatch> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 28);
+  messageDesc(file_millrace_v1alpha1_log, 31);
 
 /**
  * @generated from message millrace.v1alpha1.RecordBatch
@@ -1150,6 +1286,14 @@ export type RecordBatch = Message<"millrace.v1alpha1.RecordBatch"> & {
    * @generated from field: uint64 high_watermark = 2;
    */
   highWatermark: bigint;
+
+  /**
+   * In a read by key, whose offsets have gaps: the reader now has all records of the key below this offset. `records` may
+   * be empty then.
+   *
+   * @generated from field: uint64 next_offset = 3;
+   */
+  nextOffset: bigint;
 };
 
 /**
@@ -1157,7 +1301,7 @@ export type RecordBatch = Message<"millrace.v1alpha1.RecordBatch"> & {
  * Use `create(RecordBatchSchema)` to create a new message.
  */
 export const RecordBatchSchema: GenMessage<RecordBatch> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 29);
+  messageDesc(file_millrace_v1alpha1_log, 32);
 
 /**
  * @generated from message millrace.v1alpha1.ReadRecord
@@ -1218,7 +1362,7 @@ export type ReadRecord = Message<"millrace.v1alpha1.ReadRecord"> & {
  * Use `create(ReadRecordSchema)` to create a new message.
  */
 export const ReadRecordSchema: GenMessage<ReadRecord> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 30);
+  messageDesc(file_millrace_v1alpha1_log, 33);
 
 /**
  * @generated from message millrace.v1alpha1.Idle
@@ -1228,6 +1372,13 @@ export type Idle = Message<"millrace.v1alpha1.Idle"> & {
    * @generated from field: uint64 high_watermark = 1;
    */
   highWatermark: bigint;
+
+  /**
+   * As in RecordBatch.
+   *
+   * @generated from field: uint64 next_offset = 2;
+   */
+  nextOffset: bigint;
 };
 
 /**
@@ -1235,7 +1386,7 @@ export type Idle = Message<"millrace.v1alpha1.Idle"> & {
  * Use `create(IdleSchema)` to create a new message.
  */
 export const IdleSchema: GenMessage<Idle> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 31);
+  messageDesc(file_millrace_v1alpha1_log, 34);
 
 /**
  * @generated from message millrace.v1alpha1.ListOffsetsRequest
@@ -1273,7 +1424,7 @@ export type ListOffsetsRequest = Message<"millrace.v1alpha1.ListOffsetsRequest">
  * Use `create(ListOffsetsRequestSchema)` to create a new message.
  */
 export const ListOffsetsRequestSchema: GenMessage<ListOffsetsRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 32);
+  messageDesc(file_millrace_v1alpha1_log, 35);
 
 /**
  * @generated from message millrace.v1alpha1.ListOffsetsResponse
@@ -1290,7 +1441,7 @@ export type ListOffsetsResponse = Message<"millrace.v1alpha1.ListOffsetsResponse
  * Use `create(ListOffsetsResponseSchema)` to create a new message.
  */
 export const ListOffsetsResponseSchema: GenMessage<ListOffsetsResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 33);
+  messageDesc(file_millrace_v1alpha1_log, 36);
 
 /**
  * @generated from message millrace.v1alpha1.PartitionOffsets
@@ -1322,7 +1473,7 @@ export type PartitionOffsets = Message<"millrace.v1alpha1.PartitionOffsets"> & {
  * Use `create(PartitionOffsetsSchema)` to create a new message.
  */
 export const PartitionOffsetsSchema: GenMessage<PartitionOffsets> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 34);
+  messageDesc(file_millrace_v1alpha1_log, 37);
 
 /**
  * @generated from enum millrace.v1alpha1.Format
@@ -1411,6 +1562,17 @@ export const LogService: GenService<{
     methodKind: "unary";
     input: typeof ListOffsetsRequestSchema;
     output: typeof ListOffsetsResponseSchema;
+  },
+  /**
+   * The newest record of a key, with everything that was acknowledged before the call. Any node takes it, and asks the
+   * leaders of the partitions, with one call for each node. The topic needs `keys`.
+   *
+   * @generated from rpc millrace.v1alpha1.LogService.Latest
+   */
+  latest: {
+    methodKind: "unary";
+    input: typeof LatestRequestSchema;
+    output: typeof LatestResponseSchema;
   },
   /**
    * Asked by nodes: which records a partition has stored lately under some ids. Their keys have moved since then.
