@@ -9,7 +9,7 @@ import type { LogStore, SnapshotStores } from '@millrace/log-store'
 import { LogError } from '@millrace/log-store'
 import { TopicConfigSchema } from '@millrace/proto'
 import type { Clock, GroupHandle, KnownLevel, NodeEvent, RaftNode } from '@millrace/raft-node'
-import { definedOnly, FEATURE_LEVEL, MillraceError } from '@millrace/record'
+import { FEATURE_LEVEL, MillraceError } from '@millrace/record'
 import { queueMicrotask } from '@millrace/record/real-timers'
 import type { GroupBackup } from './backup/group-backup.ts'
 import { openGroupBackup } from './backup/group-backup.ts'
@@ -18,7 +18,7 @@ import { type Contradiction, describeContradiction, PARTITION_PARTS, type Partit
 import { notLeading } from './base/proposal-errors.ts'
 import type { StartedGroup } from './base/started-group.ts'
 import type { CreateTopic, TopicChanges, TopicConfig, TopicInfo } from './base/topic-config.ts'
-import { checkChanges, resolveConfig } from './base/topic-config.ts'
+import { checkChanges, resolveConfig, storedChanges } from './base/topic-config.ts'
 import { TOPIC_LIMITS } from './base/topic-limits.ts'
 import type { NodeInfo } from './catalogue/catalogue-command.ts'
 import { CATALOGUE_GROUP, CatalogueMachine } from './catalogue/catalogue-machine.ts'
@@ -397,7 +397,7 @@ class Host implements TopicHost {
     const info = this.describe(name)
     checkChanges(info, changes, state.memberNodes().length)
     const nodes = state.nodesFor(changes.replication ?? info.config.replication)
-    const command = { type: 'alterTopic', name, id: info.id, changes: definedOnly(changes), nodes } as const
+    const command = { type: 'alterTopic', name, id: info.id, changes: storedChanges(info.config, changes), nodes } as const
     const result = await this.#proposals.propose(command)
     if (result.type !== 'topic')
       throw new MillraceError('INTERNAL', `a change of ${name} was answered with ${result.type}`)

@@ -34,6 +34,13 @@ export interface TopicConfig {
   readonly retentionBytes?: number | undefined
   /** `consumed`: a record is removed when every consumer group has done it, and not before. */
   readonly retention?: 'consumed' | undefined
+  /**
+   * Keep an index by key, for `latest`, reads of one key and conditions. Default false. Such a topic gets no more partitions,
+   * and one that has got more cannot have it: choose 12 where growth is likely.
+   */
+  readonly keys?: boolean | undefined
+  /** `compact` keeps every record, whatever the two limits say; with `compact,delete` they count. Default `delete`. */
+  readonly cleanupPolicy?: 'delete' | 'compact' | 'compact,delete' | undefined
 }
 
 export interface PartitionDescription {

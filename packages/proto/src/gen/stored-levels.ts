@@ -434,6 +434,8 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     retention_bytes: 1,
     until_consumed: 2,
     replication_by: 3,
+    keys: 10,
+    cleanup_policy: 10,
   },
   'millrace.v1alpha1.TopicGrowth': {
     partitions: 5,

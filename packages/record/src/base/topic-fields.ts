@@ -8,6 +8,8 @@ export const TOPIC_FIELDS = {
   retentionMs: { kind: 'duration', min: 0, max: 9_007_199_254_740_991, fallback: 604_800_000 },
   retentionBytes: { kind: 'size', min: 0, max: 9_007_199_254_740_991, fallback: 0 },
   retention: { kind: 'choice', choices: ['consumed'] },
+  keys: { kind: 'choice', choices: [true, false], fallback: false },
+  cleanupPolicy: { kind: 'choice', choices: ['delete', 'compact', 'compact,delete'], fallback: 'delete' },
 } as const
 
 export const TOPIC_MEANINGS: Readonly<Record<keyof typeof TOPIC_FIELDS, string>> = {
@@ -16,33 +18,60 @@ export const TOPIC_MEANINGS: Readonly<Record<keyof typeof TOPIC_FIELDS, string>>
   retentionMs: 'age at which records may be removed; 0 keeps them',
   retentionBytes: 'size of a partition above which its oldest records may be removed; 0 sets no limit',
   retention: '"consumed" keeps each record until all consumer groups have done it, instead of the two limits',
+  keys: 'keep an index by key, for look-ups, reads of one key and conditions; the topic then gets no more partitions',
+  cleanupPolicy: '"compact" keeps every record, whatever the two limits say; with "compact,delete" they count',
 }
 
 export type TopicSettings = ValuesOf<typeof TOPIC_FIELDS>
 
 type Numbers<Value> = Readonly<Record<keyof NumbersOf<typeof TOPIC_FIELDS>, Value>>
 
-/** The settings that a message or the catalogue has: `untilConsumed` is the stored form of `retention: 'consumed'`. */
-export function topicSettings(
-  stored: Partial<Numbers<number | bigint | undefined>> & { readonly untilConsumed?: boolean },
-): Numbers<number> & Pick<TopicSettings, 'retention'> {
-  const numbers = mapFields(numbersOf(TOPIC_FIELDS), name => Number(stored[name] ?? 0))
-  return { ...numbers, ...(stored.untilConsumed === true && { retention: 'consumed' }) }
+/** Settings in a message or the catalogue. `untilConsumed` is the stored form of `retention: 'consumed'`. */
+interface StoredSettings extends Partial<Numbers<number | bigint | undefined>> {
+  readonly untilConsumed?: boolean
+  readonly keys?: boolean | undefined
+  readonly cleanupPolicy?: string
+}
+
+/** The settings of a topic that exists. Those that are no numbers are absent where they have their default. */
+interface ShownSettings extends Numbers<number> {
+  readonly retention?: 'consumed'
+  readonly keys?: true
+  readonly cleanupPolicy?: 'compact' | 'compact,delete'
+}
+
+/** The settings that a message or the catalogue has, as users see them. */
+export function topicSettings(stored: StoredSettings): ShownSettings {
+  const { untilConsumed, keys, cleanupPolicy } = stored
+  return {
+    ...mapFields(numbersOf(TOPIC_FIELDS), name => Number(stored[name] ?? 0)),
+    ...(untilConsumed === true && { retention: 'consumed' }),
+    ...(keys === true && { keys }),
+    ...((cleanupPolicy === 'compact' || cleanupPolicy === 'compact,delete') && { cleanupPolicy }),
+  }
+}
+
+/** The limits of age and size that count, where 0 is none. `compact` keeps every record, whatever is set. */
+export function retentionLimits(stored: StoredSettings): Pick<ShownSettings, 'retentionMs' | 'retentionBytes'> {
+  const { retentionMs = 0, retentionBytes = 0 } = stored.cleanupPolicy === 'compact' ? {} : stored
+  return { retentionMs: Number(retentionMs), retentionBytes: Number(retentionBytes) }
+}
+
+type TopicConfigJson = { readonly untilConsumed?: boolean } & {
+  readonly [name in Exclude<keyof TopicSettings, 'retention'>]?: NonNullable<TopicSettings[name]>
 }
 
 /** A `TopicConfig` message with these settings, as JSON. */
-export function topicConfigJson({
-  retention,
-  ...numbers
-}: TopicSettings): Partial<Numbers<number>> & { readonly untilConsumed?: boolean } {
-  return { ...definedOnly(numbers), ...(retention === 'consumed' && { untilConsumed: true }) }
+export function topicConfigJson({ retention, ...others }: TopicSettings): TopicConfigJson {
+  return { ...definedOnly(others), ...(retention === 'consumed' && { untilConsumed: true }) }
 }
 
 /** What to tell somebody who wanted these settings of a topic that exists with others; undefined if it has them. */
 export function otherTopicSettings(name: string, wanted: TopicSettings, found: TopicSettings): string | undefined {
   // Both limits are 0 in such a topic, and its records go all the same.
   const isConsumed = found.retention && !wanted.retention && (wanted.retentionMs ?? wanted.retentionBytes) !== undefined
-  const others = otherValues(TOPIC_FIELDS, wanted, found) || (isConsumed && 'retention consumed')
+  const whole = { keys: false, cleanupPolicy: 'delete', ...found } as const
+  const others = otherValues(TOPIC_FIELDS, wanted, whole) || (isConsumed && 'retention consumed')
   return others
     ? `topic ${name} has ${others}. Settings count when it is created: topics.alter changes them`
     : undefined

@@ -36,6 +36,8 @@ const USER_NAMES: Readonly<Record<string, string>> = {
   'PartitionCommand.schedule': 'scheduled records and records with ids',
   'RecordSet.append_ids': 'scheduled records and records with ids',
   'ReleasedRecords.waiting': 'early retries',
+  'TopicConfig.cleanup_policy': 'topics with the cleanup policy compact',
+  'TopicConfig.keys': 'topics with an index by key',
   'TopicConfig.until_consumed': 'consumer groups',
 }
 

@@ -4,6 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util'
 import {
+  checkField,
   defaultsOf,
   definedOnly,
   MillraceError,
@@ -25,6 +26,10 @@ export interface TopicConfig {
   readonly untilConsumed?: boolean
   /** Who has chosen `replication`. `default`: it grows with the cluster. Absent: unknown, the topic is older than this. */
   readonly replicationBy?: 'default' | 'choice'
+  /** Every replica keeps an index by key. Absent where it is off. Such a topic has never got more partitions. */
+  readonly keys?: boolean
+  /** `compact`: every record is kept, and the two limits do not count (see `retentionLimits`). Absent: `delete`. */
+  readonly cleanupPolicy?: 'compact' | 'compact,delete'
 }
 
 export interface PartitionInfo {
@@ -43,12 +48,14 @@ export interface TopicInfo {
 
 export interface CreateTopic {
   readonly name: string
-  readonly config?: Partial<TopicConfig>
+  readonly config?: TopicChanges
   readonly ifNotExists: boolean
 }
 
-/** What is to be changed of a topic. Absent: it stays. */
-export type TopicChanges = Partial<TopicConfig>
+/** What is to be changed of a topic. Absent: it stays. `keys: false` and `cleanupPolicy: 'delete'` end those settings. */
+export interface TopicChanges extends Partial<Omit<TopicConfig, 'cleanupPolicy'>> {
+  readonly cleanupPolicy?: NonNullable<TopicConfig['cleanupPolicy']> | 'delete'
+}
 
 /** `replication` at most: fewer where there are fewer nodes. */
 export const TOPIC_DEFAULTS: TopicConfig = defaultsOf(numbersOf(TOPIC_FIELDS))
@@ -64,7 +71,26 @@ export function resolveConfig({ name, config = {} }: CreateTopic, nodes: number)
   const limits = config.untilConsumed === true ? { retentionMs: 0 } : {}
   const resolved = { ...TOPIC_DEFAULTS, replication, ...limits, ...definedOnly(config) }
   checkSettings(resolved, nodes)
-  return resolved
+  return withoutDefaults(resolved)
+}
+
+/** What is off is left out, so that a topic without these settings can be stored at every feature level. */
+function withoutDefaults({
+  keys,
+  cleanupPolicy = 'delete',
+  ...others
+}: Omit<TopicConfig, 'cleanupPolicy'> & TopicChanges): TopicConfig {
+  return { ...others, ...(keys === true && { keys }), ...(cleanupPolicy !== 'delete' && { cleanupPolicy }) }
+}
+
+/** The changes for a command: without the end of a setting that the topic does not have, which needs no feature level. */
+export function storedChanges(config: TopicConfig, changes: TopicChanges): TopicChanges {
+  const { keys, cleanupPolicy } = changes
+  return definedOnly({
+    ...changes,
+    keys: keys === false && config.keys === undefined ? undefined : keys,
+    cleanupPolicy: cleanupPolicy === 'delete' && config.cleanupPolicy === undefined ? undefined : cleanupPolicy,
+  })
 }
 
 /**
@@ -90,20 +116,46 @@ function checkSettings(settings: TopicChanges, nodes: number): void {
       details: { setting, value, min, max },
     })
   }
-  const { untilConsumed, retentionMs = 0, retentionBytes = 0 } = settings
+  for (const setting of ['keys', 'cleanupPolicy'] as const)
+    if (settings[setting] !== undefined) checkField(setting, TOPIC_FIELDS[setting], settings[setting])
+  const { untilConsumed, retentionMs = 0, retentionBytes = 0, cleanupPolicy = 'delete' } = settings
+  if (untilConsumed === true && cleanupPolicy !== 'delete')
+    throw new MillraceError('INVALID_ARGUMENT', consumedAndCompact(cleanupPolicy))
   if (untilConsumed !== true || retentionMs + retentionBytes === 0) return
   const why = 'a topic that keeps records until they are consumed has no retentionMs and no retentionBytes'
   throw new MillraceError('INVALID_ARGUMENT', why)
 }
 
-export function fewerPartitions(name: string, { partitions }: Pick<TopicConfig, 'partitions'>): string {
+function fewerPartitions(name: string, { partitions }: Pick<TopicConfig, 'partitions'>): string {
   return `topic ${name} has ${partitions} partitions: there can be more, not fewer; for fewer, create another topic`
+}
+
+function consumedAndCompact(cleanupPolicy: string): string {
+  return `cleanupPolicy ${cleanupPolicy} does not go with retention consumed: choose cleanupPolicy delete, or a limit of age or size`
+}
+
+/**
+ * Why a topic cannot go from one configuration to another; undefined if it can. Part of the replicated state, like
+ * {@link changedConfig}, so of two changes that exclude each other the later one is refused.
+ *
+ * @param hasGrown whether the topic has ever got more partitions
+ */
+export function changeRefusal({ name, config }: TopicInfo, next: TopicConfig, hasGrown: boolean): string | undefined {
+  if (next.partitions < config.partitions) return fewerPartitions(name, config)
+  if (next.untilConsumed === true && next.cleanupPolicy !== undefined)
+    return `topic ${name}: ${consumedAndCompact(next.cleanupPolicy)}`
+  if (next.keys !== true) return undefined
+  const advice = 'create a new topic with keys and enough partitions, and copy the records'
+  if (hasGrown) return `topic ${name} cannot have keys: it has got more partitions, which moved its keys; ${advice}`
+  if (next.partitions === config.partitions) return undefined
+  return `topic ${name} cannot have both keys and more than its ${config.partitions} partitions: more would move its keys; ${advice}`
 }
 
 /** Part of the replicated state: returning anything else for the same arguments needs a new command. */
 export function changedConfig(config: TopicConfig, changes: TopicChanges): TopicConfig {
   const { retentionMs, retentionBytes, replication, untilConsumed } = changes
-  const changed = { ...config, ...changes, ...(replication !== undefined && { replicationBy: 'choice' as const }) }
+  const chosen = replication !== undefined && { replicationBy: 'choice' as const }
+  const changed = withoutDefaults({ ...config, ...changes, ...chosen })
   if (untilConsumed === true) return { ...changed, retentionMs: 0, retentionBytes: 0 }
   if (retentionMs === undefined && retentionBytes === undefined) return changed
   const { untilConsumed: _, ...limited } = changed

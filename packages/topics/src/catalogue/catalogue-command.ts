@@ -263,6 +263,7 @@ export function decodeCommand(bytes: Uint8Array): CatalogueCommand {
     case 'alterTopic': {
       const { name, id, config, nodes } = command.value
       if (config !== undefined) assertKnown(config)
+      if (config !== undefined && config.cleanupPolicy !== 'delete') storedPolicy(config)
       return { type: 'alterTopic', name, id: Number(id), changes: namedSettings(config), nodes }
     }
   }
@@ -276,6 +277,8 @@ export function configMessage(config: TopicConfig): TopicConfigMessage {
     retentionBytes: BigInt(config.retentionBytes),
     untilConsumed: config.untilConsumed === true,
     replicationBy: REPLICATION_BY[config.replicationBy ?? 'unknown'],
+    ...(config.keys === true && { keys: true }),
+    cleanupPolicy: config.cleanupPolicy ?? '',
   })
 }
 
@@ -296,7 +299,17 @@ export function namedSettings(message: TopicConfigMessage | undefined): TopicCha
     ...(message.retentionMs !== undefined && { retentionMs: Number(message.retentionMs) }),
     ...(message.retentionBytes !== undefined && { retentionBytes: Number(message.retentionBytes) }),
     ...(message.untilConsumed && { untilConsumed: true }),
+    ...(message.keys !== undefined && { keys: message.keys }),
+    // The leader refuses other texts.
+    ...(message.cleanupPolicy !== '' && { cleanupPolicy: message.cleanupPolicy as NonNullable<TopicChanges['cleanupPolicy']> }),
   }
+}
+
+/** @throws InvariantError when only a newer version can have written it */
+function storedPolicy({ cleanupPolicy }: TopicConfigMessage): Pick<TopicConfig, 'cleanupPolicy'> {
+  if (cleanupPolicy === '') return {}
+  if (cleanupPolicy === 'compact' || cleanupPolicy === 'compact,delete') return { cleanupPolicy }
+  throw newer('cleanup policy')
 }
 
 /** @throws InvariantError when a field is missing: stored configurations are complete */
@@ -313,6 +326,8 @@ export function configOf(message: TopicConfigMessage | undefined): TopicConfig {
     ...(message.untilConsumed && { untilConsumed: true }),
     ...(message.replicationBy === ReplicationBy.DEFAULT && { replicationBy: 'default' }),
     ...(message.replicationBy === ReplicationBy.CHOICE && { replicationBy: 'choice' }),
+    ...(message.keys === true && { keys: true }),
+    ...storedPolicy(message),
   }
 }
 

@@ -10,7 +10,7 @@
 import { MillraceError } from '@millrace/record'
 import type { IdentityInfo } from '../base/identity-info.ts'
 import type { PartitionInfo, TopicConfig, TopicInfo } from '../base/topic-config.ts'
-import { changedConfig, configText, fewerPartitions, sameConfig } from '../base/topic-config.ts'
+import { changedConfig, changeRefusal, configText, sameConfig } from '../base/topic-config.ts'
 import { TOPIC_LIMITS } from '../base/topic-limits.ts'
 import type { Growth } from '../consumers/leader/key-places.ts'
 import type { ConsumerGroupInfo } from '../consumers/state/consumer-group-info.ts'
@@ -273,7 +273,8 @@ export class CatalogueState {
     const { info } = topic
     const config = changedConfig(info.config, changes)
     const nodes = candidates.filter(node => this.isMember(node))
-    if (config.partitions < info.partitions.length) return refused(fewerPartitions(name, info.config))
+    const why = changeRefusal(info, config, topic.growths.length > 0)
+    if (why !== undefined) return refused(why)
     const refusal = this.#refuseSize(name, config, nodes.length, config.partitions - info.partitions.length)
     if (refusal !== undefined) return refusal
     const load = this.#replicasPerNode()
