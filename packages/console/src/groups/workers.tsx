@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks'
 import { visible } from '../base/bytes.ts'
 import { call, pathOf, route } from '../base/call.ts'
 import { link } from '../base/link.ts'
-import { count, counted, duration, rate } from '../base/quantities.ts'
+import { count, counted, duration, named, rate } from '../base/quantities.ts'
 import { clock, nowMs } from '../base/time.ts'
 import { usePoll } from '../base/use-poll.ts'
 import { useRates } from '../base/use-rates.ts'
@@ -153,7 +153,7 @@ connect('${location.origin}')
 function withoutRecords({ partitions }: Worker): string {
   if (partitions === undefined) return 'It has no records now.'
   if (partitions.length === 0) return 'This Kafka consumer has no partition of the topic now.'
-  return `This Kafka consumer reads ${partitions.length === 1 ? 'partition' : 'partitions'} ${partitions.join(', ')}.`
+  return `This Kafka consumer reads ${named('partition', partitions)}.`
 }
 
 interface WorkerDialogProps {
