@@ -1,17 +1,35 @@
 /** Creates, changes and deletes topics, on the leader of the catalogue. */
-import { type Topic, TopicService } from '@millrace/proto'
+import { type Topic, TopicConfigSchema, TopicService } from '@millrace/proto'
 import { validateTopicName } from '@millrace/record'
-import { namedSettings } from '@millrace/topics'
+import { configMessage, namedSettings } from '@millrace/topics'
 import type { BrokerContext } from '../cluster/broker-context.ts'
-import type { Handler } from '../cluster/node-call.ts'
+import type { HandledCall, Handler, RequestOf } from '../cluster/node-call.ts'
 import { announceChange } from './announce-change.ts'
 import { waitForLeaders } from './leader-wait.ts'
+import { levelHasRisen } from './level-rise.ts'
 
 type Calls = typeof TopicService.method
 
 /** A wrong name is refused at once, also where no node leads the catalogue. @throws MillraceError INVALID_NAME */
 export function checkName(_context: BrokerContext, { name }: { readonly name: string }): void {
   validateTopicName(name)
+}
+
+/**
+ * An older leader of the catalogue would leave out the settings that it does not know.
+ *
+ * @throws MillraceError INVALID_NAME; UNSUPPORTED, CHANGE_IN_PROGRESS while the feature level is too low for them
+ */
+export async function checkTopicSettings(
+  context: BrokerContext,
+  { name, config }: RequestOf<Calls['createTopic' | 'alterTopic']>,
+  { signal }: HandledCall,
+): Promise<void> {
+  validateTopicName(name)
+  const { keys = false, cleanupPolicy = 'delete' } = config ?? {}
+  if (!keys && cleanupPolicy === 'delete') return
+  await levelHasRisen(context, signal)
+  context.topics.level.assert(TopicConfigSchema.field[keys ? 'keys' : 'cleanupPolicy'])
 }
 
 /** How long the creation of a topic waits for its leaders. The topic exists either way. */
@@ -32,7 +50,8 @@ export const createTopic: Handler<Calls['createTopic']> = async (context, { name
 export const alterTopic: Handler<Calls['alterTopic']> = async (context, { name, config }) => {
   const topic = await context.topics.alter(name, namedSettings(config))
   await waitForLeaders(context, topic, LEADERS_WAIT_MS)
-  return { topic: await described(context, name) }
+  // Callers compare the settings with what they asked for, so a later change must not show.
+  return { topic: { ...(await described(context, name)), config: configMessage(topic.config) } }
 }
 
 /** Resolves when every reachable node knows of the deletion. @throws MillraceError UNKNOWN_TOPIC, NO_LEADER */

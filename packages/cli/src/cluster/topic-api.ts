@@ -1,7 +1,7 @@
 /** Topics as any node of the cluster has them. Changes are passed on by the node that is asked. */
 import { fromJson } from '@bufbuild/protobuf'
 import { type Topic, TopicConfigSchema, TopicService } from '@millrace/proto'
-import { MillraceError, type TopicSettings, topicConfigJson } from '@millrace/record'
+import { MillraceError, type TopicSettings, topicConfigJson, withKnownSettings } from '@millrace/record'
 import type { ClusterTarget } from './cluster-target.ts'
 import { ask, change } from './node-api.ts'
 
@@ -10,20 +10,21 @@ export interface NewTopic extends TopicSettings {
   readonly ifNotExists?: boolean
 }
 
-/** @throws MillraceError INVALID_NAME, INVALID_ARGUMENT, TOPIC_EXISTS, UNREACHABLE */
+/** @throws MillraceError INVALID_NAME, INVALID_ARGUMENT, TOPIC_EXISTS, UNSUPPORTED, UNREACHABLE */
 export async function createTopic(
   target: ClusterTarget,
   { name, ifNotExists = false, ...settings }: NewTopic,
 ): Promise<{ readonly topic: Topic; readonly created: boolean }> {
   const request = { name, config: fromJson(TopicConfigSchema, topicConfigJson(settings)), ifNotExists }
-  const { topic, created } = await change(target, TopicService.method.createTopic, request)
+  const answer = change(target, TopicService.method.createTopic, request)
+  const { topic, created } = await withKnownSettings(request, settings, answer)
   return { topic: present(topic), created }
 }
 
 /** @throws MillraceError UNKNOWN_TOPIC, INVALID_ARGUMENT, UNSUPPORTED, UNREACHABLE */
 export async function alterTopic(target: ClusterTarget, name: string, settings: TopicSettings): Promise<Topic> {
   const request = { name, config: fromJson(TopicConfigSchema, topicConfigJson(settings)) }
-  const { topic } = await change(target, TopicService.method.alterTopic, request)
+  const { topic } = await withKnownSettings(request, settings, change(target, TopicService.method.alterTopic, request))
   return present(topic)
 }
 

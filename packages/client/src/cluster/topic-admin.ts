@@ -18,6 +18,7 @@ import {
   topicConfigJson,
   topicSettings,
   validateTopicName,
+  withKnownSettings,
 } from '@millrace/record'
 import { warnOnce } from '../base/warning.ts'
 import type { AnyCall, ClusterDirectory } from './cluster-directory.ts'
@@ -123,17 +124,17 @@ export class TopicAdmin {
 
   /**
    * Changes what `config` names. There can be more partitions, not fewer, and more of them move keys. A limit of age or
-   * size ends `retention: 'consumed'`, and the other way round.
+   * size ends `retention: 'consumed'`, and the other way round. `keys` and more partitions exclude each other.
    *
-   * @throws UNKNOWN_TOPIC, INVALID_ARGUMENT
+   * @throws UNKNOWN_TOPIC, INVALID_ARGUMENT; UNSUPPORTED while nodes of the cluster are too old
    */
   async alter(name: string, config: TopicConfig, options: CallOptions = {}): Promise<TopicDescription> {
     checkOptions('topics.alter()', options, SIGNAL)
     const request = { name, config: wireConfig(config) }
     const alter: AnyCall<AlterTopicResponse> = ({ topics }, call) =>
       topics.alterTopic(request, { ...call, timeoutMs: Math.max(call.timeoutMs, CREATE_TIMEOUT_MS) })
-    const { topic } = await this.#directory.call(alter, options.signal)
-    this.#directory.forget(name)
+    const answer = this.#directory.call(alter, options.signal).finally(() => this.#directory.forget(name))
+    const { topic } = await withKnownSettings(request, config, answer)
     return described(present(topic))
   }
 
@@ -156,9 +157,10 @@ export class TopicAdmin {
     const create: AnyCall<CreateTopicResponse> = ({ topics }, call) =>
       topics.createTopic(request, { ...call, timeoutMs: Math.max(call.timeoutMs, CREATE_TIMEOUT_MS) })
     // Asked twice, `create` would find its own topic in the way.
-    const { topic, created } = ifNotExists
-      ? await this.#directory.call(create, options.signal)
-      : await this.#directory.callOnce(create, options.signal)
+    const answer = ifNotExists
+      ? this.#directory.call(create, options.signal)
+      : this.#directory.callOnce(create, options.signal)
+    const { topic, created } = await withKnownSettings(request, config, answer)
     this.#directory.forget(name)
     return { created, topic: described(present(topic)) }
   }

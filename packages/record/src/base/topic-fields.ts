@@ -1,4 +1,5 @@
 /** The settings of a topic. */
+import { MillraceError } from './errors.ts'
 import { definedOnly, mapFields, type NumbersOf, numbersOf, otherValues, type ValuesOf } from './fields.ts'
 import { LIMITS } from './limits.ts'
 
@@ -30,7 +31,7 @@ type Numbers<Value> = Readonly<Record<keyof NumbersOf<typeof TOPIC_FIELDS>, Valu
 interface StoredSettings extends Partial<Numbers<number | bigint | undefined>> {
   readonly untilConsumed?: boolean
   readonly keys?: boolean | undefined
-  readonly cleanupPolicy?: string
+  readonly cleanupPolicy?: string | undefined
 }
 
 /** The settings of a topic that exists. Those that are no numbers are absent where they have their default. */
@@ -52,7 +53,7 @@ export function topicSettings(stored: StoredSettings): ShownSettings {
 }
 
 /** The limits of age and size that count, where 0 is none. `compact` keeps every record, whatever is set. */
-export function retentionLimits(stored: StoredSettings): Pick<ShownSettings, 'retentionMs' | 'retentionBytes'> {
+export function retentionLimits(stored: StoredSettings): Pick<Numbers<number>, 'retentionMs' | 'retentionBytes'> {
   const { retentionMs = 0, retentionBytes = 0 } = stored.cleanupPolicy === 'compact' ? {} : stored
   return { retentionMs: Number(retentionMs), retentionBytes: Number(retentionBytes) }
 }
@@ -66,13 +67,46 @@ export function topicConfigJson({ retention, ...others }: TopicSettings): TopicC
   return { ...definedOnly(others), ...(retention === 'consumed' && { untilConsumed: true }) }
 }
 
+/** What a topic has where it does not show these settings. */
+const OFF = { keys: false, cleanupPolicy: 'delete' } as const
+
 /** What to tell somebody who wanted these settings of a topic that exists with others; undefined if it has them. */
 export function otherTopicSettings(name: string, wanted: TopicSettings, found: TopicSettings): string | undefined {
   // Both limits are 0 in such a topic, and its records go all the same.
   const isConsumed = found.retention && !wanted.retention && (wanted.retentionMs ?? wanted.retentionBytes) !== undefined
-  const whole = { keys: false, cleanupPolicy: 'delete', ...found } as const
-  const others = otherValues(TOPIC_FIELDS, wanted, whole) || (isConsumed && 'retention consumed')
+  const others = otherValues(TOPIC_FIELDS, wanted, { ...OFF, ...found }) || (isConsumed && 'retention consumed')
   return others
     ? `topic ${name} has ${others}. Settings count when it is created: topics.alter changes them`
     : undefined
+}
+
+/**
+ * The answer to a call that creates or changes a topic. Nodes below feature level 10 leave out `keys` and `cleanupPolicy`
+ * without a word, and then refuse a change that names nothing else.
+ *
+ * @throws MillraceError UNSUPPORTED where that has happened; what `answer` throws
+ */
+export async function withKnownSettings<Answer extends TopicAnswer>(
+  { name, ifNotExists = false }: { readonly name: string; readonly ifNotExists?: boolean },
+  { keys, cleanupPolicy }: TopicSettings,
+  answer: Promise<Answer>,
+): Promise<Answer> {
+  const wanted = definedOnly({ keys, cleanupPolicy })
+  const names = Object.keys(wanted).join(' and ')
+  if (names === '') return answer
+  const unsupported = (outcome: string): MillraceError =>
+    new MillraceError('UNSUPPORTED', `topic ${name} ${outcome}: a node does not know ${names} yet; upgrade all nodes`)
+  const answered = await answer.catch((error: unknown) => {
+    const isEmpty = error instanceof MillraceError && error.message.includes('nothing was named')
+    throw isEmpty ? unsupported('is not changed') : error
+  })
+  if (ifNotExists && answered.created !== true) return answered
+  const others = otherValues(TOPIC_FIELDS, wanted, { ...OFF, ...topicSettings(answered.topic?.config ?? {}) })
+  if (others !== '') throw unsupported(`exists now and has ${others}`)
+  return answered
+}
+
+interface TopicAnswer {
+  readonly topic?: { readonly config?: StoredSettings | undefined } | undefined
+  readonly created?: boolean
 }

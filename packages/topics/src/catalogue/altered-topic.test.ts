@@ -57,6 +57,43 @@ test('a limit ends the wait for consumers, and the other way round', () => {
   expect(configOf('orders')).not.toHaveProperty('untilConsumed')
 })
 
+test('keys and cleanupPolicy stay until a change ends them, and then nothing of them is stored', () => {
+  create('orders')
+  const before = encodeAll(state)
+  alter('orders', { keys: true, cleanupPolicy: 'compact' })
+  alter('orders', { retentionMs: TOPIC_DEFAULTS.retentionMs, partitions: 2 })
+  expect(configOf('orders')).toMatchObject({ keys: true, cleanupPolicy: 'compact' })
+  alter('orders', { keys: false, cleanupPolicy: 'delete' })
+  expect(encodeAll(state)).toEqual(before)
+})
+
+test('of keys and more partitions the later one is refused, and both are in one change', () => {
+  for (const name of ['keyed', 'grown']) create(name)
+  expect(reason(alter('keyed', { keys: true, partitions: 3 }))).toMatch(/both keys and more .* create a new topic/)
+  expect(configOf('keyed')).not.toHaveProperty('keys')
+  alter('keyed', { keys: true })
+  expect(reason(alter('keyed', { partitions: 3 }))).toMatch(/both keys and more .* create a new topic/)
+  expect(groupsOf('keyed')).toHaveLength(2)
+  alter('grown', { partitions: 3 })
+  expect(reason(alter('grown', { keys: true }))).toMatch(/has got more partitions.* create a new topic/)
+  expect(reason(alter('keyed', { keys: false, partitions: 3 }))).toBe('topic')
+  expect(reason(alter('keyed', { keys: true }))).toMatch(/has got more partitions/)
+})
+
+test('a topic is not both compact and kept until consumed', () => {
+  create('orders')
+  alter('orders', { cleanupPolicy: 'compact,delete' })
+  expect(reason(alter('orders', { untilConsumed: true }))).toMatch(/does not go with retention consumed/)
+  expect(reason(alter('orders', { untilConsumed: true, cleanupPolicy: 'delete' }))).toBe('topic')
+  expect(reason(alter('orders', { cleanupPolicy: 'compact' }))).toMatch(/does not go with retention consumed/)
+  expect(reason(alter('orders', { cleanupPolicy: 'compact', retentionMs: 0 }))).toBe('topic')
+})
+
+test('a cleanup policy of a newer version is not skipped', () => {
+  create('orders')
+  expect(() => alter('orders', { cleanupPolicy: 'archive' as 'compact' })).toThrow('needs newer software')
+})
+
 test('more replicas go to the nodes that have the fewest, and fewer leave the first ones', () => {
   create('orders', 5)
   const before = state.topic('orders')!.info.partitions

@@ -263,8 +263,8 @@ export function decodeCommand(bytes: Uint8Array): CatalogueCommand {
     case 'alterTopic': {
       const { name, id, config, nodes } = command.value
       if (config !== undefined) assertKnown(config)
-      if (config !== undefined && config.cleanupPolicy !== 'delete') storedPolicy(config)
-      return { type: 'alterTopic', name, id: Number(id), changes: namedSettings(config), nodes }
+      const policy = config?.cleanupPolicy === 'delete' ? {} : storedPolicy(config?.cleanupPolicy)
+      return { type: 'alterTopic', name, id: Number(id), changes: { ...namedSettings(config), ...policy }, nodes }
     }
   }
 }
@@ -278,7 +278,7 @@ export function configMessage(config: TopicConfig): TopicConfigMessage {
     untilConsumed: config.untilConsumed === true,
     replicationBy: REPLICATION_BY[config.replicationBy ?? 'unknown'],
     ...(config.keys === true && { keys: true }),
-    cleanupPolicy: config.cleanupPolicy ?? '',
+    ...(config.cleanupPolicy !== undefined && { cleanupPolicy: config.cleanupPolicy }),
   })
 }
 
@@ -301,13 +301,15 @@ export function namedSettings(message: TopicConfigMessage | undefined): TopicCha
     ...(message.untilConsumed && { untilConsumed: true }),
     ...(message.keys !== undefined && { keys: message.keys }),
     // The leader refuses other texts.
-    ...(message.cleanupPolicy !== '' && { cleanupPolicy: message.cleanupPolicy as NonNullable<TopicChanges['cleanupPolicy']> }),
+    ...(message.cleanupPolicy !== undefined && {
+      cleanupPolicy: message.cleanupPolicy as NonNullable<TopicChanges['cleanupPolicy']>,
+    }),
   }
 }
 
 /** @throws InvariantError when only a newer version can have written it */
-function storedPolicy({ cleanupPolicy }: TopicConfigMessage): Pick<TopicConfig, 'cleanupPolicy'> {
-  if (cleanupPolicy === '') return {}
+function storedPolicy(cleanupPolicy: string | undefined): Pick<TopicConfig, 'cleanupPolicy'> {
+  if (cleanupPolicy === undefined) return {}
   if (cleanupPolicy === 'compact' || cleanupPolicy === 'compact,delete') return { cleanupPolicy }
   throw newer('cleanup policy')
 }
@@ -327,7 +329,7 @@ export function configOf(message: TopicConfigMessage | undefined): TopicConfig {
     ...(message.replicationBy === ReplicationBy.DEFAULT && { replicationBy: 'default' }),
     ...(message.replicationBy === ReplicationBy.CHOICE && { replicationBy: 'choice' }),
     ...(message.keys === true && { keys: true }),
-    ...storedPolicy(message),
+    ...storedPolicy(message.cleanupPolicy),
   }
 }
 
