@@ -35,7 +35,7 @@ tests:
           - exp_labels: { severity: page, job: millrace, instance: a }
             exp_annotations:
               summary: 'The disk of a is full: appends are refused'
-              description: 'Shorten the retention of a large topic, or make room.'
+              description: 'Shorten the retention of a large topic, or make room. With cleanupPolicy compact, retention does not count.'
   - interval: 1m
     name: a disk that fills up
     input_series:

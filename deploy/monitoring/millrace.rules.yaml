@@ -69,7 +69,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: 'The disk of {{ $labels.instance }} is full: appends are refused'
-          description: 'Shorten the retention of a large topic, or make room.'
+          description: 'Shorten the retention of a large topic, or make room. With cleanupPolicy compact, retention does not count.'
       - alert: MillraceDiskFullSoon
         expr: millrace_disk_free_bytes / millrace_disk_size_bytes < 0.3 and predict_linear(millrace_disk_free_bytes[6h], 86400) < 0
         for: 1h

@@ -122,6 +122,18 @@ test('by age: expired records are deleted, and reads of them are refused with th
   expect(retention.activity).toEqual({ trims: 1, recordsTrimmed: 30, isClockInDoubt: false })
 })
 
+test('with cleanupPolicy compact neither age nor size counts, and with compact,delete they do', async () => {
+  config = { ...config!, retentionBytes: 1, cleanupPolicy: 'compact' }
+  await fill(3)
+  await look()
+  pass(2 * HOUR_MS)
+  await look()
+  expect(at.replica.logStartOffset).toBe(0)
+  config = { ...config, cleanupPolicy: 'compact,delete' }
+  await look()
+  expect(at.replica.logStartOffset).toBe(30)
+})
+
 test('by size: the oldest records are deleted, whatever their age', async () => {
   await fill(5)
   const { bytes } = at.group.log.segments().at(-1)!

@@ -7,7 +7,7 @@
  * of the cluster disagree.
  */
 import type { Clock, NodeEvent } from '@millrace/raft-node'
-import { MillraceError } from '@millrace/record'
+import { MillraceError, retentionLimits } from '@millrace/record'
 import { TaskQueue } from '../base/task-queue.ts'
 import type { TopicConfig } from '../base/topic-config.ts'
 import { TOPIC_LIMITS } from '../base/topic-limits.ts'
@@ -155,7 +155,7 @@ export class Retention {
       if (config === undefined || !replica.usable || this.#busy.has(replica)) continue
       const { logStartOffset, highWatermark, handle } = replica
       ages.noteArrivals(plan.group, handle.log.end.timestamp, logStartOffset, highWatermark)
-      const { retentionMs } = config
+      const { retentionMs } = retentionLimits(config)
       const ageMs = retentionMs === 0 ? Number.POSITIVE_INFINITY : Math.max(retentionMs, TOPIC_LIMITS.segmentAgeMinMs)
       handle.log.limitSegmentAge(ageMs)
       if (replica.leading) this.#propose(replica, config, time.isKnown ? wallMs : undefined)
@@ -187,7 +187,7 @@ export class Retention {
     const segments = this.#options.ages.datedByAge(handle.group, handle.log.segments())
     const otherBytesFrom = (offset: number): number => machine.consumers.logBytesFrom(offset)
     const log = { segments, applied: machine.applied.index, highWatermark, logStartOffset, otherBytesFrom }
-    return logStartAfterRetention(log, config, wallMs)
+    return logStartAfterRetention(log, retentionLimits(config), wallMs)
   }
 
   #count({ entries, records }: Trimmed): void {
