@@ -248,6 +248,24 @@ describe.runIf(hasChromium).each([
     await page.getByText('only now').first().waitFor()
   })
 
+  test('topics: an index by key and the cleanup policy', async () => {
+    await seen.open('#/topics')
+    await button('Create a topic…').click()
+    await field('Name').fill('accounts')
+    await page.getByLabel('Index by key').check()
+    await page.getByLabel('Cleanup policy').selectOption('compact')
+    await inDialog('Create').click()
+    await page.getByText('kept without limit (compact) · index by key').waitFor()
+    await button('Settings').click()
+    await page.getByLabel('Index by key').uncheck()
+    await page.getByLabel('Keep records').selectOption('consumed')
+    await inDialog('Save').click()
+    await isClosed()
+    const { config } = await client.topics.describe('accounts')
+    expect([config.keys, config.cleanupPolicy, config.retention]).toEqual([undefined, undefined, 'consumed'])
+    await client.topics.delete('accounts')
+  })
+
   test('topics: create, append, change, trim, cancel what waits, delete', async () => {
     await seen.open('#/topics')
     await button('Create a topic…').click()

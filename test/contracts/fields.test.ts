@@ -15,7 +15,6 @@ import {
   LIMIT_MEANINGS,
   NODE_FIELDS,
   NODE_MEANINGS,
-  numbersOf,
   TOPIC_FIELDS,
   TOPIC_MEANINGS,
   type TopicSettings,
@@ -67,11 +66,12 @@ function expectInReference(name: string, field: Field, meaning: string): void {
 
 describe('settings of a topic', () => {
   const limits = { partitions: 5, replication: 1, retentionMs: 7_200_000, retentionBytes: 3_145_728 }
-  const samples: Required<TopicSettings> = { ...limits, retention: 'consumed' }
-  beforeAll(() => client.topics.create('limited', limits))
+  const keyed = { keys: true, cleanupPolicy: 'compact,delete' } as const
+  const samples: Required<TopicSettings> = { ...limits, ...keyed, retention: 'consumed' }
+  beforeAll(() => client.topics.create('limited', { ...limits, ...keyed }))
 
   test.each(Object.entries(TOPIC_FIELDS))('%s', async (name, field) => {
-    const topic = name in numbersOf(TOPIC_FIELDS) ? 'limited' : 'jobs'
+    const topic = name === 'retention' ? 'jobs' : 'limited'
     const value = samples[name as keyof TopicSettings]
     const described = { [name]: value }
     expect(await get(`/${topic}`)).toMatchObject({ config: described })
@@ -90,6 +90,40 @@ describe('settings of a topic', () => {
       new RegExp(`exists with another configuration: .*\\b${value}\\b`),
     )
     expectInReference(name, field, TOPIC_MEANINGS[name as keyof TopicSettings])
+  })
+
+  test('keys and cleanupPolicy are set and ended by the command, the SDK and HTTP', async () => {
+    const configOf = async (): Promise<object> => (await client.topics.describe('state')).config
+    const patch = (body: object): Promise<Response> =>
+      fetch(`${broker.url}/v1/topics/state`, {
+        method: 'PATCH',
+        headers: { 'content-type': 'application/json' },
+        body: JSON.stringify(body),
+      })
+    const plain = { partitions: 1, replication: 1, retentionMs: 604_800_000, retentionBytes: 0 }
+    const on = { keys: true, cleanupPolicy: 'compact' } as const
+    const off = { keys: false, cleanupPolicy: 'delete' } as const
+    await millrace('topics', 'create', 'state', '--partitions', '1', '--keys', '--cleanup-policy', 'compact')
+    await millrace('topics', 'alter', 'state', '--replication', '1')
+    expect(await configOf()).toEqual({ ...plain, ...on })
+    await millrace('topics', 'alter', 'state', '--no-keys', '--cleanup-policy', 'delete')
+    expect(await configOf()).toEqual(plain)
+    expect((await client.topics.alter('state', on)).config).toEqual({ ...plain, ...on })
+    expect((await client.topics.alter('state', off)).config).toEqual(plain)
+    expect(await (await patch(on)).json()).toMatchObject({ config: { ...plain, ...on } })
+    for (const wrong of [{ keys: 'yes' }, { cleanupPolicy: 'shrink' }, { partitions: 2 }, { retention: 'consumed' }])
+      expect((await patch(wrong)).status).toBe(400)
+    await patch(off)
+    expect((await get('/state')).config).toEqual(plain)
+  })
+
+  test('the command says that a topic with cleanupPolicy compact grows', async () => {
+    await client.topics.create('schemas', { partitions: 1, cleanupPolicy: 'compact' })
+    const described = await millrace('topics', 'describe', 'schemas')
+    expect(described).toContain('every record is kept (not in effect: kept 7d)')
+    expect(described).toMatch(/^schemas grows without limit/m)
+    expect(await millrace('cluster', 'status')).toMatch(/^schemas grows without limit/m)
+    expect(await millrace('topics', 'list')).toMatch(/^schemas +1 +1 +none +0 +false +compact$/m)
   })
 })
 

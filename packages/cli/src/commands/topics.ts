@@ -1,12 +1,20 @@
 /** `millrace topics`: create, list, describe, change, trim and delete topics. */
 import { formatSize } from '@millrace/broker/text'
 import { type Topic, TopicService } from '@millrace/proto'
-import { otherTopicSettings, plainFields, TOPIC_FIELDS, TOPIC_MEANINGS, topicSettings } from '@millrace/record'
-import { Command } from 'commander'
+import {
+  otherTopicSettings,
+  plainFields,
+  retentionLimits,
+  TOPIC_FIELDS,
+  TOPIC_MEANINGS,
+  topicSettings,
+} from '@millrace/record'
+import { Command, Option } from 'commander'
 import { ask, change } from '../cluster/node-api.ts'
 import { alterTopic, createTopic, describeTopic } from '../cluster/topic-api.ts'
 import { clusterCommand, clusterOf, type JsonFlags } from '../options/common-options.ts'
 import { addFieldOptions, namedFields } from '../options/field-options.ts'
+import { growthHints } from '../reports/growing-topics.ts'
 import { formatBytes, formatCount, formatCounted, formatDuration, parseCount } from '../terminal/quantities.ts'
 import { left, right, tableLines } from '../terminal/table.ts'
 import type { Terminal } from '../terminal/terminal.ts'
@@ -55,20 +63,26 @@ export function topicsCommand(terminal: Terminal): Command {
   return topics
 }
 
+function addSettings(command: Command, withDefaults: boolean): Command {
+  const policy = new Option('--cleanup-policy <POLICY>', TOPIC_MEANINGS.cleanupPolicy)
+  return addFieldOptions(command, TOPIC_FIELDS, TOPIC_MEANINGS, withDefaults)
+    .option('--keys', TOPIC_MEANINGS.keys)
+    .option('--no-keys', 'keep no index by key')
+    .addOption(policy.choices(TOPIC_FIELDS.cleanupPolicy.choices))
+}
+
 function alterCommand(terminal: Terminal): Command {
   const command = clusterCommand('alter', 'change a topic; what is not named stays as it is').argument('<TOPIC>')
-  return addFieldOptions(command, TOPIC_FIELDS, TOPIC_MEANINGS, false).action(
-    async (name: string, options: JsonFlags) => {
-      const topic = await alterTopic(clusterOf(options), name, namedFields(TOPIC_FIELDS, options))
-      if (options.json === true) terminal.print(JSON.stringify(topicJson(topic)))
-      else terminal.note(`topic ${name} is changed: ${configText(topic)}`)
-    },
-  )
+  return addSettings(command, false).action(async (name: string, options: JsonFlags) => {
+    const topic = await alterTopic(clusterOf(options), name, namedFields(TOPIC_FIELDS, options))
+    if (options.json === true) terminal.print(JSON.stringify(topicJson(topic)))
+    else terminal.note(`topic ${name} is changed: ${configText(topic)}`)
+  })
 }
 
 function createCommand(terminal: Terminal): Command {
   const command = clusterCommand('create', 'create a topic').argument('<TOPIC>')
-  return addFieldOptions(command, TOPIC_FIELDS, TOPIC_MEANINGS, true)
+  return addSettings(command, true)
     .option('--if-not-exists', 'succeed where it exists already')
     .action(async (name: string, options: CreateOptions) => {
       const { ifNotExists = false } = options
@@ -104,29 +118,39 @@ function configText({ config }: Topic): string {
     retentionMs === 0 ? 'no limit of age' : `kept ${formatDuration(retentionMs)}`,
     ...(retentionBytes === 0 ? [] : [`the oldest go above ${formatBytes(retentionBytes)} per partition`]),
   ]
+  const kept =
+    others.cleanupPolicy === 'compact' ? [`every record is kept (not in effect: ${limits.join(', ')})`] : limits
   return [
     `${partitions} partitions`,
     `replication ${replication}`,
-    ...(retention === 'consumed' ? ['kept until consumed'] : limits),
+    ...(retention === 'consumed' ? ['kept until consumed'] : kept),
     ...Object.entries(others).map(([name, value]) => `${name} ${value}`),
   ].join(', ')
 }
 
 function printTopics(terminal: Terminal, topics: readonly Topic[]): void {
-  const columns = [...left('topic'), ...right('partitions', 'replication', 'retention', 'records')]
+  // At the end, and only where a topic has such a setting, so that scripts find the other columns.
+  const hasMore = topics.some(({ config }) => config!.keys === true || config!.cleanupPolicy !== undefined)
+  const columns = [
+    ...left('topic'),
+    ...right('partitions', 'replication', 'retention', 'records'),
+    ...(hasMore ? left('keys', 'cleanup') : []),
+  ]
   const rows = topics.map(topic => [
     topic.name,
     String(topic.partitions.length),
     String(topic.config!.replication),
     retentionText(topic),
     formatCount(recordsOf(topic)),
+    ...(hasMore ? [String(topic.config!.keys ?? false), topic.config!.cleanupPolicy ?? 'delete'] : []),
   ])
   for (const line of tableLines(columns, rows)) terminal.print(line)
 }
 
 /** Without spaces, so that scripts find the next column. */
 function retentionText({ config }: Topic): string {
-  const { retention, retentionMs, retentionBytes } = topicSettings(config!)
+  const { retention } = topicSettings(config!)
+  const { retentionMs, retentionBytes } = retentionLimits(config!)
   const limits = [retentionMs > 0 && formatDuration(retentionMs), retentionBytes > 0 && formatSize(retentionBytes)]
   return retention ?? (limits.filter(Boolean).join(',') || 'none')
 }
@@ -148,6 +172,7 @@ function printTopic(terminal: Terminal, topic: Topic): void {
   ])
   for (const line of tableLines(columns, rows)) terminal.print(line)
   for (const { haltReason } of topic.partitions) if (haltReason) terminal.print(terminal.paint('red', haltReason))
+  for (const hint of growthHints([topic])) terminal.print(hint)
   const scheduled = topic.partitions.reduce((sum, partition) => sum + Number(partition.scheduled), 0)
   if (scheduled > 0)
     terminal.print(`${formatCounted(scheduled, 'record')} to come later: millrace schedules list ${topic.name}`)

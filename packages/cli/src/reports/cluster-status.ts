@@ -19,6 +19,7 @@ import { storedDataJson, storedDataLines } from '../cluster/stored-data.ts'
 import { formatBytes, formatCount } from '../terminal/quantities.ts'
 import { left, right, tableLines } from '../terminal/table.ts'
 import type { Terminal } from '../terminal/terminal.ts'
+import { growthHints } from './growing-topics.ts'
 
 export interface ClusterStatus {
   readonly clusterId: string
@@ -49,6 +50,7 @@ export async function clusterStatus(target: ClusterTarget): Promise<ClusterStatu
     ...stopHints(summary),
     ...drainedHints(members?.nodes ?? []),
     ...replicationHints((await topics) ?? [], nodes.length),
+    ...growthHints((await topics) ?? []),
   ]
   const settings = new Map(
     nodes.map(described => {

@@ -12,10 +12,13 @@ export interface RetentionInput {
   readonly age: string
   /** Of each partition; '': any. */
   readonly size: string
+  /** `delete`, `compact` or `compact,delete`; only the first goes with `consumed`. */
+  readonly cleanupPolicy: string
 }
 
 /** `kept 7 days`, without its first word. */
-export function keptText({ retentionMs, retentionBytes, untilConsumed }: Config): string {
+export function keptText({ retentionMs, retentionBytes, untilConsumed, cleanupPolicy }: Config): string {
+  if (cleanupPolicy === 'compact') return 'without limit (compact)'
   if (untilConsumed) return 'until all groups are done'
   const limits = [
     ...(Number(retentionMs ?? 0) > 0 ? [duration(Number(retentionMs))] : []),
@@ -24,21 +27,24 @@ export function keptText({ retentionMs, retentionBytes, untilConsumed }: Config)
   return limits.length === 0 ? 'without limit' : limits.join(', ')
 }
 
-export function retentionInput({ retentionMs, retentionBytes, untilConsumed }: Config): RetentionInput {
+export function retentionInput({ retentionMs, retentionBytes, untilConsumed, cleanupPolicy }: Config): RetentionInput {
   const bytes = Number(retentionBytes ?? 0)
   return {
     kind: untilConsumed ? 'consumed' : 'age',
     age: Number(retentionMs ?? 0) === 0 ? '0' : shortDuration(Number(retentionMs)),
     size: bytes === 0 ? '' : bytes % 2 ** 20 === 0 ? `${bytes / 2 ** 20}MiB` : String(bytes),
+    cleanupPolicy: cleanupPolicy ?? 'delete',
   }
 }
 
 /** Settings for the routes. @returns undefined where a value cannot be read */
 export function retentionOf(input: RetentionInput): object | undefined {
-  if (input.kind === 'consumed') return { retention: 'consumed' }
+  const { cleanupPolicy } = input
+  if (input.kind === 'consumed') return { retention: 'consumed', cleanupPolicy }
   const retentionMs = parseDuration(input.age)
   const retentionBytes = input.size.trim() === '' ? 0 : parseSize(input.size)
-  return retentionMs === undefined || retentionBytes === undefined ? undefined : { retentionMs, retentionBytes }
+  if (retentionMs === undefined || retentionBytes === undefined) return undefined
+  return { retentionMs, retentionBytes, cleanupPolicy }
 }
 
 interface RetentionFieldsProps {
@@ -47,15 +53,14 @@ interface RetentionFieldsProps {
 }
 
 export function RetentionFields({ value, onChange }: RetentionFieldsProps): VNode {
-  const { kind, age, size: bytes } = value
+  const { kind, age, size: bytes, cleanupPolicy } = value
+  const choose = (next: string): void =>
+    onChange(next === 'consumed' ? { ...value, kind: next, cleanupPolicy: 'delete' } : { ...value, kind: 'age' })
   return (
     <>
       <label>
         Keep records
-        <select
-          value={kind}
-          onChange={event => onChange({ ...value, kind: event.currentTarget.value as RetentionInput['kind'] })}
-        >
+        <select value={kind} onChange={event => choose(event.currentTarget.value)}>
           <option value="age">by age and size</option>
           <option value="consumed">until every consumer group has done them</option>
         </select>
@@ -76,6 +81,19 @@ export function RetentionFields({ value, onChange }: RetentionFieldsProps): VNod
             onInput={next => onChange({ ...value, size: next })}
           />
         </div>
+      )}
+      {kind === 'age' && (
+        <label>
+          Cleanup policy
+          <select
+            value={cleanupPolicy}
+            onChange={event => onChange({ ...value, cleanupPolicy: event.currentTarget.value })}
+          >
+            <option value="delete">delete: the limits count</option>
+            <option value="compact">compact: all is kept, the topic grows</option>
+            <option value="compact,delete">compact,delete: the limits count</option>
+          </select>
+        </label>
       )}
     </>
   )

@@ -42,6 +42,7 @@ export function TopicPage({ place }: { readonly place: Place }): VNode {
     counted(row.config!.partitions, 'partition'),
     ...(row.partitionsMissing === 0 ? [`${about(row.records)} records`, size(row.bytes)] : []),
     `kept ${keptText(row.config!)}`,
+    ...(row.config!.keys ? ['index by key'] : []),
   ]
   return (
     <>

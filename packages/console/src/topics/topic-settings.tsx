@@ -8,6 +8,7 @@ import { go } from '../base/place.ts'
 import { durationWord } from '../base/quantities.ts'
 import { FormDialog } from '../parts/dialog.tsx'
 import { Field } from '../parts/sheet.tsx'
+import { KeysField } from './keys-field.tsx'
 import { RetentionFields, retentionInput, retentionOf } from './retention.tsx'
 import type { TopicRow } from './topics-page.tsx'
 
@@ -22,10 +23,12 @@ export function TopicSettingsDialog({ topic, config, missing, onClose }: TopicSe
   const [opened] = useState({
     partitions: String(config.partitions),
     replication: String(config.replication),
+    keys: config.keys === true,
     ...retentionInput(config),
   })
   const [partitions, setPartitions] = useState(opened.partitions)
   const [replication, setReplication] = useState(opened.replication)
+  const [keys, setKeys] = useState(opened.keys)
   const [retention, setRetention] = useState(() => retentionInput(config))
   const [isDeleting, setDeleting] = useState(false)
   const settings = retentionOf(retention)
@@ -48,19 +51,22 @@ export function TopicSettingsDialog({ topic, config, missing, onClose }: TopicSe
       </FormDialog>
     )
   }
-  const edited = editedNames(opened, { partitions, replication, ...retention })
-  const { kind, age, size } = retention
+  const edited = editedNames(opened, { partitions, replication, keys, ...retention })
+  const { kind, age, size, cleanupPolicy } = retention
   const values: Record<string, unknown> = {
     partitions: Number(partitions),
     replication: Number(replication),
+    keys,
     ...settings,
   }
   const changed = [
-    { name: 'partitions', flag: '--partitions', text: partitions, inputs: ['partitions'] },
-    { name: 'replication', flag: '--replication', text: replication, inputs: ['replication'] },
-    { name: 'retention', flag: '--retention', text: kind, inputs: ['kind'] },
-    { name: 'retentionMs', flag: '--retention', text: durationWord(age), inputs: ['kind', 'age'] },
-    { name: 'retentionBytes', flag: '--retention-bytes', text: size.trim() || '0', inputs: ['kind', 'size'] },
+    { name: 'partitions', words: ['--partitions', partitions], inputs: ['partitions'] },
+    { name: 'replication', words: ['--replication', replication], inputs: ['replication'] },
+    { name: 'retention', words: ['--retention', kind], inputs: ['kind'] },
+    { name: 'retentionMs', words: ['--retention', durationWord(age)], inputs: ['kind', 'age'] },
+    { name: 'retentionBytes', words: ['--retention-bytes', size.trim() || '0'], inputs: ['kind', 'size'] },
+    { name: 'cleanupPolicy', words: ['--cleanup-policy', cleanupPolicy], inputs: ['cleanupPolicy'] },
+    { name: 'keys', words: [keys ? '--keys' : '--no-keys'], inputs: ['keys'] },
   ].filter(({ name, inputs }) => name in values && edited.some(input => inputs.includes(input)))
   const changes = Object.fromEntries(changed.map(({ name }) => [name, values[name]]))
   return (
@@ -68,14 +74,20 @@ export function TopicSettingsDialog({ topic, config, missing, onClose }: TopicSe
       title={`Settings of ${topic}`}
       action="Save"
       missing={missing ?? (settings === undefined ? 'a value cannot be read' : undefined)}
-      command={['topics', 'alter', topic, ...changed.flatMap(({ flag, text }) => [flag, text])]}
+      command={['topics', 'alter', topic, ...changed.flatMap(({ words }) => words)]}
       onSubmit={async () => changed.length > 0 && route('PATCH', `topics/${pathOf(topic)}`, changes)}
       onClose={onClose}
     >
       <div class="pair">
-        <Field label="Partitions" value={partitions} onInput={setPartitions} hint="Only more: keys move then" />
+        <Field
+          label="Partitions"
+          value={partitions}
+          onInput={setPartitions}
+          hint={keys ? 'Fixed with an index by key' : 'Only more: keys move then'}
+        />
         <Field label="Replicas" value={replication} onInput={setReplication} hint="Of each partition" />
       </div>
+      <KeysField value={keys} onChange={setKeys} />
       <RetentionFields value={retention} onChange={setRetention} />
       <p>
         <button type="button" class="link bad" onClick={() => setDeleting(true)}>

@@ -14,6 +14,7 @@ import { FormDialog } from '../parts/dialog.tsx'
 import { Filter, Pages, RowTable, rowPage, unlessLost } from '../parts/row-list.tsx'
 import { useSeesAllTopics } from '../parts/session.tsx'
 import { Field, Freshness, Title } from '../parts/sheet.tsx'
+import { KeysField } from './keys-field.tsx'
 import { keptText, RetentionFields, type RetentionInput, retentionOf } from './retention.tsx'
 
 export type TopicRow = Answer<'ConsoleService', 'listTopicRows'>['topics'][number]
@@ -102,17 +103,31 @@ export function LostLink({ row: { name, partitionsMissing } }: { readonly row: T
 function CreateDialog({ onClose }: { readonly onClose: () => void }): VNode {
   const [name, setName] = useState('')
   const [partitions, setPartitions] = useState('3')
-  const [retention, setRetention] = useState<RetentionInput>({ kind: 'age', age: '7d', size: '' })
+  const [keys, setKeys] = useState(false)
+  const [retention, setRetention] = useState<RetentionInput>({
+    kind: 'age',
+    age: '7d',
+    size: '',
+    cleanupPolicy: 'delete',
+  })
   const settings = retentionOf(retention)
+  const { cleanupPolicy } = retention
+  const flags = [
+    ...(keys ? ['--keys'] : []),
+    ...(cleanupPolicy === 'delete' ? [] : ['--cleanup-policy', cleanupPolicy]),
+  ]
+  const later = keys
+    ? 'With an index by key there can be no more: choose 12 where growth is likely.'
+    : 'There can be more later, not fewer.'
   const missing = name === '' ? 'it needs a name' : settings === undefined ? 'a value cannot be read' : undefined
   return (
     <FormDialog
       title="Create a topic"
       action="Create"
       missing={missing}
-      command={['topics', 'create', name || 'NAME', '--partitions', partitions]}
+      command={['topics', 'create', name || 'NAME', '--partitions', partitions, ...flags]}
       onSubmit={async () => {
-        await route('POST', 'topics', { name, partitions: Number(partitions), ...settings })
+        await route('POST', 'topics', { name, partitions: Number(partitions), keys, ...settings })
         go(link(['topics', name]))
       }}
       onClose={onClose}
@@ -122,8 +137,9 @@ function CreateDialog({ onClose }: { readonly onClose: () => void }): VNode {
         label="Partitions"
         value={partitions}
         onInput={setPartitions}
-        hint="Records of one partition are in order. There can be more later, not fewer."
+        hint={`Records of one partition are in order. ${later}`}
       />
+      <KeysField value={keys} onChange={setKeys} />
       <RetentionFields value={retention} onChange={setRetention} />
     </FormDialog>
   )
