@@ -138,6 +138,17 @@ test('members of another coordinator join again with their ids', () => {
   expect(world.group.heartbeat(old, world.nowMs)).toBe(KafkaError.ILLEGAL_GENERATION)
 })
 
+test('workers that come from another coordinator wait a session for each other, and new ones do not', () => {
+  const world = new World()
+  const first = world.join('a', { memberId: 'old-1', protocolType: 'connect' })
+  world.pass(SESSION_MS - 1)
+  const second = world.join('b', { memberId: 'old-2', protocolType: 'connect' })
+  expect([first, second]).toEqual([[], []])
+  world.pass(1)
+  expect([first, second]).toMatchObject([[{ generation: 101, members: [{}, {}] }], [{ generation: 101 }]])
+  expect(new World().join('a', { protocolType: 'connect' })).toMatchObject([{ generation: 101 }])
+})
+
 test('a client that asks twice gets the same answer twice', () => {
   const world = new World()
   const [a] = world.stable('a', 'b')

@@ -106,7 +106,7 @@ export class ClassicGroup {
       const isPromised = this.#promised.delete(memberId)
       if (member !== undefined) return this.#joinAgain(member, request, nowMs, answer) ? memberId : undefined
       if (isPromised || !this.#options.isOwnId(memberId)) {
-        this.#add(memberId, request, nowMs, answer)
+        this.#add(memberId, request, nowMs, answer, isPromised ? 0 : regatherMs(request))
         return memberId
       }
       answer(refusedJoin(KafkaError.UNKNOWN_MEMBER_ID, memberId))
@@ -227,11 +227,12 @@ export class ClassicGroup {
     return id
   }
 
-  #add(id: string, request: JoinRequest, nowMs: number, answer: (answer: JoinAnswer) => void): void {
+  /** @param gatherMs as for `#prepare` */
+  #add(id: string, request: JoinRequest, nowMs: number, answer: (answer: JoinAnswer) => void, gatherMs = 0): void {
     const member = new GroupMember(id, request, nowMs)
     this.#members.set(id, member)
     member.waitForGeneration(answer)
-    this.#prepare(nowMs)
+    this.#prepare(nowMs, gatherMs)
   }
 
   /** A member with a name was restarted. It goes on where it was, and the others notice nothing (KIP-345). */
@@ -293,11 +294,11 @@ export class ClassicGroup {
     this.#prepare(nowMs)
   }
 
-  /** All members have to join again. */
-  #prepare(nowMs: number): void {
+  /** All members have to join again. @param gatherMs how long a group that was empty waits for others at least */
+  #prepare(nowMs: number, gatherMs = 0): void {
     if (this.#state !== 'PreparingRebalance') {
       for (const member of this.members) if (member.isSyncing) member.refuse(KafkaError.REBALANCE_IN_PROGRESS)
-      this.#gatherUntilMs = this.#state === 'Empty' ? nowMs + this.#options.gatherMs : nowMs
+      this.#gatherUntilMs = this.#state === 'Empty' ? nowMs + Math.max(gatherMs, this.#options.gatherMs) : nowMs
       this.#state = 'PreparingRebalance'
       this.#joinByMs = Math.max(this.#gatherUntilMs, nowMs + this.#rebalanceTimeoutMs)
       this.#syncByMs = NEVER
@@ -425,6 +426,15 @@ export class ClassicGroup {
   #wasElsewhere({ generation }: Pick<MemberPosition, 'generation'>): boolean {
     return generation >= 0 && generation < this.#options.firstGeneration
   }
+}
+
+/**
+ * How long the first member that comes from another coordinator waits for the others, which work on until they notice the
+ * change. Alone in a generation, a worker of Kafka Connect would start their tasks a second time, and a Schema Registry would
+ * be a second leader. Consumers do not wait: partitions refuse the commits of earlier generations.
+ */
+function regatherMs({ protocolType, sessionTimeoutMs, rebalanceTimeoutMs }: JoinRequest): number {
+  return protocolType === CONSUMER_PROTOCOL ? 0 : Math.min(sessionTimeoutMs, rebalanceTimeoutMs)
 }
 
 /** @param said null: nothing */
