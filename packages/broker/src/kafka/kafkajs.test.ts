@@ -98,7 +98,7 @@ test('its administration creates, describes and deletes topics, and knows the po
   expect(await admin.createTopics({ topics: [{ topic: 'managed' }] })).toBe(false)
   await expect(
     admin.createTopics({
-      topics: [{ topic: 'latest', configEntries: [{ name: 'cleanup.policy', value: 'compact' }] }],
+      topics: [{ topic: 'latest', configEntries: [{ name: 'compression.type', value: 'gzip' }] }],
     }),
   ).rejects.toThrow()
   await admin.createPartitions({ topicPartitions: [{ topic: 'managed', count: 3 }] })

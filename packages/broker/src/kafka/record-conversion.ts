@@ -3,6 +3,7 @@ import {
   BatchError,
   COMPRESSIONS,
   encodeBatch,
+  KafkaError,
   type KafkaHeader,
   type KafkaRecord,
   openRecords,
@@ -24,6 +25,7 @@ import {
 import { type AppendBatch, kafkaProducerId } from '@millrace/topics'
 import { giveWay } from '../support/give-way.ts'
 import type { Effort } from './effort.ts'
+import { KafkaRefusal } from './kafka-error.ts'
 
 /** Bytes that are converted at a time, which takes about two milliseconds. */
 const PIECE_BYTES = 262_144
@@ -36,6 +38,19 @@ const NO_VALUE = new Uint8Array(0)
 /** Builders keep their memory for the next batch, unless they are larger than that. */
 const IDLE_BYTES_MAX = 1_048_576
 const idleBuilders = new Map<'none' | 'zstd', RecordSetBuilder>()
+/** Of the records without a key in a batch, an answer names so many. */
+const KEYLESS_NAMED_MAX = 100
+
+/** As in Kafka, a compacted topic refuses a whole batch that has records without a key. */
+export class KeylessRecords extends KafkaRefusal {
+  /** Of the first ones, in their batch. */
+  readonly indexes: readonly number[]
+
+  constructor(indexes: readonly number[]) {
+    super(KafkaError.INVALID_RECORD, `a compacted topic needs keys, and record ${indexes[0]} of the batch has none`)
+    this.indexes = indexes
+  }
+}
 
 /**
  * The one batch in the records of a partition, still packed.
@@ -57,13 +72,15 @@ export function conversionBytes({ compression, length }: RecordBatch): number {
 /**
  * @param nowMs for records without a time
  * @param notesCompression whether the feature level allows the set to say how the batch was compressed
- * @throws BatchError, MillraceError RECORD_TOO_LARGE, INVALID_ARGUMENT
+ * @param needsKeys whether the topic is compacted
+ * @throws BatchError, KeylessRecords, MillraceError RECORD_TOO_LARGE, INVALID_ARGUMENT
  */
 export async function appendBatchOf(
   batch: RecordBatch,
   nowMs: number,
   effort: Effort,
   notesCompression: boolean,
+  needsKeys = false,
 ): Promise<AppendBatch> {
   // How large it becomes is not known before, and many connections may get their room at the same moment.
   const turn = batch.compression === 'none' ? undefined : giveWay()
@@ -72,7 +89,9 @@ export async function appendBatchOf(
   const codec = batch.compression === 'none' || !zstdSupported ? 'none' : 'zstd'
   const builder = idleBuilders.get(codec) ?? new RecordSetBuilder({ codec, anyTimes: true })
   idleBuilders.delete(codec)
+  const keyless: number[] = []
   for (const { timestamp, key, value, headers } of records) {
+    if (needsKeys && key === null && keyless.push(builder.count) === KEYLESS_NAMED_MAX) break
     const createTime = timestamp < 0 ? nowMs : timestamp
     const before = builder.byteLength
     if (!builder.add({ key, value, headers: headers.map(storedHeader), createTime }))
@@ -80,6 +99,7 @@ export async function appendBatchOf(
     const pause = effort.spend(builder.byteLength - before + RECORD_COST_BYTES + headers.length * HEADER_COST_BYTES)
     if (pause !== undefined) await pause
   }
+  if (keyless.length > 0) throw new KeylessRecords(keyless)
   const { byteLength } = builder
   const { bytes, ...built } = builder.build()
   const isNoted = notesCompression && batch.compression !== 'none'

@@ -5,10 +5,11 @@ import { topicSettings } from '@millrace/record'
 import type { TopicInfo } from '@millrace/topics'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { errorAnswer, KafkaRefusal } from '../kafka-error.ts'
-import type { RetentionSettings } from '../settings/known-settings.ts'
+import type { SettingChanges } from '../settings/known-settings.ts'
 import {
   afterOperation,
   changesOf,
+  checkLevel,
   describedSettings,
   knownSetting,
   type NamedSetting,
@@ -64,7 +65,7 @@ interface Resource<E> {
 async function alterTopics<E extends Entry>(
   call: KafkaCall,
   { resources, validateOnly }: { readonly resources: readonly Resource<E>[]; readonly validateOnly: boolean },
-  changesFor: (topic: TopicInfo, entries: readonly E[]) => RetentionSettings,
+  changesFor: (topic: TopicInfo, entries: readonly E[]) => SettingChanges,
 ): Promise<DraftOf<typeof APIS.alterConfigs.answer>> {
   const names = resources.flatMap(({ resourceType, resourceName }) => (resourceType === TOPIC ? resourceName : []))
   const managed = new ManagedTopics(call, names)
@@ -76,6 +77,7 @@ async function alterTopics<E extends Entry>(
       checkEntries(name, configs)
       const config = changesFor(topic, configs)
       const { access, node } = call
+      checkLevel(name, config, node.context.topics.level)
       if (!validateOnly && Object.keys(config).length > 0)
         await node.context.call(TopicService.method.alterTopic, { name, config }, { access })
       return { ...subject, errorCode: KafkaError.NONE }

@@ -9,7 +9,7 @@ import { appendCounted } from '../../append/partition-append.ts'
 import { Effort, ITEM_COST_BYTES } from '../effort.ts'
 import { ConnectionEnd, type HandlerOf, type KafkaCall } from '../kafka-call.ts'
 import { type ErrorAnswer, errorAnswer, KafkaRefusal } from '../kafka-error.ts'
-import { appendBatchOf, conversionBytes, receivedBatch } from '../record-conversion.ts'
+import { appendBatchOf, conversionBytes, KeylessRecords, receivedBatch } from '../record-conversion.ts'
 import { NamedTopics } from './named-topics.ts'
 
 type Request = MessageOf<typeof APIS.produce.request>
@@ -128,7 +128,8 @@ class Appends {
       const received = receivedBatch(records)
       hold = await this.#hold(conversionBytes(received))
       const notesCompression = node.context.topics.level.allows(RecordSetSchema.field.kafkaCompression)
-      const batch = await appendBatchOf(received, wallMs(), this.#effort, notesCompression)
+      const needsKeys = node.context.topics.describe(topic).config.cleanupPolicy !== undefined
+      const batch = await appendBatchOf(received, wallMs(), this.#effort, notesCompression, needsKeys)
       hold?.resize(APPEND_BYTES + batch.payload.length)
       // The token may have been revoked during a wait.
       this.#topics.require(topic)
@@ -170,7 +171,9 @@ class Appends {
     const answer = errorAnswer(error)
     this.firstError ??= answer
     const errorMessage = ++this.#errors > MESSAGES_MAX ? null : answer.errorMessage
-    return { index, baseOffset: -1, errorCode: answer.errorCode, errorMessage }
+    const keyless = error instanceof KeylessRecords && errorMessage !== null ? error.indexes : []
+    const recordErrors = keyless.map(batchIndex => ({ batchIndex, batchIndexErrorMessage: null }))
+    return { index, baseOffset: -1, errorCode: answer.errorCode, errorMessage, recordErrors }
   }
 }
 

@@ -72,7 +72,7 @@ test('IncrementalAlterConfigs changes what it names, and knows lists', async () 
   const steps = [
     ['cleanup.policy', 2, 'delete', NONE],
     ['cleanup.policy', 3, 'compact', NONE],
-    ['cleanup.policy', 2, 'compact', INVALID_CONFIG],
+    ['cleanup.policy', 2, 'other', INVALID_CONFIG],
     ['cleanup.policy', 3, 'delete', INVALID_CONFIG],
     ['retention.ms', 2, '5', INVALID_CONFIG],
     ['retention.ms', 0, null, INVALID_REQUEST],

@@ -3,13 +3,13 @@ import { create } from '@bufbuild/protobuf'
 import { type APIS, KafkaError, type MessageOf } from '@millrace/kafka'
 import { Permission, TopicConfigSchema, TopicService } from '@millrace/proto'
 import { LIMITS, MillraceError, topicSettings } from '@millrace/record'
-import { namedSettings, resolveConfig, type TopicConfig, type TopicInfo } from '@millrace/topics'
+import { changeRefusal, namedSettings, resolveConfig, type TopicConfig, type TopicInfo } from '@millrace/topics'
 import { knownTopic } from '../../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../cluster/broker-context.ts'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { type ErrorAnswer, errorAnswer, KafkaRefusal } from '../kafka-error.ts'
-import type { RetentionSettings } from '../settings/known-settings.ts'
-import { changesOf, describedSettings } from '../settings/topic-settings.ts'
+import type { SettingChanges } from '../settings/known-settings.ts'
+import { changesOf, checkLevel, describedSettings } from '../settings/topic-settings.ts'
 import { mapInPieces, onceForEach } from './in-pieces.ts'
 import { ManagedTopics } from './managed-topics.ts'
 import { topicUuid, topicWithUuid } from './topic-ids.ts'
@@ -64,9 +64,10 @@ function checkedConfig(
     replication: countOf(replicationFactor, KafkaError.INVALID_REPLICATION_FACTOR, 'replicas'),
   }
   const nodes = memberCount(node.context)
-  const resolve = (config: typeof counts & RetentionSettings): TopicConfig =>
+  const resolve = (config: typeof counts & SettingChanges): TopicConfig =>
     resolveConfig({ name, config: namedSettings(create(TopicConfigSchema, config)), ifNotExists: false }, nodes)
   const config = { ...counts, ...changesOf(name, resolve(counts), configs) }
+  checkLevel(name, config, node.context.topics.level)
   return { config, resolved: resolve(config) }
 }
 
@@ -142,12 +143,19 @@ export const createPartitions: HandlerOf<typeof APIS.createPartitions> = async (
   return { results: await mapInPieces(call, topics, AT_A_TIME, add) }
 }
 
-function checkMorePartitions({ name, config }: TopicInfo, count: number): void {
+function checkMorePartitions(topic: TopicInfo, count: number): void {
+  const { name, config } = topic
   const max = LIMITS.partitionsPerTopicMax
-  if (count > config.partitions && count <= max) return
-  const message = `topic ${name} has ${config.partitions} partitions: ask for more than that, up to ${max}, not for ${count}`
-  throw new KafkaRefusal(KafkaError.INVALID_PARTITIONS, message)
+  if (count <= config.partitions || count > max) {
+    const message = `topic ${name} has ${config.partitions} partitions: ask for more than that, up to ${max}, not for ${count}`
+    throw new KafkaRefusal(KafkaError.INVALID_PARTITIONS, message)
+  }
+  // Not INVALID_PARTITIONS, which Kafka answers when somebody else has added them first.
+  const reason = changeRefusal(topic, { ...config, partitions: count }, false)
+  if (reason !== undefined) throw new KafkaRefusal(KafkaError.POLICY_VIOLATION, reason)
 }
+
+const ONLY_COMPACTED = new KafkaRefusal(KafkaError.POLICY_VIOLATION, 'the cleanup.policy of the topic lacks delete')
 
 export const deleteRecords: HandlerOf<typeof APIS.deleteRecords> = async (call, { topics }) => {
   const { context } = call.node
@@ -160,6 +168,7 @@ export const deleteRecords: HandlerOf<typeof APIS.deleteRecords> = async (call, 
   ) => {
     try {
       call.access.require(Permission.MANAGE, topic)
+      if (knownTopic(context.topics, topic)?.config.cleanupPolicy === 'compact') throw ONLY_COMPACTED
       if (offset < END) throw new KafkaRefusal(KafkaError.OFFSET_OUT_OF_RANGE, `offset ${offset} is negative`)
       const before = offset === END ? await endOf(topic, partition) : BigInt(offset)
       const request = { topic, partition, beforeOffset: before, force: true }

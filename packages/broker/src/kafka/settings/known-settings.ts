@@ -1,36 +1,38 @@
 /**
- * Kafka's settings of topics. Two of them change a topic. Of the others, a value that holds anyway is accepted, and any other
+ * Kafka's settings of topics. Three of them change a topic. Of the others, a value that holds anyway is accepted, and any other
  * one is refused. Those that only tune Kafka's files are accepted with every value. docs/concepts/from-kafka.md lists them all.
  */
 import { LIMITS, TOPIC_FIELDS } from '@millrace/record'
-import type { TopicConfig } from '@millrace/topics'
+import type { TopicChanges, TopicConfig } from '@millrace/topics'
 import { BOOLEAN, FRACTION, INT, LIST, LONG, LONG_MAX, type SettingType, TEXT } from './setting-types.ts'
 
 /** What a topic of Millrace keeps, as the calls of the TopicService take it. */
-export interface RetentionSettings {
+export interface SettingChanges {
   readonly retentionMs?: bigint
   readonly retentionBytes?: bigint
+  readonly cleanupPolicy?: NonNullable<TopicChanges['cleanupPolicy']>
 }
 
-export type Replicated = Pick<TopicConfig, 'replication'>
-export type Described = Pick<TopicConfig, 'replication' | 'retentionMs' | 'retentionBytes'>
+/** What decides whether a value holds for a topic. */
+export type Judged = Pick<TopicConfig, 'replication' | 'untilConsumed'> & Pick<TopicChanges, 'cleanupPolicy'>
+export type Described = Pick<TopicConfig, 'replication' | 'retentionMs' | 'retentionBytes' | 'cleanupPolicy'>
 
 /** What is to be changed of the topic, or why the value is refused. */
-type Verdict = RetentionSettings | string
+type Verdict = SettingChanges | string
 
 export interface KnownSetting {
   /** As the protocol numbers it. */
   readonly type: number
-  judge(text: string, topic: Replicated): Verdict
+  judge(text: string, topic: Judged): Verdict
   /** The value that clients see. Absent: the setting means nothing here, and is not shown. */
   readonly show?: (topic: Described) => string
   /** The default of a setting that changes the topic. */
   readonly initial?: string
 }
 
-const NO_CHANGE: RetentionSettings = {}
+const NO_CHANGE: SettingChanges = {}
 
-function setting<T>(type: SettingType<T>, judge: (value: T, topic: Replicated) => Verdict): KnownSetting {
+function setting<T>(type: SettingType<T>, judge: (value: T, topic: Judged) => Verdict): KnownSetting {
   return {
     type: type.id,
     judge: (text, topic) => {
@@ -49,7 +51,7 @@ function withoutEffect<T>(type: SettingType<T>, names: readonly string[]): Recor
 }
 
 /** Kafka has −1 for no limit and 0 for "remove at once". Millrace has 0 for no limit. */
-function retention(field: keyof RetentionSettings): KnownSetting {
+function retention(field: 'retentionMs' | 'retentionBytes'): KnownSetting {
   const { fallback, max } = TOPIC_FIELDS[field]
   const judge = (limit: bigint): Verdict => {
     if (limit === 0n) return 'records cannot be removed at once; the least is 1, and -1 sets no limit'
@@ -60,11 +62,24 @@ function retention(field: keyof RetentionSettings): KnownSetting {
   return { ...setting(LONG, judge), show: topic => String(topic[field] || -1), initial: String(fallback || -1) }
 }
 
-function majorityOf({ replication }: Replicated): number {
+export const CLEANUP_POLICY = 'cleanup.policy'
+
+function judgePolicy(items: readonly string[]): Verdict {
+  const cleanupPolicy = TOPIC_FIELDS.cleanupPolicy.choices.find(choice => choice === items.toSorted().join())
+  return cleanupPolicy === undefined ? 'it has to be delete, compact, or both' : { cleanupPolicy }
+}
+
+/** People set it to be sure that replaced and deleted values are gone in time. */
+function judgeCompactionDeadline(ms: bigint, { cleanupPolicy = 'delete' }: Judged): Verdict {
+  if (ms === LONG_MAX || cleanupPolicy === 'delete') return NO_CHANGE
+  return 'a compacted topic keeps the older records of a key'
+}
+
+function majorityOf({ replication }: Judged): number {
   return Math.floor(replication / 2) + 1
 }
 
-function judgeReplicasInSync(count: bigint, topic: Replicated): Verdict {
+function judgeReplicasInSync(count: bigint, topic: Judged): Verdict {
   if (count < 1n) return 'it has to be 1 at least'
   if (count <= majorityOf(topic)) return NO_CHANGE
   return `an append waits for a majority of the replicas, which is ${majorityOf(topic)} of ${topic.replication}`
@@ -85,7 +100,12 @@ const NOT_THROTTLED = fixed(LIST, '', replicas => replicas.length === 0, 'replic
 const SETTINGS: Readonly<Record<string, KnownSetting>> = {
   'retention.ms': retention('retentionMs'),
   'retention.bytes': retention('retentionBytes'),
-  'cleanup.policy': fixed(LIST, 'delete', list => list.join() === 'delete', 'records are removed by retention only'),
+  [CLEANUP_POLICY]: {
+    ...setting(LIST, judgePolicy),
+    show: topic => topic.cleanupPolicy ?? 'delete',
+    initial: 'delete',
+  },
+  'max.compaction.lag.ms': setting(LONG, judgeCompactionDeadline),
   'min.insync.replicas': { ...setting(INT, judgeReplicasInSync), show: topic => String(majorityOf(topic)) },
   'compression.type': fixed(
     TEXT,
@@ -117,9 +137,10 @@ const SETTINGS: Readonly<Record<string, KnownSetting>> = {
   ...withoutEffect(LONG, ['segment.ms', 'segment.jitter.ms', 'file.delete.delay.ms', 'flush.messages', 'flush.ms']),
   ...withoutEffect(BOOLEAN, ['preallocate', 'message.downconversion.enable']),
   ...withoutEffect(TEXT, ['message.format.version']),
-  // In Kafka the rest counts only with compaction, remote storage or a codec of the topic, which are refused above.
+  // These say how long compaction has to leave records alone, and it removes none.
   ...withoutEffect(FRACTION, ['min.cleanable.dirty.ratio']),
-  ...withoutEffect(LONG, ['delete.retention.ms', 'min.compaction.lag.ms', 'max.compaction.lag.ms']),
+  ...withoutEffect(LONG, ['delete.retention.ms', 'min.compaction.lag.ms']),
+  // In Kafka the rest counts only with remote storage or a codec of the topic, which are refused above.
   ...withoutEffect(LONG, ['local.retention.ms', 'local.retention.bytes']),
   ...withoutEffect(BOOLEAN, ['remote.log.copy.disable', 'remote.log.delete.on.disable']),
   ...withoutEffect(INT, ['compression.gzip.level', 'compression.lz4.level', 'compression.zstd.level']),

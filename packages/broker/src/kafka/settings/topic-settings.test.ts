@@ -27,6 +27,7 @@ test.each([
   'segment.bytes=52428800',
   'flush.messages=9223372036854775807',
   'min.cleanable.dirty.ratio=0.01',
+  'max.compaction.lag.ms=1000',
 ])('%s is accepted, and changes nothing', setting => {
   expect(changes(setting)).toEqual({})
 })
@@ -36,7 +37,7 @@ test.each([
   'retention.ms=-2',
   'retention.ms=1h',
   'retention.bytes=0',
-  'cleanup.policy=compact,delete',
+  'cleanup.policy=compact,other',
   'cleanup.policy=',
   'min.insync.replicas=0',
   'min.insync.replicas=3',
@@ -68,8 +69,21 @@ test.each([
   ['retention.ms=9223372036854775807', { retentionMs: 0n }],
   ['retention.bytes= +500', { retentionBytes: 500n }],
   ['retention.bytes=-2', { retentionBytes: 0n }],
+  ['cleanup.policy=compact', { cleanupPolicy: 'compact' }],
+  ['cleanup.policy=compact,delete', { cleanupPolicy: 'compact,delete' }],
+  ['cleanup.policy=delete, compact', { cleanupPolicy: 'compact,delete' }],
 ])('%s changes the topic', (setting, expected) => {
   expect(changes(setting)).toEqual(expected)
+})
+
+test('a deadline for compaction is refused where the topic is compacted afterwards', () => {
+  const deadline = { name: 'max.compaction.lag.ms', value: '1000' }
+  const policy = (value: string) => ({ name: 'cleanup.policy', value })
+  const compacted = { ...TOPIC, cleanupPolicy: 'compact' } as const
+  expect(() => changesOf('a', TOPIC, [deadline, policy('compact')])).toThrow('max.compaction.lag.ms=1000 is refused')
+  expect(() => changesOf('a', compacted, [deadline])).toThrow('max.compaction.lag.ms=1000 is refused')
+  expect(changesOf('a', compacted, [deadline, policy('delete')])).toEqual({ cleanupPolicy: 'delete' })
+  expect(changesOf('a', compacted, [{ ...deadline, value: '9223372036854775807' }])).toEqual({})
 })
 
 test('what is shown can be set again', () => {

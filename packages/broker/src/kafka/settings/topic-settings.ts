@@ -1,13 +1,15 @@
 /** Turns the settings that a Kafka client names into changes of a topic, and shows a topic's settings by Kafka's names. */
 import { KafkaError } from '@millrace/kafka'
-import type { TopicConfig } from '@millrace/topics'
+import { TopicConfigSchema } from '@millrace/proto'
+import type { TopicConfig, Topics } from '@millrace/topics'
 import { KafkaRefusal } from '../kafka-error.ts'
 import {
+  CLEANUP_POLICY,
   type Described,
+  type Judged,
   KNOWN_SETTINGS,
   type KnownSetting,
-  type Replicated,
-  type RetentionSettings,
+  type SettingChanges,
 } from './known-settings.ts'
 import { itemsOf, LIST } from './setting-types.ts'
 
@@ -18,34 +20,49 @@ export interface NamedSetting {
 }
 
 /** Of a setting that is named twice, the last value counts. @throws KafkaRefusal INVALID_CONFIG */
-export function changesOf(topic: string, config: Replicated, settings: readonly NamedSetting[]): RetentionSettings {
-  const last = new Map<string, string | null>()
+export function changesOf(topic: string, config: Judged, settings: readonly NamedSetting[]): SettingChanges {
+  // The policy comes first, since other values are judged by it.
+  const last = new Map<string, string | null>([[CLEANUP_POLICY, config.cleanupPolicy ?? null]])
   for (const { name, value } of settings) {
     knownSetting(topic, name)
     last.set(name, value)
   }
-  const changes: RetentionSettings = {}
+  const changes: SettingChanges = {}
   for (const [name, given] of last) {
     const { judge, initial } = knownSetting(topic, name)
     const value = given ?? initial
-    const verdict = value === undefined ? {} : judge(value, config)
+    const verdict = value === undefined ? {} : judge(value, { ...config, ...changes })
     if (typeof verdict === 'string') throw invalid(topic, `${name}=${value} is refused: ${verdict}`)
     Object.assign(changes, verdict)
   }
-  return changes
+  const { cleanupPolicy = 'delete', ...limits } = changes
+  // A policy that stays is not named: an older node may lead the catalogue.
+  if (cleanupPolicy === (config.cleanupPolicy ?? 'delete')) return limits
+  if (config.untilConsumed !== true || Object.keys(limits).length > 0) return changes
+  const reason = 'the topic keeps records until they are consumed; name retention.ms as well to end that'
+  throw invalid(topic, `${CLEANUP_POLICY}=${cleanupPolicy} is refused: ${reason}`)
+}
+
+/**
+ * Also for a trial. Clients show the message of INVALID_CONFIG, while some take other codes for a reason to try again.
+ *
+ * @throws KafkaRefusal INVALID_CONFIG until the cluster is upgraded; MillraceError CHANGE_IN_PROGRESS
+ */
+export function checkLevel(topic: string, { cleanupPolicy }: SettingChanges, level: Topics['level']): void {
+  const refusal = cleanupPolicy === undefined ? undefined : level.refusal(TopicConfigSchema.field.cleanupPolicy)
+  if (refusal === undefined) return
+  if (refusal.code !== 'UNSUPPORTED') throw refusal
+  throw invalid(topic, `${CLEANUP_POLICY}=${cleanupPolicy} is refused: ${refusal.message}`)
 }
 
 /**
  * As in Kafka, the settings that are not named return to their defaults. A topic that keeps records until they are consumed
- * goes on doing so: Kafka's clients cannot name that, and the default would remove records that nobody has handled.
+ * goes on doing so: Kafka's clients cannot name that, and the default would remove records that nobody has handled. They
+ * cannot name `keys` either, so that stays as well.
  *
  * @throws KafkaRefusal INVALID_CONFIG
  */
-export function replacementOf(
-  topic: string,
-  config: TopicConfig,
-  settings: readonly NamedSetting[],
-): RetentionSettings {
+export function replacementOf(topic: string, config: TopicConfig, settings: readonly NamedSetting[]): SettingChanges {
   const defaults = config.untilConsumed === true ? [] : [...KNOWN_SETTINGS.keys()].map(name => ({ name, value: null }))
   return changesOf(topic, config, [...defaults, ...settings])
 }
