@@ -13,6 +13,8 @@ import { startCluster, type TestCluster, temporaryFolder } from '../../packages/
 import { scriptArguments } from '../script-arguments.ts'
 import { answersOf, compare, type Shared } from './comparison/compare.ts'
 import type { Answers } from './comparison/conversation.ts'
+import { connectJars } from './connect/connect-jars.ts'
+import { copyFileWithConnect } from './connect/copy-file.ts'
 import { appendLines, CODECS, firstDifference, readLines } from './kcat.ts'
 import { restartUnderThreeServices } from './restarts.ts'
 
@@ -144,7 +146,22 @@ async function java(cluster: TestCluster): Promise<Result> {
 }
 
 async function restarts(cluster: TestCluster): Promise<Result> {
-  const problems = await restartUnderThreeServices(cluster, join(PEERS, 'kafka/lib'))
+  return resultOf(await restartUnderThreeServices(cluster, join(PEERS, 'kafka/lib')))
+}
+
+/** Its nodes create no topics automatically: Connect has to. */
+async function connect(): Promise<Result | NotRun> {
+  const jars = connectJars()
+  if (typeof jars !== 'string') return jars
+  await using cluster = await startCluster({
+    kafka: true,
+    secure: false,
+    settings: { 'kafka.autoCreateTopics': false },
+  })
+  return resultOf(await copyFileWithConnect(cluster, jars))
+}
+
+function resultOf(problems: readonly string[]): Result {
   for (const problem of problems) process.stdout.write(`FAILED ${problem}\n`)
   return { passed: problems.length === 0 ? 1 : 0, failed: problems.length }
 }
@@ -187,6 +204,7 @@ const JUDGES: Readonly<Record<string, () => Promise<Result | NotRun>>> = {
   kcat: onThreeNodes(kcat),
   java: onThreeNodes(java),
   restarts: onThreeNodes(restarts),
+  connect,
 }
 
 const names = scriptArguments.length > 0 ? scriptArguments : Object.keys(JUDGES)
