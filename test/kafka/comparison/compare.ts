@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { APIS } from '../../../packages/kafka/src/index.ts'
 import { askAboutCluster } from './cluster-requests.ts'
+import { askAboutCompaction } from './compaction-requests.ts'
 import { type Answers, Conversation } from './conversation.ts'
 import { askAboutGroups } from './group-requests.ts'
 import { INTENDED_DIFFERENCES, type IntendedDifference } from './intended-differences.ts'
@@ -31,6 +32,7 @@ export async function answersOf(address: string, { nowMs, kafkaDefaults }: Share
   await askAboutTopics(server)
   await askAboutSettings(server, kafkaDefaults)
   await askAboutRecords(server, nowMs)
+  await askAboutCompaction(server, nowMs)
   await askAboutGroups(server)
   await askAboutPositions(server)
   return server.answers

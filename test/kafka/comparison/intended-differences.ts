@@ -17,7 +17,7 @@ export const INTENDED_DIFFERENCES: readonly IntendedDifference[] = [
     path: /^apiKeys\/\d+$/,
     here: [undefined],
     reason: 'Millrace offers only the requests that it serves.',
-    manual: 'Transactions, compacted topics, SCRAM, Kerberos, ACLs and quotas',
+    manual: 'Transactions, SCRAM, Kerberos, ACLs and quotas',
   },
   {
     request: /^ApiVersions/,
@@ -79,6 +79,13 @@ export const INTENDED_DIFFERENCES: readonly IntendedDifference[] = [
     manual: 'settings of brokers',
   },
   {
+    request: /^DescribeConfigs: after compact behind delete/,
+    path: /\/cleanup\.policy\/value$/,
+    here: ['compact,delete'],
+    reason: 'The policy is stored, not the text that named it.',
+    manual: '`delete,compact` is shown in this order, too',
+  },
+  {
     request: /^IncrementalAlterConfigs: a node/,
     path: /\/errorCode$/,
     here: [KafkaError.INVALID_REQUEST],
@@ -133,7 +140,7 @@ export const INTENDED_DIFFERENCES: readonly IntendedDifference[] = [
     manual: 'every append waits until a majority has synced it',
   },
   {
-    request: /^Produce: (a sequence again|a gap in the sequences|an old epoch)/,
+    request: /^Produce: (a sequence again|a gap in the sequences|an old epoch|no key)/,
     path: /\/(logAppendTimeMs|logStartOffset)$/,
     here: [-1],
     reason: 'Records keep the times of producers; the log start helps only with an error that is never sent.',

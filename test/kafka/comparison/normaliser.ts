@@ -36,7 +36,7 @@ export class Normaliser {
     if (typeof value !== 'object' || value === null) return value
     const fields: Record<string, unknown> = {}
     for (const [name, inner] of Object.entries(value))
-      if (name !== 'errorMessage') fields[name] = await this.#normalised(inner, name)
+      if (!/errorMessage$/i.test(name)) fields[name] = await this.#normalised(inner, name)
     return fields
   }
 

@@ -10,9 +10,11 @@ const SETTINGS = `retention.ms=1000 retention.ms=-1 retention.ms=-2 retention.ms
   retention.bytes=1000000 retention.bytes=-2 cleanup.policy=delete cleanup.policy=other min.insync.replicas=1
   min.insync.replicas=0 message.timestamp.type=CreateTime message.timestamp.type=createtime compression.type=producer
   unclean.leader.election.enable=FALSE segment.bytes=52428800 segment.bytes=large segment.ms=600000
-  min.cleanable.dirty.ratio=0.1 min.cleanable.dirty.ratio=2 delete.retention.ms=1000 flush.messages=1 preallocate=yes colour=red`
+  min.cleanable.dirty.ratio=0.1 min.cleanable.dirty.ratio=2 delete.retention.ms=1000 flush.messages=1 preallocate=yes colour=red
+  cleanup.policy=compact cleanup.policy=compact,delete cleanup.policy=delete,compact cleanup.policy=compact,other
+  min.compaction.lag.ms=86400000 max.compaction.lag.ms=1000`
 /** Kafka takes these, and would act on them. */
-const NOT_HOLDING = `retention.ms=0 retention.bytes=0 cleanup.policy=compact min.insync.replicas=3 compression.type=gzip
+const NOT_HOLDING = `retention.ms=0 retention.bytes=0 min.insync.replicas=3 compression.type=gzip
   message.timestamp.type=LogAppendTime max.message.bytes=1000 max.message.bytes=5000000 unclean.leader.election.enable=true
   message.timestamp.after.max.ms=1000`
 
@@ -49,6 +51,8 @@ export async function askAboutSettings(server: Conversation, kafkaDefaults: Map<
   for (const setting of settingsIn(SETTINGS)) await tryNew(`${setting.name}=${setting.value}`, [setting])
   for (const setting of settingsIn(NOT_HOLDING))
     await tryNew(`${setting.name}=${setting.value}, which does not hold`, [setting])
+  const deadline = settingsIn('cleanup.policy=compact max.compaction.lag.ms=1000')
+  await tryNew('a deadline for compaction, which does not hold', deadline)
   await askToReplace(server)
   await askToChange(server)
 }
