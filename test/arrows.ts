@@ -126,6 +126,7 @@ const FOLDERS: Readonly<Record<string, readonly string[]>> = {
     'checkpoints',
     'consumers',
     'schedules',
+    'keys',
     'partition',
     'catalogue',
     'delivery',

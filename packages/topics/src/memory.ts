@@ -1,2 +1,3 @@
-/** The in-memory state store, for tests and for brokers without a data folder. */
+/** The in-memory stores, for tests and for brokers without a data folder. */
 export { MemoryStateStore } from './checkpoints/memory-state-store.ts'
+export { MemoryKeyStore } from './keys/memory-key-store.ts'

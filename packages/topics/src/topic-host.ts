@@ -32,9 +32,13 @@ import { desiredMembersByGroup, isFolderOf, type ReplicaPlan, WantedReplicas } f
 import type { StateStore } from './checkpoints/state-store.ts'
 import { loadState } from './checkpoints/stored-state.ts'
 import { ConsumerGroups } from './delivery/consumer-groups.ts'
+import type { KeyStore } from './keys/key-store.ts'
+import { MemoryKeyStore } from './keys/memory-key-store.ts'
+import { NodeKeys } from './keys/node-keys.ts'
 import type { IdQuestion } from './partition/identified-appends.ts'
 import type { Partition } from './partition/partition.ts'
 import type { PartitionMachine } from './partition/partition-machine.ts'
+import type { PartitionReplica } from './partition/partition-replica.ts'
 import type { BalanceTiming } from './replicas/leader-balancer.ts'
 import { LeaderBalancer } from './replicas/leader-balancer.ts'
 import { type GroupMembers, LeftReplicas } from './replicas/left-replicas.ts'
@@ -59,6 +63,8 @@ export interface TopicsOptions {
    * from the log.
    */
   readonly snapshots: SnapshotStores
+  /** Tables of the indexes by key. Default: in memory. */
+  readonly keys?: KeyStore
   readonly nodeId: number
   readonly clusterId: string
   /** Id of the data folder with which the node has joined; '' for one from the founding of the cluster. */
@@ -209,6 +215,7 @@ class Host implements TopicHost {
     const stores = {
       ...options,
       ages,
+      keys: new NodeKeys(options.keys ?? new MemoryKeyStore(), clock, options.log),
       level: this.level,
       others: {
         placesOf: (topic: string) => this.schedules.placesOfIds(topic),
@@ -216,7 +223,10 @@ class Host implements TopicHost {
       },
       onContradiction: (plan: ReplicaPlan, contradiction: Contradiction) => this.#contradicted(plan, contradiction),
     }
-    this.#replicas = new ReplicaSet(stores, clock, noticed, replica => this.schedules.host(replica))
+    this.#replicas = new ReplicaSet(stores, clock, noticed, (replica, plan) => {
+      this.schedules.host(replica)
+      this.#indexKeys(plan, replica)
+    })
     this.#levels = this.#createFeatureLevels()
     this.members = clusterMembers(machine, handle, this.#proposals, this.#levels)
     this.identities = clusterIdentities(machine, this.#proposals, () => time.wallMs())
@@ -283,6 +293,7 @@ class Host implements TopicHost {
     const { state } = this.#machine
     this.#reconciler.desiredMembers = desiredMembersByGroup(state)
     this.#replicas.reconcile(new WantedReplicas(state, nodeId, folder))
+    for (const { plan, replica } of this.#replicas.open()) this.#indexKeys(plan, replica)
     this.consumers.follow()
     const nodes = state.nodes()
     if (JSON.stringify(nodes) !== JSON.stringify(this.#nodes)) onNodes(nodes)
@@ -295,6 +306,10 @@ class Host implements TopicHost {
       this.#options.onFeatureLevel(this.featureLevel)
     }
     this.#reportIfReplaced()
+  }
+
+  #indexKeys(plan: ReplicaPlan, replica: PartitionReplica): void {
+    replica.indexKeys(this.#configOf(plan)?.keys === true)
   }
 
   #contradicted({ topic, partition, group }: ReplicaPlan, contradiction: Contradiction): void {
@@ -397,7 +412,13 @@ class Host implements TopicHost {
     const info = this.describe(name)
     checkChanges(info, changes, state.memberNodes().length)
     const nodes = state.nodesFor(changes.replication ?? info.config.replication)
-    const command = { type: 'alterTopic', name, id: info.id, changes: storedChanges(info.config, changes), nodes } as const
+    const command = {
+      type: 'alterTopic',
+      name,
+      id: info.id,
+      changes: storedChanges(info.config, changes),
+      nodes,
+    } as const
     const result = await this.#proposals.propose(command)
     if (result.type !== 'topic')
       throw new MillraceError('INTERNAL', `a change of ${name} was answered with ${result.type}`)

@@ -2,6 +2,7 @@
  * The storage of a node: a data folder with logs, state and snapshots, or memory. Owns the stores: they are closed here
  * in reverse order, also if a later step of the start fails.
  */
+import { randomInt } from 'node:crypto'
 import { join } from 'node:path'
 import {
   type DataFolder,
@@ -14,8 +15,8 @@ import {
   type SnapshotStores,
 } from '@millrace/log-store'
 import { MemoryLogStore, MemorySnapshotStores } from '@millrace/log-store/memory'
-import { type NotesFile, openLmdbStateStore, type StateStore } from '@millrace/topics'
-import { MemoryStateStore } from '@millrace/topics/memory'
+import { type KeyStore, type NotesFile, openDiskKeyStore, openLmdbStateStore, type StateStore } from '@millrace/topics'
+import { MemoryKeyStore, MemoryStateStore } from '@millrace/topics/memory'
 import type { Logger } from 'pino'
 import type { NodeConfig } from '../config/node-config.ts'
 import { StartError } from '../support/start-error.ts'
@@ -32,6 +33,8 @@ export interface Storage {
   readonly logStore: LogStore
   readonly stateStore: StateStore
   readonly snapshots: SnapshotStores
+  /** Tables of the indexes by key. */
+  readonly keys: KeyStore
   /** Undefined for a node in memory. */
   readonly usage: DiskUsage | undefined
   /** All founding nodes, if the cluster must still be founded before this node may serve. */
@@ -148,6 +151,8 @@ async function openStores(options: StorageOptions, folder: DataFolder): Promise<
       onProblem,
     })
     opened.push(snapshots)
+    const keys = await openDiskKeyStore(join(folder.path, 'keys'))
+    opened.push(keys)
     const foundingNodes = founding.state === 'prepared' ? founding.nodes : undefined
     const joining = joiningOf(founding, logStore)
     const folderId = founding.state === 'founded' ? (founding.joined?.folder ?? '') : (joining?.folder ?? '')
@@ -156,6 +161,7 @@ async function openStores(options: StorageOptions, folder: DataFolder): Promise<
       logStore,
       stateStore,
       snapshots,
+      keys,
       usage: new DiskUsage(folder.path),
       foundingNodes,
       restoredFrom: foundingNodes === undefined ? undefined : await readRestored(folder.path),
@@ -202,6 +208,7 @@ export function memoryStorage(identity: NodeIdentity, tokenHash = ''): Storage {
     logStore,
     stateStore,
     snapshots,
+    keys: new MemoryKeyStore([randomInt(2 ** 32), randomInt(2 ** 32)]),
     usage: undefined,
     foundingNodes: [identity.nodeId],
     joining: undefined,

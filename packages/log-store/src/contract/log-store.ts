@@ -182,6 +182,9 @@ export interface GroupLog {
    */
   indexOfOffset(offset: number): Promise<number>
 
+  /** The frame at {@link indexOfOffset}, which that search reads anyway; undefined if there is none yet. Throws the same. */
+  frameOfOffset(offset: number): Promise<Frame | undefined>
+
   /**
    * Offset of the first record after the last frame that is older than `timestamp`; end.nextOffset if there is none. If
    * a clock was ahead and timestamps go back, the result may be slightly too low.

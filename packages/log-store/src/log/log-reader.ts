@@ -48,7 +48,11 @@ export class LogReader {
   }
 
   async indexOfOffset(offset: number): Promise<number> {
-    const frame = await this.#search({
+    return (await this.frameOfOffset(offset))?.header.index ?? this.#log.end.index + 1
+  }
+
+  frameOfOffset(offset: number): Promise<Frame | undefined> {
+    return this.#search({
       asked: `offset ${offset}`,
       isCompacted: () => offset < this.#log.base.nextOffset,
       reached: frame => nextOffsetAfter(frame.header) > offset,
@@ -56,7 +60,6 @@ export class LogReader {
       entryIsBefore: entry => entry.offset <= offset,
       rises: true,
     })
-    return frame?.header.index ?? this.#log.end.index + 1
   }
 
   async offsetAtTime(timestamp: number): Promise<number> {

@@ -157,6 +157,10 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
     return this.#reader.indexOfOffset(offset)
   }
 
+  frameOfOffset(offset: number): Promise<Frame | undefined> {
+    return this.#reader.frameOfOffset(offset)
+  }
+
   offsetAtTime(timestamp: number): Promise<number> {
     return this.#reader.offsetAtTime(timestamp)
   }

@@ -274,6 +274,16 @@ class MemoryGroupLog implements GroupLog {
   }
 
   async indexOfOffset(offset: number): Promise<number> {
+    return this.#indexOfOffset(offset)
+  }
+
+  async frameOfOffset(offset: number): Promise<Frame | undefined> {
+    const { base, frames, count } = this.#next
+    const at = this.#indexOfOffset(offset) - base.index - 1
+    return at < count ? frames[at] : undefined
+  }
+
+  #indexOfOffset(offset: number): number {
     this.#assertOpen()
     const { base, frames, count } = this.#next
     if (offset < base.nextOffset) throw compacted(this.group, `offset ${offset}`, `offset ${base.nextOffset}`)

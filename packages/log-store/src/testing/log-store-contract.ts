@@ -211,6 +211,8 @@ export function testLogStore(runner: ContractRunner, makePlace: () => Promise<Co
     const found = []
     for (const offset of [0, 1, 2, 3, 4, 5, 99]) found.push(await log.indexOfOffset(offset))
     expect(found).toEqual([3, 3, 3, 5, 5, 6, 6])
+    expect((await log.frameOfOffset(4))?.header).toEqual(frames.at(-1)!.header)
+    expect(await log.frameOfOffset(5)).toBe(undefined)
     const at = frames.map(frame => frame.header.timestamp)
     expect(await log.offsetAtTime(0)).toBe(0)
     expect(await log.offsetAtTime(at[1]!)).toBe(0)

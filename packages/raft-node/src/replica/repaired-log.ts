@@ -81,6 +81,10 @@ export class RepairedLog implements GroupLog {
     return this.#repaired(() => this.#log.indexOfOffset(offset))
   }
 
+  frameOfOffset(offset: number): Promise<Frame | undefined> {
+    return this.#repaired(() => this.#log.frameOfOffset(offset))
+  }
+
   offsetAtTime(timestamp: number): Promise<number> {
     return this.#repaired(() => this.#log.offsetAtTime(timestamp))
   }

@@ -85,6 +85,13 @@ export class RecordSetIndex {
     return this.keys.subarray(this.#keyStarts[i]!, this.#keyStarts[i + 1]!)
   }
 
+  /** Calls `visit` for each record with a key, with the place of that in `keys`. Allocates nothing. */
+  eachKey(visit: (i: number, from: number, to: number) => void): void {
+    const starts = this.#keyStarts
+    if (starts === null) return
+    for (let i = 0; i < this.count; i++) if (this.hasKey(i)) visit(i, starts[i]!, starts[i + 1]!)
+  }
+
   /** Milliseconds since 1970. */
   createTime(i: number): number {
     return this.#createTimes === null ? this.#createTime : this.#createTimes[i]!

@@ -27,4 +27,14 @@ export const WORK_SIZES = {
   repeatedRecords: 64,
   /** Pages of waiting records in one entry. */
   pagesAtOnce: 256,
+  /** Entries of the index by key at which memory becomes a table. The last batch usually still fits into 65,536. */
+  keyTableEntries: 57_344,
+  /** So many tables of a level become one of the next. */
+  keyTablesMerged: 8,
+  /** Entries in a page of a table: 511 fill 4 KiB. */
+  keyPageEntries: 511,
+  /** Bits of the hash of a key. With few of them, keys collide. */
+  keyHashBits: 32,
+  /** Records that a read by key looks up in the index at a time. */
+  keyCandidates: 256,
 } as const

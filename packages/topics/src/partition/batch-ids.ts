@@ -72,6 +72,12 @@ export class BatchIds {
     return this.#earlier.every(earlier => earlier !== undefined)
   }
 
+  /** Where those of some records are that an earlier batch has brought. The timestamp is 0 while that is in flight. */
+  knownAmong(first: number, count: number): readonly IdPlace[] {
+    const ids = this.#ids.slice(first, first + count)
+    return ids.flatMap((id, i) => (id === undefined || this.added.has(id) ? [] : [this.#earlier[first + i]!]))
+  }
+
   /**
    * Leaves out the records that are there already.
    *

@@ -52,11 +52,24 @@ export interface PartitionMachineOptions {
   readonly onContradiction?: (contradiction: Contradiction) => void
 }
 
+/** Follows the records of a partition without being a part of its state. Except for `close`, no method waits or throws. */
+export interface RecordFollower {
+  /** A frame with records is being applied. */
+  applied(frame: Frame): void
+  /** The next offset may have moved, also by a snapshot or by entries that were given up. */
+  advanced(): void
+  /** The batches in flight were forgotten, because the leadership or the state has changed. */
+  interrupted(): void
+  close(): Promise<void>
+}
+
 /** Its snapshots are of the log's base. The records themselves stay in the log. */
 export class PartitionMachine extends CheckpointedMachine {
   readonly waiters: WatermarkWaiters = new WatermarkWaiters()
   /** The newest batches that follow an entry without records. */
   readonly recordStarts: ReadCursors = new ReadCursors()
+  /** Keeps the index by key. */
+  follower: RecordFollower | undefined
   readonly #producersMax: number | undefined
   readonly #onContradiction: PartitionMachineOptions['onContradiction']
   #isStateMissing: boolean
@@ -128,6 +141,21 @@ export class PartitionMachine extends CheckpointedMachine {
     return this.#leaderOffset !== undefined
   }
 
+  /** The next offset after all batches that were accepted. */
+  get acceptedOffset(): number {
+    return this.#leaderOffset ?? this.#nextOffset
+  }
+
+  /** The batches that were accepted and are not applied yet. */
+  get inFlight(): Pick<PendingAppends, 'covering'> {
+    return this.#pending
+  }
+
+  /** Index of the last entry that has recorded a loss; 0: none has. */
+  get forgottenAt(): number {
+    return this.#forgottenAt
+  }
+
   override stateEntries(): readonly StateEntry[] {
     const entries = [this.#position()]
     for (const [key, entry] of this.#producers.entries()) entries.push(encodeProducer(key, entry))
@@ -167,12 +195,12 @@ export class PartitionMachine extends CheckpointedMachine {
     this.skipTo(last)
     this.#nextOffset = nextOffset
     this.#forget(givenUpAt)
-    this.#pending.drop()
-    this.waiters.advance(this.#nextOffset)
+    this.#dropPending()
+    this.#advanced()
   }
 
   override leadership(event: LeadershipEvent): void {
-    this.#pending.drop()
+    this.#dropPending()
     switch (event.type) {
       case 'started':
         this.#leaderOffset = event.nextOffset
@@ -186,18 +214,18 @@ export class PartitionMachine extends CheckpointedMachine {
   override close(): Promise<void> {
     this.#leaderOffset = undefined
     this.waiters.wakeAll()
-    return Promise.resolve()
+    return this.follower?.close() ?? Promise.resolve()
   }
 
   protected override appliedBatch(): void {
     this.#pending.applied(this.applied.index)
-    this.waiters.advance(this.#nextOffset)
+    this.#advanced()
   }
 
   protected override replaceState(stored: StoredState | undefined, snapshot: SnapshotInfo): void {
     const decoded = stored === undefined ? undefined : decodePartition(stored.entries)
     this.#isStateMissing = true
-    this.#pending.drop()
+    this.#dropPending()
     this.#forgottenAt = decoded?.position.forgottenAt ?? 0
     this.#producers = this.#tableOf(decoded?.producers)
     this.#consumers = new PartitionConsumers(decoded?.consumers, decoded?.position.logStartOffset)
@@ -209,7 +237,7 @@ export class PartitionMachine extends CheckpointedMachine {
 
   protected override replaced(): void {
     this.#isStateMissing = false
-    this.waiters.advance(this.#nextOffset)
+    this.#advanced()
   }
 
   /** @returns what a change of consumer groups, or of what waits, has done */
@@ -260,6 +288,16 @@ export class PartitionMachine extends CheckpointedMachine {
     return { puts, deletes, retain }
   }
 
+  #dropPending(): void {
+    this.#pending.drop()
+    this.follower?.interrupted()
+  }
+
+  #advanced(): void {
+    this.waiters.advance(this.#nextOffset)
+    this.follower?.advanced()
+  }
+
   #applyRecords(frame: Frame): void {
     const { header } = frame
     if (header.recordCount < 1) throw this.broken(frame, 'holds no record')
@@ -270,6 +308,7 @@ export class PartitionMachine extends CheckpointedMachine {
     if (header.index !== this.#recordsIndex + 1) this.recordStarts.remember(this.#nextOffset, header.index)
     this.#recordsIndex = header.index
     this.#nextOffset += header.recordCount
+    this.follower?.applied(frame)
   }
 
   #applyProducer(header: FrameHeader): void {

@@ -15,6 +15,8 @@ import { ClusterLevel } from '../base/cluster-level.ts'
 import { InvariantError } from '../base/invariant-error.ts'
 import { droppedProposal, notLeading } from '../base/proposal-errors.ts'
 import { haltOf, type ReplicaHalt } from '../base/replica-halt.ts'
+import type { KeyWait } from '../keys/key-waiters.ts'
+import type { NodeKeys } from '../keys/node-keys.ts'
 import type { RecordAges } from '../time/record-ages.ts'
 import { checkAppendBatch } from './append-batch-check.ts'
 import type { Refusal } from './append-decision.ts'
@@ -27,9 +29,19 @@ import {
   type IdQuestion,
   type OtherPartitions,
 } from './identified-appends.ts'
+import { type ConditionDecision, KeyConditions } from './key-conditions.ts'
 import { readError } from './log-errors.ts'
 import { proposeLogStart } from './log-start.ts'
-import type { AppendBatch, AppendDone, Partition, PartitionHalt, ReadResult } from './partition.ts'
+import type {
+  AppendBatch,
+  AppendDone,
+  KeyReadResult,
+  KeyRecord,
+  Partition,
+  PartitionHalt,
+  ReadResult,
+} from './partition.ts'
+import { PartitionKeys, withoutKeys } from './partition-keys.ts'
 import type { PartitionMachine } from './partition-machine.ts'
 import { PendingAppend, type SentWithIds } from './pending-append.ts'
 import { producerKey, type StoredBatch } from './producer-table.ts'
@@ -64,6 +76,8 @@ export interface PartitionReplicaOptions {
   readonly level?: ClusterLevel
   /** Where records with ids may be that were stored before their keys moved. Default: nowhere else. */
   readonly others?: OtherPartitions
+  /** Absent: the partition never has an index by key. */
+  readonly keys?: NodeKeys
 }
 
 export class PartitionReplica implements Partition {
@@ -80,6 +94,8 @@ export class PartitionReplica implements Partition {
   #completeUpTo = 0
   readonly #nowMs: () => number
   readonly #identified: IdentifiedAppends
+  readonly #keys: PartitionKeys | undefined
+  readonly #conditions: KeyConditions | undefined
   readonly #ages: Pick<RecordAges, 'reachedBefore'> | undefined
   /** Undefined while a leader is known. */
   #leaderlessSinceMs: number | undefined
@@ -100,6 +116,7 @@ export class PartitionReplica implements Partition {
       ages,
       level = new ClusterLevel(),
       others,
+      keys,
     }: PartitionReplicaOptions = {},
   ) {
     this.topic = topic
@@ -120,6 +137,17 @@ export class PartitionReplica implements Partition {
         else done.failed(refusal)
       },
     })
+    if (keys !== undefined) {
+      const shared = { name: this.#name, machine, logStartOffset: () => this.logStartOffset }
+      this.#keys = new PartitionKeys(keys, topic, {
+        ...shared,
+        log: handle.log,
+        framesFrom: (offset, bytesMax) => this.#framesFrom(offset, bytesMax),
+        frameAt: offset => this.#frameAt(offset),
+      })
+      this.#conditions = new KeyConditions({ ...shared, keys: this.#keys })
+      machine.follower = this.#keys.follower
+    }
     this.#ages = ages
     this.#noteLeader()
     handle.observe(event => {
@@ -176,7 +204,8 @@ export class PartitionReplica implements Partition {
       return
     }
     const producer = batch.producer === undefined ? '' : producerKey(batch.producer.id)
-    if (batch.notes?.ids === undefined && !this.#identified.holds(producer)) this.#take(batch, producer, done)
+    if (this.#conditions?.holds(producer)) this.#conditions.hold(producer, done, () => this.append(batch, done))
+    else if (batch.notes?.ids === undefined && !this.#identified.holds(producer)) this.#take(batch, producer, done)
     else this.#identified.append(batch, producer, done, () => this.append(batch, done))
   }
 
@@ -195,6 +224,7 @@ export class PartitionReplica implements Partition {
     const decision = this.machine.decide(identified?.ids.isRepeated ? unconditional(batch) : batch, key)
     switch (decision.type) {
       case 'accept':
+        if (batch.conditions !== undefined && !this.#meetsConditions(batch, key, done, identified)) return
         if (identified === undefined) this.#propose(batch, key, done)
         else this.#proposeWithIds(batch, key, done, identified)
         return
@@ -211,6 +241,22 @@ export class PartitionReplica implements Partition {
     }
   }
 
+  /** @returns false: the batch is refused, or waits to be appended again */
+  #meetsConditions(batch: AppendBatch, key: string, done: AppendDone, identified?: Identified): boolean {
+    const conditions = this.#conditions
+    let decision: ConditionDecision
+    try {
+      if (conditions === undefined) throw withoutKeys(this.topic)
+      decision = conditions.decide(batch, this.term, identified?.ids)
+    } catch (error) {
+      done.failed(error)
+      return false
+    }
+    if (decision.type === 'refuse') this.#refuse(decision, done)
+    if (decision.type === 'wait') conditions.wait(key, decision.over, done, () => this.append(batch, done))
+    return decision.type === 'accept'
+  }
+
   async read(fromOffset: number, bytesMax: number): Promise<ReadResult> {
     const highWatermark = this.machine.nextOffset
     const unusable = fromOffset < highWatermark ? this.#logRefusal() : this.readRefusal
@@ -225,6 +271,58 @@ export class PartitionReplica implements Partition {
     } catch (error) {
       throw readError(error, () => this.#outOfRange(fromOffset))
     }
+  }
+
+  /** Must be called when the replica runs, and when the setting `keys` of its topic may have changed. */
+  indexKeys(isWanted: boolean): void {
+    this.#keys?.follower.want(isWanted)
+  }
+
+  async readKey(key: Uint8Array, fromOffset: number, bytesMax: number): Promise<KeyReadResult> {
+    const unusable = fromOffset < this.highWatermark ? this.#logRefusal() : this.readRefusal
+    if (unusable !== undefined) throw unusable
+    if (!(fromOffset >= this.logStartOffset && fromOffset <= this.highWatermark)) throw this.#outOfRange(fromOffset)
+    const result = await this.#byKey.read(key, fromOffset, bytesMax)
+    // The index forgets what is trimmed, so the search may have missed records.
+    if (fromOffset < this.handle.log.base.nextOffset) throw this.#outOfRange(fromOffset)
+    return result
+  }
+
+  async latest(key: Uint8Array): Promise<KeyRecord | undefined> {
+    const unusable = this.readRefusal
+    if (unusable !== undefined) throw unusable
+    return await this.#byKey.latest(key)
+  }
+
+  waitForKey(key: Uint8Array, wake: () => void): KeyWait {
+    const keys = this.#byKey
+    const wait = keys.wait(key, wake)
+    if (this.readRefusal !== undefined) keys.follower.waiters.wakeAll()
+    return wait
+  }
+
+  /** @throws MillraceError UNSUPPORTED */
+  get #byKey(): PartitionKeys {
+    if (this.#keys === undefined) throw withoutKeys(this.topic)
+    return this.#keys
+  }
+
+  /** @see KeyedLog.framesFrom */
+  async #framesFrom(offset: number, bytesMax: number): Promise<readonly Frame[]> {
+    const unusable = this.#logRefusal() ?? this.#logBehindState()
+    if (unusable !== undefined) throw unusable
+    return await this.#readFrames(offset, this.machine.applied.index + 1, bytesMax)
+  }
+
+  /** @see KeyedLog.frameAt */
+  async #frameAt(offset: number): Promise<Frame> {
+    const unusable = this.#logRefusal() ?? this.#logBehindState()
+    if (unusable !== undefined) throw unusable
+    const frame = await this.handle.log.frameOfOffset(offset).catch((error: unknown) => {
+      throw readError(error, () => this.#outOfRange(offset))
+    })
+    if (frame === undefined) throw new InvariantError(`group ${this.group}: no frame holds offset ${offset}`)
+    return frame
   }
 
   async offsetAtTime(timeMs: number): Promise<number> {
@@ -287,6 +385,7 @@ export class PartitionReplica implements Partition {
     const trimmed = await handle.trimLog(Math.min(last, machine.applied.index))
     // What waits there is in the way until it has come, or the leader has copied it.
     if (trimmed >= first - 1) this.#trimmedFor = logStartOffset
+    this.#keys?.follower.trimmed()
     const { index, nextOffset } = handle.log.base
     return { entries: index - before.index, records: nextOffset - before.nextOffset }
   }
@@ -295,6 +394,7 @@ export class PartitionReplica implements Partition {
   close(reason: MillraceError): void {
     this.#closed = reason
     this.machine.waiters.wakeAll()
+    this.#keys?.follower.waiters.wakeAll()
   }
 
   /** Answers as soon as the refusal is certain. */
@@ -449,6 +549,7 @@ export class PartitionReplica implements Partition {
   }
 
   #noteLeader(): void {
+    this.#keys?.follower.waiters.wakeAll()
     if (this.handle.leaderNode !== 0) this.#leaderlessSinceMs = undefined
     else this.#leaderlessSinceMs ??= this.#nowMs()
   }
@@ -456,6 +557,7 @@ export class PartitionReplica implements Partition {
   #noteHalt(): void {
     this.#mayHaveHalted = true
     this.machine.waiters.wakeAll()
+    this.#keys?.follower.waiters.wakeAll()
   }
 
   #outOfRange(offset: number): MillraceError {

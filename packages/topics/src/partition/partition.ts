@@ -4,6 +4,7 @@
  */
 
 import type { Frame, FrameCodec, MillraceError, RecordData, RecordSetNotes } from '@millrace/record'
+import type { KeyWait } from '../keys/key-waiters.ts'
 import type { IdAnswer, IdQuestion } from './identified-appends.ts'
 
 export interface ProducerPosition {
@@ -107,12 +108,6 @@ export interface KeyReadResult {
   /** The reader now has all records of the key below this offset. */
   readonly nextOffset: number
   readonly highWatermark: number
-}
-
-export interface KeyWait {
-  /** Whether `wake` was called, or is about to be. */
-  readonly isOver: boolean
-  cancel(): void
 }
 
 /** No replica that runs can go on. */

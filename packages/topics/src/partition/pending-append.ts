@@ -34,6 +34,8 @@ export class PendingAppend implements ProposalWaiter {
   readonly sequence: number
   /** Records that are stored. */
   readonly count: number
+  /** The record set that is stored, for conditions on its keys. */
+  readonly payload: Uint8Array
   /** Of the batch as it came, to recognise a retry of it. */
   readonly sent: Pick<AppendBatch, 'count' | 'payloadCrc'>
   readonly #ids: BatchIds | undefined
@@ -43,6 +45,7 @@ export class PendingAppend implements ProposalWaiter {
   readonly #done: AppendDone
   readonly #leaderGone: LeaderGone
   #attached: Attached[] | undefined
+  #ended: PromiseWithResolvers<void> | undefined
 
   /** @param identified the batch as it came, and its ids: records of it may be left out */
   constructor(batch: AppendBatch, key: string, done: AppendDone, leaderGone: LeaderGone, identified?: SentWithIds) {
@@ -50,11 +53,18 @@ export class PendingAppend implements ProposalWaiter {
     this.epoch = batch.producer?.epoch ?? 0
     this.sequence = batch.producer?.sequence ?? 0
     this.count = batch.count
+    this.payload = batch.payload
     const { count, payloadCrc } = identified?.sent ?? batch
     this.sent = { count, payloadCrc }
     this.#ids = identified?.ids
     this.#done = done
     this.#leaderGone = leaderGone
+  }
+
+  /** Resolves when the batch is applied, or has failed. Only while it is in flight. */
+  get ended(): Promise<void> {
+    this.#ended ??= Promise.withResolvers()
+    return this.#ended.promise
   }
 
   /**
@@ -117,6 +127,7 @@ export class PendingAppend implements ProposalWaiter {
   #takeAttached(): readonly Attached[] {
     const attached = this.#attached ?? []
     this.#attached = undefined
+    this.#ended?.resolve()
     return attached
   }
 }

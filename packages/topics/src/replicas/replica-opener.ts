@@ -15,6 +15,7 @@ import { configurationOf } from '../catalogue/catalogue-founding.ts'
 import type { ReplicaPlan } from '../catalogue/wanted-replicas.ts'
 import type { StateStore } from '../checkpoints/state-store.ts'
 import { loadState } from '../checkpoints/stored-state.ts'
+import type { NodeKeys } from '../keys/node-keys.ts'
 import type { OtherPartitions } from '../partition/identified-appends.ts'
 import { PartitionMachine } from '../partition/partition-machine.ts'
 import { PartitionReplica } from '../partition/partition-replica.ts'
@@ -26,6 +27,7 @@ export interface ReplicaStores {
   readonly logStore: LogStore
   readonly stateStore: StateStore
   readonly snapshots: SnapshotStores
+  readonly keys: NodeKeys
   readonly clusterId: string
   /** Arrival times of records with wrong timestamps. */
   readonly ages: RecordAges
@@ -58,6 +60,7 @@ export async function openReplica(stores: ReplicaStores, plan: ReplicaPlan): Pro
     timeMs: () => stores.time.wallMs(),
     level: stores.level,
     others: stores.others,
+    keys: stores.keys,
   })
 }
 

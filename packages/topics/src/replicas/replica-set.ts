@@ -37,7 +37,7 @@ export class ReplicaSet {
   readonly #stores: ReplicaStores
   readonly #clock: Pick<Clock, 'setTimer'>
   readonly #noticed: NoticedGroups
-  readonly #opened: (replica: PartitionReplica) => void
+  readonly #opened: (replica: PartitionReplica, plan: ReplicaPlan) => void
   readonly #slots = new Map<number, Slot>()
   readonly #tasks = new TaskQueue(TOPIC_LIMITS.openingReplicasMax)
   #wanted: WantedReplicas | undefined
@@ -51,7 +51,7 @@ export class ReplicaSet {
     stores: ReplicaStores,
     clock: Pick<Clock, 'setTimer'>,
     noticed: NoticedGroups,
-    opened: (replica: PartitionReplica) => void,
+    opened: (replica: PartitionReplica, plan: ReplicaPlan) => void,
   ) {
     this.#opened = opened
     this.#stores = stores
@@ -157,7 +157,7 @@ export class ReplicaSet {
     try {
       const replica = await openReplica(this.#stores, plan)
       this.#slots.set(group, { type: 'open', plan, replica })
-      this.#opened(replica)
+      this.#opened(replica, plan)
     } catch (cause) {
       const error = cause instanceof Error ? cause : new Error(String(cause))
       const retry = isRetryable(error)
@@ -186,10 +186,11 @@ export class ReplicaSet {
   }
 
   async #remove(group: number): Promise<void> {
-    const { node, logStore, stateStore, snapshots } = this.#stores
+    const { node, logStore, stateStore, snapshots, keys } = this.#stores
     try {
       if (node.group(group) !== undefined) await node.closeGroup(group)
       // The log is removed last: as long as it exists, the next pass finds the group again.
+      await keys.store.drop(group)
       await snapshots.drop(group)
       await stateStore.drop(group)
       await logStore.drop(group)

@@ -1,0 +1,215 @@
+/**
+ * Says which records of a partition may have a key. It is not part of the replicated state: it follows the log, and is built
+ * again from there. The newest records are in memory, and all older ones in tables. A hash is a hint, so callers compare keys.
+ *
+ * Invariants:
+ * - Each record with a key below `next` has an entry: in memory from `memoryFirst` on, in a table before that.
+ * - Tables hold committed records only.
+ */
+import { type Frame, framePayload, MillraceError, nextOffsetAfter, recordSetIndex } from '@millrace/record'
+import { type HashSeed, keyHashOf } from './key-hash.ts'
+import type { KeyTable } from './key-table.ts'
+import type { KeyTables } from './key-tables.ts'
+import { YoungKeys } from './young-keys.ts'
+
+/** Memory becomes a table after so much of the log at the latest, because a start after a crash reads that again. */
+const YOUNG_LOG_BYTES_MAX = 16 * 1_048_576
+const WRITE_AGAIN_MS = 5_000
+
+export interface KeyIndexOptions {
+  readonly seed: HashSeed
+  /** Entries at which memory becomes a table. */
+  readonly youngEntriesMax: () => number
+  readonly nowMs: () => number
+  /** Hears why a table could not be written. Its entries stay in memory, and it is tried again. */
+  readonly onProblem: (error: unknown) => void
+}
+
+/** Entries that are becoming a table. They stay after that: most conditions are on recent records. */
+interface Sealed {
+  readonly keys: YoungKeys
+  readonly end: number
+  readonly chain: number
+  isWritten: boolean
+}
+
+export class KeyIndex {
+  readonly #tables: KeyTables
+  readonly #options: KeyIndexOptions
+  #sealed: Sealed | undefined
+  #young: YoungKeys
+  #next: number
+  #committed: number
+  /** Of the last committed frame. */
+  #chain = 0
+  #writing: Promise<void> | undefined
+  #writeNotBeforeMs = Number.NEGATIVE_INFINITY
+
+  /** @param logFirst where the index begins if there are no tables */
+  constructor(tables: KeyTables, logFirst: number, options: KeyIndexOptions) {
+    this.#tables = tables
+    this.#options = options
+    this.#next = tables.all.at(-1)?.end ?? logFirst
+    this.#committed = this.#next
+    this.#young = new YoungKeys(this.#next)
+  }
+
+  /** The first record that is not here. */
+  get next(): number {
+    return this.#next
+  }
+
+  /** The records below it are committed; those from it up to `next` were only accepted by this replica as the leader. */
+  get committed(): number {
+    return this.#committed
+  }
+
+  /** Takes in the record set that begins at `next`, before it is committed. */
+  accept(payload: Uint8Array, count: number): void {
+    const young = this.#young
+    const first = this.#next
+    const { seed } = this.#options
+    try {
+      const set = recordSetIndex(payload)
+      if (set.count === count) set.eachKey((i, from, to) => young.add(keyHashOf(set.keys, from, to, seed), first + i))
+    } catch (error) {
+      // A set that no reader can open has no keys. It must not stop the replica.
+      if (!(error instanceof MillraceError)) throw error
+    }
+    this.#next += count
+  }
+
+  /**
+   * Takes in the frame that begins at `committed`, unless it was accepted before.
+   *
+   * @param visit gets the hash of each of its keys
+   */
+  commit(frame: Frame, visit?: (hash: number) => void): void {
+    const { header } = frame
+    if (this.#next === this.#committed) this.accept(framePayload(frame), header.recordCount)
+    this.#committed = nextOffsetAfter(header)
+    this.#chain = header.chain
+    if (visit !== undefined) this.#young.each(header.baseOffset, this.#committed, visit)
+    this.#young.logBytes += frame.bytes.length
+    const { count, logBytes } = this.#young
+    if (count >= this.#options.youngEntriesMax() || logBytes >= YOUNG_LOG_BYTES_MAX) this.#startWriting()
+  }
+
+  /** Forgets the records that are not committed. */
+  takeBack(): void {
+    this.#young.truncate(this.#committed)
+    this.#next = this.#committed
+  }
+
+  /** Goes on behind committed records that cannot be read. */
+  skipTo(offset: number): void {
+    this.#committed = offset
+    this.#next = offset
+  }
+
+  /** False: certainly no record from `from` on has the hash. Reads nothing. */
+  mayHave(hash: number, from: number): boolean {
+    const below = Number.POSITIVE_INFINITY
+    return this.#newestInMemory(hash, from, below) >= 0 || this.#tablesWith(hash, from, below).length > 0
+  }
+
+  /** @returns the newest record with this hash in `from` ≤ offset < `below`; −1: none. @throws DamagedTable */
+  newest(hash: number, from: number, below: number): Promise<number> {
+    return this.#search(async () => {
+      const young = this.#newestInMemory(hash, from, below)
+      if (young >= 0) return young
+      for (const table of this.#tablesWith(hash, from, below).toReversed()) {
+        const offset = await table.newest(hash, from, below)
+        if (offset >= 0) return offset
+      }
+      return -1
+    })
+  }
+
+  /** @returns the oldest records with this hash in `from` ≤ offset < `below`, ascending, at most `max`. @throws DamagedTable */
+  oldest(hash: number, from: number, below: number, max: number): Promise<readonly number[]> {
+    return this.#search(async () => {
+      // Before anything is waited for: memory may become a table meanwhile.
+      const young = [this.#sealed?.keys, this.#young].flatMap(keys => keys?.oldest(hash, from, below, max) ?? [])
+      const found: number[] = []
+      // A merged table may reach into what memory has.
+      const end = Math.min(below, this.#memoryFirst)
+      for (const table of this.#tablesWith(hash, from, end)) {
+        if (found.length < max) found.push(...(await table.oldest(hash, from, end, max - found.length)))
+      }
+      return [...found, ...young].slice(0, max)
+    })
+  }
+
+  /** Must be called when the log was trimmed. */
+  tidy(): void {
+    this.#tables.tidy()
+  }
+
+  /** @param isKept whether memory becomes a table, so that the next start need not read the log */
+  async close(isKept: boolean): Promise<void> {
+    await this.#tables.close()
+    await this.#writing
+    const isWritten = this.#sealed?.isWritten ?? true
+    if (isKept && isWritten && this.#committed > this.#young.first) await this.#write(this.#seal())
+  }
+
+  get #memoryFirst(): number {
+    return (this.#sealed?.keys ?? this.#young).first
+  }
+
+  #newestInMemory(hash: number, from: number, below: number): number {
+    const young = this.#young.newest(hash, from, below)
+    return young >= 0 ? young : (this.#sealed?.keys.newest(hash, from, below) ?? -1)
+  }
+
+  /** The tables that may have the hash in a range and that memory does not cover, oldest first. */
+  #tablesWith(hash: number, from: number, below: number): readonly KeyTable[] {
+    const end = Math.min(below, this.#memoryFirst)
+    if (from >= end) return []
+    return this.#tables.all.filter(table => table.end > from && table.first < end && table.mayHave(hash))
+  }
+
+  /** A table may be merged and removed during a search. Then the search begins again. */
+  async #search<T>(search: () => Promise<T>): Promise<T> {
+    for (;;) {
+      const tables = this.#tables.all
+      try {
+        return await search()
+      } catch (error) {
+        if (tables === this.#tables.all) throw error
+      }
+    }
+  }
+
+  #startWriting(): void {
+    if (this.#writing !== undefined || this.#options.nowMs() < this.#writeNotBeforeMs) return
+    this.#writing = this.#write(this.#sealed?.isWritten === false ? this.#sealed : this.#seal()).finally(() => {
+      this.#writing = undefined
+    })
+  }
+
+  /** What is in flight stays young. */
+  #seal(): Sealed {
+    const keys = this.#young
+    const end = this.#committed
+    // As busy as the partition was, it will need the same room again.
+    this.#young = new YoungKeys(end, 2 ** Math.floor(Math.log2(Math.max(64, keys.count))))
+    keys.each(end, Number.POSITIVE_INFINITY, (hash, offset) => this.#young.add(hash, offset))
+    keys.truncate(end)
+    this.#sealed = { keys, end, chain: this.#chain, isWritten: false }
+    return this.#sealed
+  }
+
+  async #write(sealed: Sealed): Promise<void> {
+    const { keys, end, chain } = sealed
+    try {
+      const table = { first: keys.first, end, chain, level: 0, hashesMax: keys.count }
+      await this.#tables.add(table, { ...keys.sorted(), count: keys.count })
+      sealed.isWritten = true
+    } catch (error) {
+      this.#writeNotBeforeMs = this.#options.nowMs() + WRITE_AGAIN_MS
+      this.#options.onProblem(error)
+    }
+  }
+}

@@ -1,0 +1,24 @@
+/**
+ * Where key tables are kept: files beside the log, or memory. They are never synced, may be deleted at any time, and are
+ * written again from the log.
+ */
+import type { HashSeed } from './key-hash.ts'
+
+export interface KeyStore {
+  readonly seed: HashSeed
+  /** Names and sizes of the files of a group, also of those that a crash has left incomplete. */
+  list(group: number): Promise<ReadonlyMap<string, number>>
+  /** @throws Error where the table does not have these bytes any more */
+  read(group: number, name: string, at: number, length: number): Promise<Uint8Array>
+  /**
+   * Writes a table. Nothing is left of it if the promise rejects.
+   *
+   * @param parts each is valid until the next one is asked for
+   * @returns its size
+   */
+  write(group: number, name: string, parts: AsyncIterable<Uint8Array>): Promise<number>
+  remove(group: number, name: string): Promise<void>
+  /** Removes all tables of a group. */
+  drop(group: number): Promise<void>
+  close(): Promise<void>
+}

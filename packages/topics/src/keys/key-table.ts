@@ -1,0 +1,173 @@
+/** Searches one key table. Its fences and its filter are in memory; pages are read when needed, and checked each time. */
+import { HashFilter } from './hash-filter.ts'
+import type { KeyStore } from './key-store.ts'
+import {
+  checksum,
+  decodeTrailer,
+  type EntryRun,
+  entriesIn,
+  isIntact,
+  pageWords,
+  RUN_PAGES,
+  type TableRange,
+  TRAILER_WORDS,
+  type Trailer,
+  tableName,
+  tableTag,
+} from './table-format.ts'
+
+/** The table does not hold what was written. Only the log can replace it. */
+export class DamagedTable extends Error {}
+
+/** Errors of the process, which say nothing about the file. */
+const PASSING_ERRORS: ReadonlySet<unknown> = new Set(['EMFILE', 'ENFILE', 'ENOMEM', 'EAGAIN'])
+
+export interface TableFile extends TableRange {
+  readonly store: KeyStore
+  readonly group: number
+}
+
+/** The place of an entry. `at` may be the end of the page. */
+interface Place {
+  readonly page: number
+  readonly words: Uint32Array
+  readonly at: number
+}
+
+export class KeyTable implements TableRange {
+  readonly first: number
+  readonly end: number
+  readonly trailer: Trailer
+  readonly #file: TableFile
+  readonly #tag: number
+  /** Hash of the first entry of each page. */
+  readonly #fences: Uint32Array
+  readonly #filter: HashFilter
+
+  private constructor(file: TableFile, tag: number, trailer: Trailer, lists: Uint32Array) {
+    this.first = file.first
+    this.end = file.end
+    this.trailer = trailer
+    this.#file = file
+    this.#tag = tag
+    this.#fences = lists.slice(0, trailer.pages)
+    this.#filter = HashFilter.of(lists.slice(trailer.pages))
+  }
+
+  /** @throws DamagedTable, also for a table of another seed */
+  static async open(file: TableFile, bytes: number): Promise<KeyTable> {
+    const tag = tableTag(file.store.seed, file.group, file)
+    const listsEnd = bytes / 4 - TRAILER_WORDS
+    if (!Number.isInteger(listsEnd) || listsEnd < 0) throw damaged(file, 'is cut')
+    const trailer = decodeTrailer(await readWords(file, listsEnd, TRAILER_WORDS), tag)
+    if (trailer === undefined) throw damaged(file, 'has no valid trailer')
+    const { pages, filterWords, listsChecksum } = trailer
+    const lists = await readWords(file, pages * pageWords(), pages + filterWords)
+    if (checksum(lists, tag, pages) !== listsChecksum) throw damaged(file, 'has a damaged filter')
+    return new KeyTable(file, tag, trailer, lists)
+  }
+
+  /** False: certainly no record of the table has the hash. */
+  mayHave(hash: number): boolean {
+    return this.trailer.pages > 0 && this.#filter.has(hash)
+  }
+
+  /** @returns the newest record with this hash in `from` ≤ offset < `below`; −1: none */
+  async newest(hash: number, from: number, below: number): Promise<number> {
+    // The page begins before the place, unless it is the first one. So the entry before the place is in it.
+    const { words, at } = await this.#seek(hash, Math.min(below, this.end) - this.first)
+    if (at === 0 || words[at * 2 - 2] !== hash) return -1
+    const offset = this.first + words[at * 2 - 1]!
+    return offset >= from ? offset : -1
+  }
+
+  /** @returns the oldest records with this hash in `from` ≤ offset < `below`, ascending, at most `max` */
+  async oldest(hash: number, from: number, below: number, max: number): Promise<readonly number[]> {
+    const found: number[] = []
+    let { page, words, at } = await this.#seek(hash, from - this.first)
+    for (; ; at = 0) {
+      for (const count = entriesIn(words); at < count; at++) {
+        const offset = this.first + words[at * 2 + 1]!
+        if (words[at * 2] !== hash || offset >= below || found.length === max) return found
+        found.push(offset)
+      }
+      if (this.#fences[++page] !== hash) return found
+      words = await this.#pages(page, 1)
+    }
+  }
+
+  /** All entries in order, without those below `start`. No run is empty, and each is valid until the next one is asked for. */
+  async *runs(start: number): AsyncGenerator<EntryRun, undefined> {
+    const size = pageWords()
+    const hashes = new Uint32Array((RUN_PAGES * size) / 2)
+    const offsets = new Uint32Array(hashes.length)
+    for (let page = 0; page < this.#fences.length; page += RUN_PAGES) {
+      const words = await this.#pages(page, Math.min(RUN_PAGES, this.#fences.length - page))
+      let count = 0
+      for (let begin = 0; begin < words.length; begin += size) {
+        const end = begin + entriesIn(words.subarray(begin, begin + size)) * 2
+        for (let i = begin; i < end; i += 2) {
+          if (this.first + words[i + 1]! < start) continue
+          hashes[count] = words[i]!
+          offsets[count++] = words[i + 1]!
+        }
+      }
+      if (count > 0) yield { hashes, offsets, count }
+    }
+  }
+
+  /** The place of the first entry at or behind (hash, offset), in the last page that begins before it. */
+  async #seek(hash: number, offset: number): Promise<Place> {
+    const isBefore = (words: Uint32Array, at: number): boolean =>
+      words[at * 2]! < hash || (words[at * 2] === hash && words[at * 2 + 1]! < offset)
+    // The page before the first fence with the hash may hold the hash as well.
+    let low = Math.max(0, countWhile(this.#fences.length, page => this.#fences[page]! < hash) - 1)
+    let high = countWhile(this.#fences.length, page => this.#fences[page]! <= hash)
+    while (high - low > 1) {
+      const middle = (low + high) >>> 1
+      if (isBefore(await this.#pages(middle, 1), 0)) low = middle
+      else high = middle
+    }
+    const words = await this.#pages(low, 1)
+    return { page: low, words, at: countWhile(entriesIn(words), at => isBefore(words, at)) }
+  }
+
+  /** @throws DamagedTable */
+  async #pages(first: number, count: number): Promise<Uint32Array> {
+    const size = pageWords()
+    const words = await readWords(this.#file, first * size, count * size)
+    for (let page = 0; page < count; page++) {
+      if (!isIntact(words.subarray(page * size, (page + 1) * size), this.#tag, first + page))
+        throw damaged(this.#file, `has a damaged page, ${first + page}`)
+    }
+    return words
+  }
+}
+
+/** @throws DamagedTable, unless another attempt may succeed */
+async function readWords(file: TableFile, at: number, count: number): Promise<Uint32Array> {
+  try {
+    const bytes = await file.store.read(file.group, tableName(file), at * 4, count * 4)
+    const aligned = bytes.byteOffset % 4 === 0 ? bytes : new Uint8Array(bytes)
+    return new Uint32Array(aligned.buffer, aligned.byteOffset, count)
+  } catch (error) {
+    if (PASSING_ERRORS.has((error as NodeJS.ErrnoException).code)) throw error
+    throw damaged(file, `cannot be read: ${String(error)}`)
+  }
+}
+
+function damaged(range: TableRange, what: string): DamagedTable {
+  return new DamagedTable(`table ${tableName(range)} ${what}`)
+}
+
+/** For how many numbers from 0 on a condition holds that stays false once it is. */
+function countWhile(length: number, holds: (at: number) => boolean): number {
+  let low = 0
+  let high = length
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (holds(middle)) low = middle + 1
+    else high = middle
+  }
+  return low
+}

@@ -1,0 +1,140 @@
+/**
+ * The keys of the newest records, in memory: hashes and offsets in the order of the log, and a hash table over them. What is
+ * newest can be taken back, because a leader adds records before they are committed.
+ */
+export class YoungKeys {
+  /** No record below this one is here. */
+  readonly first: number
+  /** Bytes of the log that a start would read again to get these entries. */
+  logBytes = 0
+  #count = 0
+  #hashes: Uint32Array<ArrayBuffer>
+  /** Relative to `first`. */
+  #offsets: Uint32Array<ArrayBuffer>
+  /** Number of the next older entry of the same bucket, −1: none. */
+  #older: Int32Array<ArrayBuffer>
+  #buckets: Int32Array<ArrayBuffer>
+
+  /** @param capacity entries for which there is room at once: a power of two */
+  constructor(first: number, capacity = 64) {
+    this.first = first
+    this.#hashes = new Uint32Array(capacity)
+    this.#offsets = new Uint32Array(capacity)
+    this.#older = new Int32Array(capacity)
+    this.#buckets = new Int32Array(capacity).fill(-1)
+  }
+
+  get count(): number {
+    return this.#count
+  }
+
+  add(hash: number, offset: number): void {
+    if (this.#count === this.#hashes.length) this.#grow()
+    const at = this.#count++
+    const bucket = hash & (this.#buckets.length - 1)
+    this.#hashes[at] = hash
+    this.#offsets[at] = offset - this.first
+    this.#older[at] = this.#buckets[bucket]!
+    this.#buckets[bucket] = at
+  }
+
+  /** Takes back the records from `offset` on. */
+  truncate(offset: number): void {
+    while (this.#count > 0 && this.first + this.#offsets[this.#count - 1]! >= offset) {
+      const at = --this.#count
+      this.#buckets[this.#hashes[at]! & (this.#buckets.length - 1)] = this.#older[at]!
+    }
+  }
+
+  /** @returns the newest record with this hash in `from` ≤ offset < `below`; −1: none */
+  newest(hash: number, from: number, below: number): number {
+    for (let at = this.#buckets[hash & (this.#buckets.length - 1)]!; at >= 0; at = this.#older[at]!) {
+      const offset = this.first + this.#offsets[at]!
+      if (offset < from) return -1
+      if (this.#hashes[at] === hash && offset < below) return offset
+    }
+    return -1
+  }
+
+  /** @returns the oldest records with this hash in `from` ≤ offset < `below`, ascending, at most `max` */
+  oldest(hash: number, from: number, below: number, max: number): readonly number[] {
+    const found: number[] = []
+    for (let at = this.#buckets[hash & (this.#buckets.length - 1)]!; at >= 0; at = this.#older[at]!) {
+      const offset = this.first + this.#offsets[at]!
+      if (offset < from) break
+      if (this.#hashes[at] === hash && offset < below) found.push(offset)
+    }
+    return found.reverse().slice(0, max)
+  }
+
+  /** Calls `each` for the records in `from` ≤ offset < `below`, oldest first. */
+  each(from: number, below: number, each: (hash: number, offset: number) => void): void {
+    for (let at = this.#indexOf(from); at < this.#count; at++) {
+      const offset = this.first + this.#offsets[at]!
+      if (offset >= below) return
+      each(this.#hashes[at]!, offset)
+    }
+  }
+
+  /** Sorted by hash, then offset: one pass by the upper bits makes small groups, and insertion sorts those. */
+  sorted(): { readonly hashes: Uint32Array; readonly offsets: Uint32Array } {
+    const count = this.#count
+    // Groups of 4 to 8.
+    const groups = 2 ** Math.min(20, Math.max(4, Math.floor(Math.log2(count + 1)) - 2))
+    const shift = 32 - Math.log2(groups)
+    const places = new Uint32Array(groups + 1)
+    for (let i = 0; i < count; i++) places[(this.#hashes[i]! >>> shift) + 1]!++
+    for (let i = 0; i < groups; i++) places[i + 1]! += places[i]!
+    const hashes = new Uint32Array(count)
+    const offsets = new Uint32Array(count)
+    for (let i = 0; i < count; i++) {
+      const hash = this.#hashes[i]!
+      const to = places[hash >>> shift]!++
+      hashes[to] = hash
+      offsets[to] = this.#offsets[i]!
+    }
+    for (let i = 1; i < count; i++) {
+      const hash = hashes[i]!
+      if (hashes[i - 1]! <= hash) continue
+      const offset = offsets[i]!
+      let at = i
+      for (; at > 0 && hashes[at - 1]! > hash; at--) {
+        hashes[at] = hashes[at - 1]!
+        offsets[at] = offsets[at - 1]!
+      }
+      hashes[at] = hash
+      offsets[at] = offset
+    }
+    return { hashes, offsets }
+  }
+
+  /** Number of the first entry at or above `offset`. */
+  #indexOf(offset: number): number {
+    let low = 0
+    let high = this.#count
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (this.first + this.#offsets[middle]! < offset) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+
+  #grow(): void {
+    const capacity = this.#hashes.length * 2
+    const copy = (old: Uint32Array): Uint32Array<ArrayBuffer> => {
+      const grown = new Uint32Array(capacity)
+      grown.set(old)
+      return grown
+    }
+    this.#hashes = copy(this.#hashes)
+    this.#offsets = copy(this.#offsets)
+    this.#older = new Int32Array(capacity)
+    this.#buckets = new Int32Array(capacity).fill(-1)
+    for (let at = 0; at < this.#count; at++) {
+      const bucket = this.#hashes[at]! & (capacity - 1)
+      this.#older[at] = this.#buckets[bucket]!
+      this.#buckets[bucket] = at
+    }
+  }
+}
