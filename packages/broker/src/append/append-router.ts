@@ -9,12 +9,14 @@ import { AppendRequestSchema, ExpectationSchema, ProducerPositionSchema } from '
 import { MillraceError } from '@millrace/record'
 import { clearTimeout, performance, setTimeout, TIMER_MS_MAX } from '@millrace/record/real-timers'
 import type { AppendBatch, Appended, Partition, TopicInfo } from '@millrace/topics'
+import { requireKeys } from '../catalogue/keyed-topic.ts'
 import { checkPartition, localPartition } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { callLeader } from '../cluster/leader-call.ts'
 import { isLeaderMoved } from '../cluster/not-leader.ts'
 import { retry } from '../support/retry.ts'
 import { appendedOf } from './appended-message.ts'
+import { conditionMessage } from './key-conditions.ts'
 import { appendCounted, checkSupported, scheduleCounted } from './partition-append.ts'
 
 export interface AppendCall {
@@ -78,6 +80,8 @@ async function attempts(
 ): Promise<Appended> {
   const { stopping, nodeId } = context
   const { forwarded, signal, deadline } = call
+  // Before the batch is passed on, too: an older leader would store it without its conditions.
+  if (batch.conditions !== undefined) await requireKeys(context, topic)
   const attempt = async (): Promise<Appended> => {
     const local = await localPartition(context, topic, partition)
     if (local?.leading) return appendLocally(context, local, batch, call)
@@ -147,22 +151,15 @@ async function appendRemotely(
     topicId,
   })
   if (batch.producer !== undefined) request.producer = create(ProducerPositionSchema, batch.producer)
-  if (batch.expect !== undefined) request.expect = wireExpectation(batch.expect)
+  if (batch.expect?.type === 'partitionOffset') {
+    const condition = { case: 'partitionOffset', value: BigInt(batch.expect.offset) } as const
+    request.expect = create(ExpectationSchema, { condition })
+  }
+  if (batch.conditions !== undefined) request.keyConditions = batch.conditions.map(conditionMessage)
   const { appended } = await context.forwarder.run(node, clients =>
     clients.log.append(request, { signal, ...(isLimited && { timeoutMs: leftMs }) }),
   )
   const first = appended[0]
   if (first === undefined) throw new MillraceError('INTERNAL', `node ${node} answered an append without a result`)
   return appendedOf(first)
-}
-
-function wireExpectation(expect: NonNullable<AppendBatch['expect']>) {
-  switch (expect.type) {
-    case 'partitionOffset':
-      return create(ExpectationSchema, { condition: { case: 'partitionOffset', value: BigInt(expect.offset) } })
-    case 'keyOffset':
-      return create(ExpectationSchema, { condition: { case: 'keyOffset', value: BigInt(expect.offset) } })
-    case 'keyAbsent':
-      return create(ExpectationSchema, { condition: { case: 'keyAbsent', value: true } })
-  }
 }

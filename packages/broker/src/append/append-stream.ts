@@ -19,6 +19,7 @@ import { Condition, MillraceError, validateTopicName } from '@millrace/record'
 import type { AppendDone, Appended, Partition } from '@millrace/topics'
 import type { Hold } from '../access/allowance.ts'
 import type { CallAccess } from '../access/call-access.ts'
+import { requireKeys } from '../catalogue/keyed-topic.ts'
 import { checkPartition, findTopic, localPartition } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { serverHello } from '../cluster/hello.ts'
@@ -29,6 +30,8 @@ import { appendCounted, checkBatch, checkSupported, scheduleCounted } from './pa
 
 /** Counted for each batch in addition to its payload, so that many tiny batches are bounded, too. */
 const BATCH_OVERHEAD_BYTES = 512
+/** What a decoded condition takes. */
+const CONDITION_BYTES = 64
 /** Of its caller's share, what one stream may have unanswered. */
 const STREAM_SHARE = 1 / 4
 
@@ -47,8 +50,8 @@ class Slot implements AppendDone {
   readonly #answered: () => void
 
   /** @param answered called when it has its result */
-  constructor({ id, topic, partition, recordSet }: AppendStreamRequest, answered: () => void) {
-    this.cost = recordSet.length + topic.length + BATCH_OVERHEAD_BYTES
+  constructor({ id, topic, partition, recordSet, keyConditions }: AppendStreamRequest, answered: () => void) {
+    this.cost = recordSet.length + topic.length + BATCH_OVERHEAD_BYTES + keyConditions.length * CONDITION_BYTES
     this.#id = id
     this.#partition = partition
     this.#answered = answered
@@ -177,14 +180,21 @@ export class AppendStream {
         codec: request.codec,
         producer: request.producer,
         expect: request.expect,
+        keyConditions: request.keyConditions,
       })
       checkSupported(this.#context, batch)
+      // The pump waits meanwhile, so later batches cannot overtake this one.
+      if (batch.conditions !== undefined) await this.#requireKeys(request)
       const partition = this.#partition(request) ?? (await this.#lookUp(request))
       if (batch.isCommand === true) await scheduleCounted(this.#context, partition, batch, slot)
       else appendCounted(this.#context, partition, batch, slot)
     } catch (error) {
       slot.failed(error)
     }
+  }
+
+  async #requireKeys({ topic, topicId, partition }: AppendStreamRequest): Promise<void> {
+    await requireKeys(this.#context, await findTopic(this.#context, topic, topicId, partition))
   }
 
   /** The fast path for a replica that is open, without a promise. */

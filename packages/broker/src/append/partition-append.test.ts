@@ -26,9 +26,10 @@ test('a producer id has 16 bytes', () => {
 })
 
 test.each([
-  [{ case: 'partitionOffset', value: 5n } as const, { type: 'partitionOffset', offset: 5 }],
-  [{ case: 'keyOffset', value: 5n } as const, { type: 'keyOffset', offset: 5 }],
-  [{ case: 'keyAbsent', value: true } as const, { type: 'keyAbsent' }],
+  [{ case: 'partitionOffset', value: 5n } as const, { expect: { type: 'partitionOffset', offset: 5 } }],
+  [{ case: 'keyOffset', value: 5n } as const, { conditions: [{ record: 0, count: 1, after: 5 }] }],
+  [{ case: 'keyAbsent', value: true } as const, { conditions: [{ record: 0, count: 1, after: -1 }] }],
 ])('converts the expectation %o', (condition, expected) => {
-  expect(checkBatch({ payload, expect: create(ExpectationSchema, { condition }) }).expect).toEqual(expected)
+  const batch = checkBatch({ payload, expect: create(ExpectationSchema, { condition }) })
+  expect({ expect: batch.expect, conditions: batch.conditions }).toEqual(expected)
 })

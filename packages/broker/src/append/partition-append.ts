@@ -1,6 +1,7 @@
 /** Checks a record set, and appends it to a partition of this node. */
 import {
   PartitionCommandSchema,
+  type KeyCondition as WireCondition,
   type Expectation as WireExpectation,
   type ProducerPosition as WireProducer,
 } from '@millrace/proto'
@@ -31,6 +32,7 @@ import type { NodeDirectory } from '../cluster/node-directory.ts'
 import { notLeader } from '../cluster/not-leader.ts'
 import { ValueCounter } from '../pieces/value-counter.ts'
 import { giveWay } from '../support/give-way.ts'
+import { conditionsOf } from './key-conditions.ts'
 
 export interface BatchParts {
   readonly payload: Uint8Array
@@ -43,6 +45,7 @@ export interface BatchParts {
   readonly codec?: number
   readonly producer?: WireProducer | undefined
   readonly expect?: WireExpectation | undefined
+  readonly keyConditions?: readonly WireCondition[] | undefined
   /** Another node passes the batch on. Only then may its records have waited in another partition. */
   readonly forwarded?: boolean
 }
@@ -69,11 +72,24 @@ export function checkBatch(parts: BatchParts): AppendBatch {
       `record set of ${payload.length} bytes: its checksum is ${payloadCrc}, the request says ${parts.payloadCrc}`,
     )
   }
-  const batch = { payload, payloadCrc, ...(isSchedule(payload) ? commandParts(payload) : recordSetParts(parts)) }
+  const batch: AppendBatch = {
+    payload,
+    payloadCrc,
+    ...(isSchedule(payload) ? commandParts(payload) : recordSetParts(parts)),
+  }
   const producer = producerPosition(parts.producer)
   const expect = expectation(parts.expect)
+  const conditions = conditionsOf(parts.keyConditions, parts.expect)
+  if (conditions !== undefined && batch.isCommand === true)
+    throw new MillraceError('INVALID_ARGUMENT', 'key_conditions: records for later cannot have conditions')
   const owned = parts.payloadOwned === true && { payloadOwned: true }
-  return { ...batch, ...owned, ...(producer && { producer }), ...(expect && { expect }) }
+  return {
+    ...batch,
+    ...owned,
+    ...(producer && { producer }),
+    ...(expect && { expect }),
+    ...(conditions && { conditions }),
+  }
 }
 
 /** Fields of a command, which is decoded in one turn. A full batch of the SDK has fewer. */
@@ -141,18 +157,12 @@ function producerPosition(wire: WireProducer | undefined): ProducerPosition | un
   return { id: new Uint8Array(wire.id), epoch: wire.epoch, sequence: wire.sequence, retry: wire.retry }
 }
 
+/** Those about keys become conditions. */
 function expectation(wire: WireExpectation | undefined): Expectation | undefined {
   const condition = wire?.condition
-  switch (condition?.case) {
-    case undefined:
-      return undefined
-    case 'partitionOffset':
-      return { type: 'partitionOffset', offset: Number(condition.value) }
-    case 'keyOffset':
-      return { type: 'keyOffset', offset: Number(condition.value) }
-    case 'keyAbsent':
-      return { type: 'keyAbsent' }
-  }
+  return condition?.case === 'partitionOffset'
+    ? { type: 'partitionOffset', offset: Number(condition.value) }
+    : undefined
 }
 
 /**

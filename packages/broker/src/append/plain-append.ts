@@ -2,7 +2,11 @@
  * Appends plain records, for callers without an encoder: distributes them over partitions, encodes one record set per
  * partition and appends each on its leader. Records without a key stay together and in order.
  */
-import type { Expectation as WireExpectation, ProducerPosition as WireProducer } from '@millrace/proto'
+import type {
+  KeyCondition as WireCondition,
+  Expectation as WireExpectation,
+  ProducerPosition as WireProducer,
+} from '@millrace/proto'
 import {
   fullSetError,
   keyHash,
@@ -26,6 +30,7 @@ export interface PlainAppend {
   readonly partition?: number | undefined
   readonly producer?: WireProducer | undefined
   readonly expect?: WireExpectation | undefined
+  readonly keyConditions?: readonly WireCondition[] | undefined
 }
 
 /** The records of one partition. */
@@ -58,17 +63,18 @@ export async function appendPlain(
   call: AppendCall,
 ): Promise<readonly PartitionAppended[]> {
   const byPartition = await inPieces(distribute(roundRobin, topic, request))
-  if (byPartition.size > 1 && (request.producer !== undefined || request.expect !== undefined)) {
+  const { producer, expect, keyConditions = [] } = request
+  if (byPartition.size > 1 && (producer !== undefined || expect !== undefined || keyConditions.length > 0)) {
     throw new MillraceError(
       'INVALID_ARGUMENT',
-      `producer and expect need one partition, and these records go to ${byPartition.size}: set partition`,
+      `${keyConditions.length > 0 ? 'key_conditions' : 'producer and expect'} need one partition, and these records go to ${byPartition.size}: set partition`,
     )
   }
-  const { producer, expect } = request
   const batches = new Map<number, AppendBatch>()
   for (const [partition, records] of byPartition) {
     if (batches.size > 0) await giveWay()
-    batches.set(partition, checkBatch({ payload: await inPieces(encodeRecords(records)), producer, expect }))
+    const payload = await inPieces(encodeRecords(records))
+    batches.set(partition, checkBatch({ payload, producer, expect, keyConditions }))
   }
   return appendBatches(context, topic, batches, call)
 }

@@ -1,16 +1,24 @@
 /** Where methods run: on the leader of the catalogue, on the leaders of partitions, on all nodes, or on a named one. */
 import type { DescMethodUnary, MessageInitShape } from '@bufbuild/protobuf'
-import { MillraceError } from '@millrace/record'
+import { ERRORS, MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
+import type { Partition, TopicInfo } from '@millrace/topics'
 import { levelHasRisen } from '../catalogue/level-rise.ts'
 import { localPartition } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { callLeader } from '../cluster/leader-call.ts'
-import type { HandledCall, Handler, PartitionMethod, RequestOf, SharedMethod } from '../cluster/node-call.ts'
+import type {
+  HandledCall,
+  Handler,
+  LeaderWiseRead,
+  PartitionMethod,
+  RequestOf,
+  SharedMethod,
+} from '../cluster/node-call.ts'
 import { isLeaderMoved, notLeader } from '../cluster/not-leader.ts'
 import { servesReads } from '../cluster/serves-reads.ts'
-import { giveWay } from '../support/give-way.ts'
 import { retry } from '../support/retry.ts'
+import { mapSomeAtOnce } from '../support/some-at-once.ts'
 import { within } from '../support/timing.ts'
 import { onThisNode, type Row } from './row.ts'
 
@@ -60,23 +68,64 @@ export function onPartitionLeaders<M extends DescMethodUnary>(
 ): Row<M> {
   return onThisNode(method, async (context, request, call) => {
     const { topic, requests } = await split(context, request)
-    const answers: MessageInitShape<M['output']>[] = []
-    const waiting = [...requests].entries()
-    const work = async (): Promise<void> => {
-      for (const [at, [partition, own]] of waiting) {
-        if (at >= PARTITIONS_AT_ONCE) await giveWay()
-        answers[at] = await whileLeaderMoves(context, call, async () => {
-          const local = await localPartition(context, topic, partition)
-          if (local !== undefined && (isRead ? servesReads(local) : local.leading))
-            return handle(context, local, own, call)
-          const remote = { topic, partition, local, forwarded: call.forwarded }
-          return callLeader(context, remote, leader => call.pass(leader, own))
-        })
-      }
-    }
-    await Promise.all(Array.from({ length: Math.min(PARTITIONS_AT_ONCE, requests.size) }, work))
+    const answers = await mapSomeAtOnce([...requests], PARTITIONS_AT_ONCE, ([partition, own]) =>
+      whileLeaderMoves(context, call, async () => {
+        const local = await localPartition(context, topic, partition)
+        if (local !== undefined && (isRead ? servesReads(local) : local.leading))
+          return handle(context, local, own, call)
+        const remote = { topic, partition, local, forwarded: call.forwarded }
+        return callLeader(context, remote, leader => call.pass(leader, own))
+      }),
+    )
     return join(answers)
   })
+}
+
+/**
+ * A read of partitions, with one call for each node that leads some. Where that fails because a leader is elsewhere or
+ * unknown, the partitions are asked one by one.
+ */
+export function onLeadingNodes<M extends DescMethodUnary>(
+  method: M,
+  { split, handle, join }: LeaderWiseRead<M>,
+): Row<M> {
+  type Answer = MessageInitShape<M['output']>
+  return onThisNode(method, async (context, request, call) => {
+    const { topic, partitions, requestFor } = await split(context, request)
+    const askNode = async (node: number, some: readonly number[]): Promise<Answer | undefined> => {
+      if (node !== context.nodeId) return node === 0 || call.forwarded ? undefined : call.pass(node, requestFor(some))
+      const locals = await Promise.all(some.map(partition => localPartition(context, topic, partition)))
+      return locals.every(isServed) ? handle(context, locals, requestFor(some)) : undefined
+    }
+    const askOne = (partition: number): Promise<Answer> =>
+      whileLeaderMoves(context, call, async () => {
+        const local = await localPartition(context, topic, partition)
+        if (isServed(local)) return handle(context, [local], requestFor([partition]))
+        const remote = { topic, partition, local, forwarded: call.forwarded }
+        return callLeader(context, remote, leader => call.pass(leader, requestFor([partition])))
+      })
+    const askAgain = (error: unknown): undefined => {
+      const isOver = call.forwarded || call.signal.aborted || performance.now() > call.deadline - ANSWER_MS
+      if (isOver || !(error instanceof MillraceError && ERRORS[error.code].otherNodeMayHelp)) throw error
+    }
+    const byNode = Map.groupBy(partitions, partition => likelyLeader(context, topic, partition))
+    const answers = Array.from(byNode, async ([node, some]) => {
+      const answer = await askNode(node, some).catch(askAgain)
+      return answer ?? join(await mapSomeAtOnce(some, PARTITIONS_AT_ONCE, askOne))
+    })
+    return join(await Promise.all(answers))
+  })
+}
+
+function isServed(partition: Partition | undefined): partition is Partition {
+  return partition !== undefined && servesReads(partition)
+}
+
+/** A node without a replica does not know the leader, and takes the one that is preferred. 0: unknown. */
+function likelyLeader({ topics, nodeId, isConnected }: BrokerContext, topic: TopicInfo, partition: number): number {
+  const { replicas } = topic.partitions[partition]!
+  if (replicas.some(({ node }) => node === nodeId)) return topics.leaderOf(topic.name, partition)
+  return replicas.find(({ node }) => isConnected(node))?.node ?? 0
 }
 
 /** Time limit for other nodes. What none of them answers in time is missing in the answer. */

@@ -90,6 +90,26 @@ interface PartitionRequests<M extends DescMethodUnary> {
   readonly requests: ReadonlyMap<number, RequestOf<M>>
 }
 
+/** A read of partitions for which each node is asked once, about all that it leads. */
+export interface LeaderWiseRead<M extends DescMethodUnary> {
+  /** Checks the request, and says which partitions it means: at least one. */
+  readonly split: (context: BrokerContext, request: RequestOf<M>) => Promise<ReadPartitions<M>>
+  /** Answers the request for partitions that this node leads, or that have halted. */
+  readonly handle: (
+    context: BrokerContext,
+    partitions: readonly Partition[],
+    request: RequestOf<M>,
+  ) => Promise<MessageInitShape<M['output']>>
+  /** Combines answers, which are in no order. */
+  readonly join: (answers: readonly MessageInitShape<M['output']>[]) => MessageInitShape<M['output']>
+}
+
+interface ReadPartitions<M extends DescMethodUnary> {
+  readonly topic: TopicInfo
+  readonly partitions: readonly number[]
+  readonly requestFor: (partitions: readonly number[]) => RequestOf<M>
+}
+
 /** A method whose answer each node knows a part of. */
 export interface SharedMethod<M extends DescMethodUnary> {
   /** What this node knows. */

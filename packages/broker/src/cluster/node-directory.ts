@@ -8,7 +8,7 @@ import type { DescMethodUnary, MessageInitShape } from '@bufbuild/protobuf'
 import { type Client, createClient, type Transport } from '@connectrpc/connect'
 import { createConnectTransport } from '@connectrpc/connect-node'
 import { Credentials } from '@millrace/credentials'
-import { ClusterService, GroupService, LogService } from '@millrace/proto'
+import { ClusterService, GroupService, LogService, type ReadRequest, type ReadResponse } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import type { ClusterNodeConfig } from '../config/node-config.ts'
 import type { AnswerOf } from './node-call.ts'
@@ -21,17 +21,19 @@ export const FORWARDED_HEADER = 'millrace-forwarded'
 const READ_BYTES_MAX = 64 * 1_048_576
 
 /**
- * Connections for reads, used in turn. Each has room for `limits.streamsPerConnectionMax` reads; one more would wait
- * without an error.
+ * Connections for reads, members and calls that wait, used in turn. Each has room for `limits.streamsPerConnectionMax`
+ * streams; one more would wait without an error.
  */
 const READ_CONNECTIONS = 8
+/** With so many reads on each connection, another one is opened. Leaves room for the other streams. */
+const READS_PER_CONNECTION = 400
 
 /** The services of another node. */
 export interface PeerClients {
   readonly log: Client<typeof LogService>
-  /** For reads, which last as long as the client reads. Each call returns the client of the next connection. */
-  nextForRead(): Client<typeof LogService>
-  /** The same for members of consumer groups. */
+  /** Begins a read. It takes a stream until its responses end or the signal fires. */
+  read(request: ReadRequest, signal: AbortSignal): AsyncIterator<ReadResponse>
+  /** For members of consumer groups. Each call returns the client of the next connection. */
   nextForMember(): Client<typeof GroupService>
   readonly cluster: Client<typeof ClusterService>
   /** Calls any unary method. */
@@ -129,26 +131,69 @@ function sorted(nodes: readonly ClusterNodeConfig[]): readonly ClusterNodeConfig
 }
 
 function connect(url: string, credentials: Credentials, self: number): Connection {
-  const sessions = Array.from(
-    { length: 1 + READ_CONNECTIONS },
-    () => new PeerSessions(url, { pingIntervalMs: 10_000, pingTimeoutMs: 5_000 }, credentials.http2Options(url)),
-  )
-  const [transport, ...forReads] = sessions.map(session => transportOver(session, url, self))
-  const readers = forReads.map(each => createClient(LogService, each))
+  const sessions: PeerSessions[] = []
+  const addTransport = (): Transport => {
+    const pings = { pingIntervalMs: 10_000, pingTimeoutMs: 5_000 }
+    const session = new PeerSessions(url, pings, credentials.http2Options(url))
+    sessions.push(session)
+    return transportOver(session, url, self)
+  }
+  const transport = addTransport()
+  const forReads = Array.from({ length: READ_CONNECTIONS }, addTransport)
+  const readers = forReads.map(readerOver)
   const members = forReads.map(each => createClient(GroupService, each))
   let reads = 0
   return {
     sessions,
     clients: {
-      log: createClient(LogService, transport!),
-      nextForRead: () => readers[reads++ % READ_CONNECTIONS]!,
+      log: createClient(LogService, transport),
+      read: (request, signal) => {
+        const leastUsed = readers.reduce((least, reader) => (reader.reads < least.reads ? reader : least))
+        if (leastUsed.reads < READS_PER_CONNECTION) return countedRead(leastUsed, request, signal)
+        readers.push(readerOver(addTransport()))
+        return countedRead(readers.at(-1)!, request, signal)
+      },
       nextForMember: () => members[reads++ % READ_CONNECTIONS]!,
-      cluster: createClient(ClusterService, transport!),
+      cluster: createClient(ClusterService, transport),
       call: async (method, request, { signal, timeoutMs, waits = false }) => {
-        const over = waits ? forReads[reads++ % READ_CONNECTIONS]! : transport!
+        const over = waits ? forReads[reads++ % READ_CONNECTIONS]! : transport
         const { message } = await over.unary(method, signal, timeoutMs, undefined, request)
         return message as AnswerOf<typeof method>
       },
+    },
+  }
+}
+
+interface Reader {
+  readonly client: Client<typeof LogService>
+  /** Those that are open. */
+  reads: number
+}
+
+function readerOver(transport: Transport): Reader {
+  return { client: createClient(LogService, transport), reads: 0 }
+}
+
+function countedRead(reader: Reader, request: ReadRequest, signal: AbortSignal): AsyncIterator<ReadResponse> {
+  const responses = reader.client.read(request, { signal })[Symbol.asyncIterator]()
+  let isOpen = true
+  const end = (): void => {
+    if (isOpen) reader.reads--
+    isOpen = false
+    signal.removeEventListener('abort', end)
+  }
+  reader.reads++
+  signal.addEventListener('abort', end)
+  return {
+    next: async () => {
+      try {
+        const result = await responses.next()
+        if (result.done) end()
+        return result
+      } catch (error) {
+        end()
+        throw error
+      }
     },
   }
 }

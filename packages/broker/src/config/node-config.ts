@@ -20,6 +20,7 @@ export interface LimitsConfig {
   readonly streamsPerConnectionMax: number
   readonly forwardsMax: number
   readonly takesMax: number
+  /** 0: see `readStreamsMax()`. */
   readonly readStreamsMax: number
   readonly scheduledRecordsMax: number
 }

@@ -233,7 +233,13 @@ export const SETTINGS: readonly Setting[] = [
     4_096,
     'Calls of `take` passed on to leaders at the same time, those that wait included.',
   ),
-  row('limits.readStreamsMax', 'number', integer(1, 1_000_000), 4_096, 'Open reads on this node.'),
+  row(
+    'limits.readStreamsMax',
+    'number',
+    integer(0, 1_000_000),
+    0,
+    'Open reads on this node. 0: one for each 32 KiB of `limits.heldBytesMax`, from 4,096 to 16,384.',
+  ),
   row(
     'limits.scheduledRecordsMax',
     'number',

@@ -4,7 +4,7 @@ import { MillraceError } from '@millrace/record'
 import { sleep } from '@millrace/record/real-timers'
 import type { TopicInfo, Topics } from '@millrace/topics'
 import { type MergedEvent, mergeReads, mergeSources } from './merged-read.ts'
-import type { OpenRead } from './partition-read.ts'
+import type { OpenRead } from './read-event.ts'
 
 const INTERVAL_MS = 2_000
 

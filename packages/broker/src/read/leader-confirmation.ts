@@ -14,13 +14,27 @@ const CONFIRM_MS = 1_000
  *
  * @throws MillraceError NO_LEADER if no majority confirms it within a second
  */
-export async function confirmLeadership(topics: Topics, partition: Partition): Promise<void> {
-  if (partition.halt !== undefined) return
-  const handle = topics.replicas().find(replica => replica.handle.group === partition.group)?.handle
-  const confirmed = handle?.readIndex().then(index => handle.waitApplied(index))
-  if (confirmed !== undefined && (await within(CONFIRM_MS, confirmed))) return
+export function confirmLeadership(topics: Topics, partition: Partition): Promise<void> {
+  return confirmLeaderships(topics, [partition])
+}
+
+/** The same for several partitions, whose confirmations travel together. */
+export async function confirmLeaderships(topics: Topics, partitions: readonly Partition[]): Promise<void> {
+  const running = partitions.filter(({ halt }) => halt === undefined)
+  const open = new Map(running.map(partition => [partition.group, partition]))
+  if (open.size === 0) return
+  const confirmations = topics
+    .replicas()
+    .filter(({ handle }) => open.has(handle.group))
+    .map(async ({ handle }) => {
+      await handle.waitApplied(await handle.readIndex())
+      open.delete(handle.group)
+    })
+  await within(CONFIRM_MS, Promise.all(confirmations))
+  const [unconfirmed] = open.values()
+  if (unconfirmed === undefined) return
   throw new MillraceError(
     'NO_LEADER',
-    `no majority confirms that this node leads ${partition.topic}/${partition.partition}; try again`,
+    `no majority confirms that this node leads ${unconfirmed.topic}/${unconfirmed.partition}; try again`,
   )
 }

@@ -10,7 +10,8 @@ import type { BrokerContext } from '../cluster/broker-context.ts'
 import { callLeader } from '../cluster/leader-call.ts'
 import { servesReads } from '../cluster/serves-reads.ts'
 import { retry } from '../support/retry.ts'
-import { cutAt, type OpenRead, openPartitionRead, type ReadEvent, type ReadOptions } from './partition-read.ts'
+import { openPartitionRead } from './partition-read.ts'
+import { cutAt, type OpenRead, type ReadEvent, type ReadOptions } from './read-event.ts'
 import { openRemoteRead, type RemoteReadOptions } from './remote-read.ts'
 import { NoRoomError } from './remote-room.ts'
 import type { StartPosition } from './start-position.ts'
@@ -61,12 +62,12 @@ async function* follow(
   for (;;) {
     try {
       for await (const event of current.events) {
-        if (event.type === 'frames') offset = event.nextOffset
+        offset = event.nextOffset ?? offset
         // A read that was opened again has a later end.
-        if (live || event.type !== 'frames' || offset <= end) yield event
+        if (live || event.type === 'idle' || offset <= end) yield event
         else {
           const last = cutAt(event, end)
-          if (last.frames.length > 0) yield last
+          if (last.type === 'records' || last.frames.length > 0) yield last
           return
         }
       }

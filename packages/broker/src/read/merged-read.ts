@@ -4,7 +4,7 @@
  * only when that was taken.
  */
 import { Condition } from '@millrace/record'
-import type { OpenRead, ReadEvent } from './partition-read.ts'
+import type { OpenRead, ReadEvent } from './read-event.ts'
 
 export interface MergedEvent {
   readonly partition: number

@@ -3,7 +3,7 @@
  * `batchBytesMax` or one frame, and returns committed records only. A read that needs the leader fails with NOT_LEADER
  * as soon as this node no longer leads.
  */
-import { type Frame, MillraceError, type Semaphore } from '@millrace/record'
+import { MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { Partition } from '@millrace/topics'
 import type { Hold } from '../access/allowance.ts'
@@ -11,48 +11,11 @@ import { isPlacedHere } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { notLeader } from '../cluster/not-leader.ts'
 import { endOffset, servesReads } from '../cluster/serves-reads.ts'
+import { checkIndex, keyEvents } from './key-read.ts'
 import { confirmLeadership } from './leader-confirmation.ts'
 import { newRecords } from './new-records.ts'
-import type { ReadRoom } from './read-room.ts'
-import { type StartPosition, startOffset } from './start-position.ts'
-
-export interface ReadOptions {
-  readonly from: StartPosition
-  /** Wait for new records. Otherwise the read ends at the high watermark that it started with. */
-  readonly live: boolean
-  /** Read from this replica even if it does not lead. */
-  readonly anyReplica: boolean
-  readonly batchBytesMax: number
-  readonly idleMs: number
-  /** Ends the read, when the reader disconnects or the node stops. */
-  readonly signal: AbortSignal
-  /** Limits how many partitions of a merged read hold a batch at the same time. */
-  readonly turns?: Semaphore
-  /** Where its batches are counted. Default: nowhere. */
-  readonly room?: ReadRoom
-}
-
-/** Frames in order, or a keep-alive event. The first frame may begin before the requested offset. */
-export type ReadEvent =
-  | {
-      readonly type: 'frames'
-      readonly frames: readonly Frame[]
-      readonly nextOffset: number
-      readonly highWatermark: number
-    }
-  | { readonly type: 'idle'; readonly highWatermark: number }
-
-export type FramesEvent = Extract<ReadEvent, { type: 'frames' }>
-
-/** A read whose position was checked. */
-export interface OpenRead {
-  readonly partition: number
-  readonly startOffset: number
-  readonly logStartOffset: number
-  readonly highWatermark: number
-  /** Ends without an error when the signal fires. */
-  readonly events: AsyncGenerator<ReadEvent>
-}
+import { cutAt, type FramesEvent, type OpenRead, type ReadEvent, type ReadOptions } from './read-event.ts'
+import { startOffset } from './start-position.ts'
 
 type ReadContext = Pick<BrokerContext, 'topics' | 'directory' | 'nodeId'>
 
@@ -77,6 +40,8 @@ export async function openPartitionRead(
   const mayServe = () => checkServes(context, partition, options)
   mayServe()
   if (!options.anyReplica) await confirmLeadership(context.topics, partition)
+  const { key } = options
+  if (key !== undefined) await checkIndex(partition, key)
   const highWatermark = endOffset(partition)
   const start = await startOffset(partition, options.from)
   return {
@@ -84,7 +49,10 @@ export async function openPartitionRead(
     startOffset: start,
     logStartOffset: partition.logStartOffset,
     highWatermark,
-    events: events(partition, options, start, highWatermark, mayServe),
+    events:
+      key === undefined
+        ? events(partition, options, start, highWatermark, mayServe)
+        : keyEvents({ partition, key, options, end: highWatermark, mayServe }, start),
   }
 }
 
@@ -157,12 +125,12 @@ async function* batch(
         `read of ${partition.topic}/${partition.partition} at ${offset} made no progress`,
       )
     }
+    const read: FramesEvent = { type: 'frames', frames, nextOffset, highWatermark }
     if (room !== undefined) {
-      hold?.resize(room.bytesOf(frames))
-      hold ??= room.holdFrames(frames)
+      hold?.resize(room.bytesOf(read))
+      hold ??= room.hold(read)
       if (hold === undefined) return offset
     }
-    const read: FramesEvent = { type: 'frames', frames, nextOffset, highWatermark }
     const wanted = live ? read : cutAt(read, end)
     if (wanted.frames.length > 0) yield wanted
     return nextOffset
@@ -170,12 +138,6 @@ async function* batch(
     hold?.release()
     turns?.release()
   }
-}
-
-/** @param end was a high watermark, so it is also the end of a frame */
-export function cutAt(event: FramesEvent, end: number): FramesEvent {
-  const frames = event.frames.filter(({ header }) => header.baseOffset < end)
-  return { ...event, frames, nextOffset: Math.min(event.nextOffset, end) }
 }
 
 function idle({ highWatermark }: Partition): ReadEvent {

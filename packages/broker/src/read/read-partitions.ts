@@ -9,20 +9,23 @@ import {
   type ReadPartitionsRequest,
   type ReadPartitionsResponse,
   ReadPartitionsResponseSchema,
+  type ReadResponse,
 } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { TopicInfo } from '@millrace/topics'
 import type { Allowance } from '../access/allowance.ts'
-import { checkPartition, findTopic } from '../catalogue/topic-lookup.ts'
+import { checkKey, requireKeys } from '../catalogue/keyed-topic.ts'
+import { checkPartition, findTopic, knownTopic } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { checkHello } from '../cluster/hello.ts'
 import { errorDetail, toMillraceError } from '../support/connect-error.ts'
+import { IdleFilter } from './idle-filter.ts'
 import { openRead } from './leader-read.ts'
 import { mergeSources } from './merged-read.ts'
-import { countReads } from './open-reads.ts'
-import type { ReadOptions } from './partition-read.ts'
+import { countReads, readsFor } from './open-reads.ts'
 import { copiedBatchBytesMax, shareBuffer } from './read-buffer.ts'
+import type { ReadOptions } from './read-event.ts'
 import { keptRequest, ReadRoom } from './read-room.ts'
 import { readBatches, readResponse, subscribed } from './read-stream.ts'
 import { fromWirePosition } from './start-position.ts'
@@ -37,35 +40,52 @@ export async function* readPartitions(
   signal: AbortSignal,
   held: Allowance,
 ): AsyncGenerator<ReadPartitionsResponse> {
-  const { settings, stopping, nodeId } = context
+  const { stopping, nodeId } = context
+  const { key } = request
   using _request = keptRequest(held, request)
   checkHello(request.hello)
+  if (key !== undefined) checkKey(key)
   const highest = Math.max(0, ...request.partitions.map(({ partition }) => partition))
   const topic = await findTopic(context, request.topic, request.topicId, highest)
   const partitions = checkedPartitions(topic, request)
-  using _counted = countReads(context, partitions.length)
+  if (key !== undefined) await requireKeys(context, topic)
+  using _counted = countReads(context, readsFor({ partitions, key }))
   // Ends the reads of all partitions with the call.
   const over = new AbortController()
   try {
     const options = sharedOptions(context, request, AbortSignal.any([signal, over.signal]), held)
     const reads = request.partitions.map((_, i) => readOne(context, topic, request, i, options))
-    let quietSince = performance.now()
+    const idles = idleFilter(context, topic, request)
     for await (const arrival of mergeSources(reads)) {
       const partition = partitions[arrival.source]!
       if (stopping.aborted) break
       if (arrival.type === 'item') {
-        // One keep-alive message is enough for all partitions.
-        const isIdle = arrival.item.event.case === 'idle'
-        if (isIdle && performance.now() - quietSince < settings.readIdleMs) continue
+        const { event } = arrival.item
+        if (event.case === 'idle' && !idles.isNeeded(partition, event.value, performance.now())) continue
         yield response(partition, { case: 'read', value: arrival.item })
       } else if (arrival.type === 'end') yield response(partition, { case: 'ended', value: true })
       else yield response(partition, { case: 'failed', value: errorDetail(toMillraceError(arrival.error)) })
-      quietSince = performance.now()
+      const position = key !== undefined && arrival.type === 'item' ? positionIn(arrival.item) : undefined
+      idles.sent(partition, position, performance.now())
     }
     if (stopping.aborted) throw new MillraceError('SHUTTING_DOWN', `node ${nodeId} is stopping`)
   } finally {
     over.abort()
   }
+}
+
+function idleFilter({ topics, settings }: BrokerContext, topic: TopicInfo, { key }: ReadPartitionsRequest): IdleFilter {
+  const logStartOf = (partition: number): number | undefined =>
+    knownTopic(topics, topic.name)?.id === topic.id
+      ? topics.partition(topic.name, partition)?.logStartOffset
+      : undefined
+  return new IdleFilter(settings.readIdleMs, performance.now(), key === undefined ? undefined : logStartOf)
+}
+
+/** Where a reader of a key continues after a message. */
+function positionIn({ event }: ReadResponse): number | undefined {
+  if (event.case === 'subscribed') return Number(event.value.startOffset)
+  return event.case === 'records' || event.case === 'idle' ? Number(event.value.nextOffset) : undefined
 }
 
 function response(partition: number, event: ReadPartitionsResponse['event']): ReadPartitionsResponse {
@@ -85,12 +105,13 @@ type SharedOptions = Omit<ReadOptions, 'from'>
 
 function sharedOptions(
   { settings }: BrokerContext,
-  { live, anyReplica, partitions, batchBytesMax, format }: ReadPartitionsRequest,
+  { key, live, anyReplica, partitions, batchBytesMax, format }: ReadPartitionsRequest,
   signal: AbortSignal,
   held: Allowance,
 ): SharedOptions {
   const shared = shareBuffer(copiedBatchBytesMax(settings.limits), partitions.length)
   return {
+    key,
     live,
     anyReplica,
     batchBytesMax: batchBytesMax === 0 ? shared.batchBytesMax : Math.min(batchBytesMax, shared.batchBytesMax),
@@ -115,7 +136,7 @@ async function* readOne(
 ) {
   const { partition, from } = request.partitions[index]!
   const read = await openRead(context, topic, partition, { ...options, from: fromWirePosition(from) })
-  yield readResponse(subscribed(context, read, topic))
+  yield readResponse(subscribed(context, read, topic, request))
   const single = { format: request.format, recordsMax: 0n }
   for await (const message of readBatches(context, single, read)) yield readResponse(message)
 }

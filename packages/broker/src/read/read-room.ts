@@ -11,12 +11,16 @@ import {
   recordSetIndex,
   Semaphore,
 } from '@millrace/record'
+import type { KeyRecord } from '@millrace/topics'
 import { type Allowance, type Hold, SMALL_BYTES_MAX } from '../access/allowance.ts'
 import { messageBytes } from '../support/message-bytes.ts'
 import { within } from '../support/timing.ts'
+import { decodedBytes } from './record-bytes.ts'
 
 /** Whether frames are sent by reference, copied into messages, or opened. */
 export type SentAs = 'stored' | 'copied' | 'decoded'
+
+type Batch = { readonly frames: readonly Frame[] } | { readonly records: readonly KeyRecord[] }
 
 /** In units of `readIdleMs`. Longer than it takes until the stalled calls that have the room are ended. */
 const WAIT_PERIODS = 5
@@ -46,8 +50,10 @@ export class ReadRoom {
     this.#reservedBytes = (options.sentAs === 'stored' ? 1 : 2) * LIMITS.recordSetBytesMax
   }
 
-  /** What these frames take until they are sent. They are opened one at a time. */
-  bytesOf(frames: readonly Frame[]): number {
+  /** What a batch takes until it is sent. Frames are opened one at a time. */
+  bytesOf(batch: Batch): number {
+    if ('records' in batch) return DECODED_COPIES * batch.records.reduce((sum, { data }) => sum + decodedBytes(data), 0)
+    const { frames } = batch
     const { sentAs } = this.#options
     const stored = frames.reduce((sum, frame) => sum + frame.bytes.length, 0)
     if (sentAs !== 'decoded') return sentAs === 'stored' ? stored : 2 * stored
@@ -59,10 +65,10 @@ export class ReadRoom {
     return this.hasRoom() ? this.#options.held.count('answer', this.#reservedBytes) : undefined
   }
 
-  /** Room for frames that are in memory already, if there is some now. */
-  holdFrames(frames: readonly Frame[]): Hold | undefined {
+  /** Room for a batch that is in memory already, if there is some now. */
+  hold(batch: Batch): Hold | undefined {
     const { held } = this.#options
-    const bytes = this.bytesOf(frames)
+    const bytes = this.bytesOf(batch)
     const hasRoom = bytes <= SMALL_BYTES_MAX ? held.hasSpareRoom('answer', bytes) : held.hasRoom('answer', bytes)
     return hasRoom ? held.count('answer', bytes) : undefined
   }

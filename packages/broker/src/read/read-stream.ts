@@ -17,6 +17,7 @@ import { frameBatchParts, type MessageParts } from '@millrace/proto/message-part
 import { type Frame, framePayload, MillraceError, type RecordData, RecordSetReader } from '@millrace/record'
 import type { TopicInfo } from '@millrace/topics'
 import type { Allowance } from '../access/allowance.ts'
+import { checkKey, requireKeys } from '../catalogue/keyed-topic.ts'
 import { checkPartition, findTopic, localPartition } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { checkHello, serverHello } from '../cluster/hello.ts'
@@ -24,8 +25,10 @@ import { notLeader } from '../cluster/not-leader.ts'
 import { giveWay } from '../support/give-way.ts'
 import { openRead } from './leader-read.ts'
 import { countReads } from './open-reads.ts'
-import { type FramesEvent, type OpenRead, openPartitionRead, type ReadOptions } from './partition-read.ts'
+import { openPartitionRead } from './partition-read.ts'
+import type { FramesEvent, IdleEvent, OpenRead, ReadOptions, RecordsEvent } from './read-event.ts'
 import { keptRequest, ReadRoom, type SentAs } from './read-room.ts'
+import { decodedBytes, recordBytes } from './record-bytes.ts'
 import { fromWirePosition } from './start-position.ts'
 
 /** One message of the stream. Frames are sent as stored, by reference; a message has at least one. */
@@ -45,8 +48,6 @@ export interface ReadCall {
 
 /** A message with decoded records ends at this size, since a small batch may unpack to hundreds of megabytes. */
 const DECODED_BYTES_MAX = 524_288
-/** Counted for each record and each header in addition to its bytes. */
-const DECODED_OVERHEAD_BYTES = 128
 
 /** Reads a partition for a client. */
 export async function* readStream(
@@ -57,9 +58,11 @@ export async function* readStream(
   using _counted = countReads(context, 1)
   using _request = keptRequest(call.held, request)
   checkHello(request.hello)
+  if (request.key !== undefined) checkKey(request.key)
   const topic = await findTopic(context, request.topic, request.topicId, request.partition)
+  if (request.key !== undefined) await requireKeys(context, topic)
   const read = await open(context, request, topic, call)
-  yield subscribed(context, read, topic)
+  yield subscribed(context, read, topic, request)
   yield* readBatches(context, request, read)
   if (context.stopping.aborted) throw new MillraceError('SHUTTING_DOWN', `node ${context.nodeId} is stopping`)
 }
@@ -74,6 +77,7 @@ async function open(
   checkPartition(topic, request.partition)
   const options: ReadOptions = {
     from: fromWirePosition(request.from),
+    key: request.key,
     live: request.live,
     anyReplica: request.anyReplica,
     batchBytesMax: request.batchBytesMax === 0 ? batchBytesMax : Math.min(request.batchBytesMax, batchBytesMax),
@@ -113,7 +117,12 @@ export function readMessageParts(message: ReadMessage): MessageParts {
   )
 }
 
-export function subscribed(context: BrokerContext, read: OpenRead, topic: TopicInfo): ReadMessage {
+export function subscribed(
+  context: BrokerContext,
+  read: OpenRead,
+  topic: TopicInfo,
+  { key }: Pick<ReadRequest, 'key'>,
+): ReadMessage {
   const response = create(ReadResponseSchema, {
     event: {
       case: 'subscribed',
@@ -123,6 +132,7 @@ export function subscribed(context: BrokerContext, read: OpenRead, topic: TopicI
         logStartOffset: BigInt(read.logStartOffset),
         highWatermark: BigInt(read.highWatermark),
         topicId: BigInt(topic.id),
+        byKey: key !== undefined,
       }),
     },
   })
@@ -140,7 +150,17 @@ export async function* readBatches(
   let left = request.recordsMax === 0n ? Number.POSITIVE_INFINITY : Number(request.recordsMax)
   for await (const event of read.events) {
     if (event.type === 'idle') {
-      yield idle(event.highWatermark)
+      yield idle(event)
+      continue
+    }
+    if (event.type === 'records') {
+      const { records, nextOffset, highWatermark } = firstRecords(event, left)
+      counters.recordsRead += records.length
+      counters.bytesRead += records.reduce((sum, { data }) => sum + recordBytes(data), 0)
+      const messages = records.map(record => recordMessage(record.data, record.offset, record.timestamp))
+      yield recordsMessage(messages, highWatermark, nextOffset)
+      left -= records.length
+      if (left <= 0) return
       continue
     }
     const { frames, nextOffset, highWatermark } = event
@@ -154,9 +174,19 @@ export async function* readBatches(
   }
 }
 
-function idle(highWatermark: number): ReadMessage {
+/** Cuts an event behind so many records. The reader continues at the first one that is left out. */
+export function firstRecords(event: RecordsEvent, count: number): RecordsEvent {
+  const { records } = event
+  if (records.length <= count) return event
+  return { ...event, records: records.slice(0, count), nextOffset: records[count]!.offset }
+}
+
+function idle({ highWatermark, nextOffset = 0 }: IdleEvent): ReadMessage {
   const response = create(ReadResponseSchema, {
-    event: { case: 'idle', value: create(IdleSchema, { highWatermark: BigInt(highWatermark) }) },
+    event: {
+      case: 'idle',
+      value: create(IdleSchema, { highWatermark: BigInt(highWatermark), nextOffset: BigInt(nextOffset) }),
+    },
   })
   return { type: 'response', response }
 }
@@ -187,16 +217,13 @@ async function* decodedMessages(
   yield recordsMessage(records, highWatermark)
 }
 
-function decodedBytes({ key, value, headers }: RecordData): number {
-  const ofHeaders = headers.reduce(
-    (sum, header) => sum + DECODED_OVERHEAD_BYTES + header.name.length + header.value.length,
-    0,
-  )
-  return DECODED_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0) + ofHeaders
-}
-
-function recordsMessage(records: ReadRecord[], highWatermark: number): ReadMessage {
-  const value = create(RecordBatchSchema, { records, highWatermark: BigInt(highWatermark) })
+/** @param nextOffset only in a read by key */
+function recordsMessage(records: ReadRecord[], highWatermark: number, nextOffset = 0): ReadMessage {
+  const value = create(RecordBatchSchema, {
+    records,
+    highWatermark: BigInt(highWatermark),
+    nextOffset: BigInt(nextOffset),
+  })
   return { type: 'response', response: create(ReadResponseSchema, { event: { case: 'records', value } }) }
 }
 

@@ -1,17 +1,19 @@
 /** Reads one partition from the node that leads it, over Connect, with the interface of a local read. */
 import { create } from '@bufbuild/protobuf'
 import {
+  decodeHeaders,
+  type ReadRecord,
   ReadRequestSchema,
   type ReadResponse,
   StartPositionSchema,
   type StartPosition as WirePosition,
 } from '@millrace/proto'
 import { decodeFrame, type Frame, MillraceError, nextOffsetAfter } from '@millrace/record'
-import type { TopicInfo } from '@millrace/topics'
+import type { KeyRecord, TopicInfo } from '@millrace/topics'
 import type { Hold } from '../access/allowance.ts'
 import type { PeerClients } from '../cluster/node-directory.ts'
 import { toMillraceError } from '../support/connect-error.ts'
-import type { OpenRead, ReadEvent, ReadOptions } from './partition-read.ts'
+import type { OpenRead, ReadEvent, ReadOptions } from './read-event.ts'
 import { whileThereIsRoom } from './remote-room.ts'
 import type { StartPosition } from './start-position.ts'
 
@@ -43,7 +45,7 @@ async function subscribe(
   options: RemoteReadOptions,
   hold: Hold | undefined,
 ): Promise<OpenRead> {
-  const { from, live, batchBytesMax, room, isAwaited } = options
+  const { from, key, live, batchBytesMax, room, isAwaited } = options
   const over = new AbortController()
   const signal = AbortSignal.any([options.signal, over.signal])
   const request = create(ReadRequestSchema, {
@@ -53,18 +55,24 @@ async function subscribe(
     from: wirePosition(from),
     live,
     batchBytesMax,
+    ...(key !== undefined && { key }),
   })
-  const responses = clients.nextForRead().read(request, { signal })[Symbol.asyncIterator]()
+  const responses = clients.read(request, signal)
   const first = await nextResponse(responses)
   if (first?.event.case !== 'subscribed') {
     throw new MillraceError('INTERNAL', 'a read of another node did not begin with subscribed')
   }
-  const { startOffset, logStartOffset, highWatermark } = first.event.value
+  const { startOffset, logStartOffset, highWatermark, byKey } = first.event.value
+  if (key !== undefined && !byKey) {
+    over.abort()
+    const message = `the node that leads ${topic.name}/${partition} is of an older version, which cannot read by key`
+    throw new MillraceError('UNSUPPORTED', message)
+  }
   const isBehind = startOffset < highWatermark
   const isPostponed = isBehind && !isAwaited && room?.hasRoom() === false
   if (!isBehind || isPostponed) hold?.release()
   if (isPostponed) over.abort()
-  const arriving = events(responses, Number(startOffset), signal)
+  const arriving = (byKey ? keyEvents : events)(whileOpen(responses, signal), Number(startOffset))
   return {
     partition,
     startOffset: Number(startOffset),
@@ -74,21 +82,20 @@ async function subscribe(
   }
 }
 
-async function* events(
-  responses: AsyncIterator<ReadResponse>,
-  start: number,
-  signal: AbortSignal,
-): AsyncGenerator<ReadEvent> {
-  let nextOffset = start
-  for (;;) {
-    let response: ReadResponse | undefined
-    try {
-      response = await nextResponse(responses)
-    } catch (error) {
-      if (signal.aborted) return
+type NextResponse = () => Promise<ReadResponse | undefined>
+
+/** A read whose signal has fired ends without an error. */
+function whileOpen(responses: AsyncIterator<ReadResponse>, signal: AbortSignal): NextResponse {
+  return () =>
+    nextResponse(responses).catch((error: unknown) => {
+      if (signal.aborted) return undefined
       throw error
-    }
-    if (response === undefined) return
+    })
+}
+
+async function* events(next: NextResponse, start: number): AsyncGenerator<ReadEvent> {
+  let nextOffset = start
+  for (let response = await next(); response !== undefined; response = await next()) {
     const { event } = response
     if (event.case === 'idle') yield { type: 'idle', highWatermark: Number(event.value.highWatermark) }
     if (event.case !== 'frames') continue
@@ -97,6 +104,30 @@ async function* events(
     if (last !== undefined) nextOffset = nextOffsetAfter(last.header)
     yield { type: 'frames', frames, nextOffset, highWatermark: Number(event.value.highWatermark) }
   }
+}
+
+async function* keyEvents(next: NextResponse): AsyncGenerator<ReadEvent> {
+  for (let response = await next(); response !== undefined; response = await next()) {
+    const { event } = response
+    if (event.case !== 'idle' && event.case !== 'records') continue
+    const place = { nextOffset: Number(event.value.nextOffset), highWatermark: Number(event.value.highWatermark) }
+    if (event.case === 'idle') yield { type: 'idle', ...place }
+    else yield { type: 'records', records: event.value.records.map(recordOf), ...place }
+  }
+}
+
+/** The reverse of `recordMessage`. */
+export function recordOf(message: ReadRecord): KeyRecord {
+  const { offset, timestamp, key = null, value = null, contentType, createTime, scheduledFor } = message
+  const data = {
+    key,
+    value,
+    contentType,
+    headers: decodeHeaders(message),
+    createTime: Number(createTime),
+    ...(scheduledFor !== undefined && { scheduledFor: Number(scheduledFor) }),
+  }
+  return { offset: Number(offset), timestamp: Number(timestamp), data }
 }
 
 async function nextResponse(responses: AsyncIterator<ReadResponse>): Promise<ReadResponse | undefined> {

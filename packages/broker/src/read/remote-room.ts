@@ -5,7 +5,7 @@
  */
 import { clearInterval, performance, setInterval } from '@millrace/record/real-timers'
 import type { Hold } from '../access/allowance.ts'
-import type { ReadEvent } from './partition-read.ts'
+import type { ReadEvent } from './read-event.ts'
 import type { ReadRoom } from './read-room.ts'
 
 /** A reader that has taken nothing for so long has stalled. */
@@ -35,24 +35,29 @@ export async function* whileThereIsRoom(
   let expectedBytes = Number.POSITIVE_INFINITY
   let offeredAtMs = Number.POSITIVE_INFINITY
   let isEnded = false
-  const watch = setInterval(() => {
-    if (performance.now() - Math.max(offeredAtMs, room.takenAtMs) < STALLED_MS) return
+  /** Runs only while events come, so that a quiet read has no timer. */
+  let watch: NodeJS.Timeout | undefined
+  const checkStalled = (): void => {
+    const isOffered = Number.isFinite(offeredAtMs)
+    if (isOffered && performance.now() - Math.max(offeredAtMs, room.takenAtMs) < STALLED_MS) return
     // Also for a reader that has left, and never ends this generator.
     clearInterval(watch)
-    over.abort()
-  }, STALLED_MS).unref()
+    watch = undefined
+    if (isOffered) over.abort()
+  }
   try {
     for await (const event of events) {
-      const isBehind = event.type === 'frames' && event.nextOffset < event.highWatermark
-      if (event.type === 'frames') {
-        const bytes = room.bytesOf(event.frames)
+      const isBehind = event.type !== 'idle' && event.nextOffset < event.highWatermark
+      if (event.type !== 'idle') {
+        const bytes = room.bytesOf(event)
         if (hold !== undefined && bytes > expectedBytes && !room.hasRoom(bytes)) throw new NoRoomError()
-        hold ??= room.holdFrames(event.frames)
+        hold ??= room.hold(event)
         if (hold === undefined) throw new NoRoomError()
         expectedBytes = 2 * bytes
         hold.resize(isBehind ? expectedBytes : bytes)
       }
       offeredAtMs = performance.now()
+      watch ??= setInterval(checkStalled, STALLED_MS).unref()
       yield event
       offeredAtMs = Number.POSITIVE_INFINITY
       room.takenAtMs = performance.now()

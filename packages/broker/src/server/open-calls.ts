@@ -9,6 +9,7 @@ import type { CallAccess } from '../access/call-access.ts'
 import type { CallHolds } from '../access/call-holds.ts'
 import { networkOf } from '../access/failed-logins.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
+import { readStreamsMax } from '../config/read-streams-max.ts'
 import { breakOff, type NodeRequest, type NodeResponse, unsentBytes } from '../support/node-http.ts'
 
 /** Checks in a row without progress, after which a call has stalled. */
@@ -39,7 +40,7 @@ export class OpenCalls {
 
   constructor({ readIdleMs, limits }: BrokerContext['settings']) {
     this.#checkMs = readIdleMs
-    this.#callsMin = Math.ceil(OTHER_CALLS_FACTOR * Math.max(limits.readStreamsMax, limits.takesMax))
+    this.#callsMin = Math.ceil(OTHER_CALLS_FACTOR * Math.max(readStreamsMax(limits), limits.takesMax))
   }
 
   /** @returns false if the caller has too many. Then the call is not added, and its access refuses it */

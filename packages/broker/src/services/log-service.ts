@@ -86,17 +86,17 @@ async function appendBody(
   request: AppendRequest,
   call: AppendCall,
 ): Promise<readonly PartitionAppended[]> {
-  const { body, partition, producer, expect } = request
+  const { body, partition, producer, expect, keyConditions } = request
   switch (body.case) {
     case 'records': {
       const records = await inPieces(mapped(body.value.records, plainRecord))
-      return appendPlain(context, roundRobin, topic, { records, partition, producer, expect }, call)
+      return appendPlain(context, roundRobin, topic, { records, partition, producer, expect, keyConditions }, call)
     }
     case 'recordSet': {
       if (partition === undefined) {
         throw new MillraceError('INVALID_ARGUMENT', 'partition: must be set with record_set, whose keys stay unopened')
       }
-      const batch = checkBatch({ payload: body.value, producer, expect, forwarded: call.forwarded })
+      const batch = checkBatch({ payload: body.value, producer, expect, keyConditions, forwarded: call.forwarded })
       return [{ partition, ...(await appendToLeader(context, topic, partition, batch, call)) }]
     }
     case undefined:

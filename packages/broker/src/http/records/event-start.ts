@@ -5,8 +5,8 @@
  */
 import { MillraceError } from '@millrace/record'
 import type { TopicInfo } from '@millrace/topics'
-import type { OpenRead } from '../../read/partition-read.ts'
 import { parsePositions } from '../../read/position-vector.ts'
+import type { OpenRead } from '../../read/read-event.ts'
 import type { StartPosition } from '../../read/start-position.ts'
 import { type ReadQuery, readQuery } from '../read-request.ts'
 

@@ -7,7 +7,7 @@ import { newestRecords } from '@millrace/record'
 import { wallMs } from '@millrace/record/real-timers'
 import type { TopicInfo } from '@millrace/topics'
 import type { BrokerContext } from '../../cluster/broker-context.ts'
-import type { OpenRead, ReadEvent } from '../../read/partition-read.ts'
+import type { OpenRead, ReadEvent } from '../../read/read-event.ts'
 import type { ReadQuery } from '../read-request.ts'
 
 interface Target {
@@ -52,7 +52,7 @@ export function endingAt(read: OpenRead, end: number): OpenRead {
 /** `end` was a high watermark, so it is also the end of a batch. */
 async function* until(events: AsyncGenerator<ReadEvent>, end: number): AsyncGenerator<ReadEvent> {
   for await (const event of events) {
-    if (event.type === 'idle') {
+    if (event.type !== 'frames') {
       yield event
       continue
     }

@@ -7,8 +7,8 @@ import type { CallAccess } from '../../access/call-access.ts'
 import type { BrokerContext } from '../../cluster/broker-context.ts'
 import { mergeEvents } from '../../read/added-partitions.ts'
 import { type MergedEvent, mergeReads } from '../../read/merged-read.ts'
-import type { OpenRead, ReadEvent } from '../../read/partition-read.ts'
 import type { PositionVector } from '../../read/position-vector.ts'
+import type { OpenRead, ReadEvent } from '../../read/read-event.ts'
 import { toMillraceError } from '../../support/connect-error.ts'
 import { giveWay } from '../../support/give-way.ts'
 import { renderRecord } from '../../text/record-line.ts'
@@ -67,7 +67,7 @@ async function sendBatches(
   const events = added === undefined ? mergeReads(reads) : mergeEvents([mergeReads(reads), added])
   for await (const { partition, event } of left > 0 ? events : []) {
     access.recheck()
-    if (event.type === 'idle') continue
+    if (event.type !== 'frames') continue
     let records = 0
     for (const chunk of renderFrames(topic, partition, event, positions, left, format)) {
       if (records > 0) await giveWay()

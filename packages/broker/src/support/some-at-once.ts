@@ -1,0 +1,24 @@
+/** Works through a list with a bounded number of tasks. */
+import { giveWay } from './give-way.ts'
+
+/**
+ * Like `Promise.all(items.map(work))`, with at most `atOnce` calls running. Later items give way to other work of the process.
+ *
+ * @throws the first error; calls that are running go on
+ */
+export async function mapSomeAtOnce<T, R>(
+  items: readonly T[],
+  atOnce: number,
+  work: (item: T) => Promise<R>,
+): Promise<readonly R[]> {
+  const results: R[] = []
+  const waiting = items.entries()
+  const workOff = async (): Promise<void> => {
+    for (const [at, item] of waiting) {
+      if (at >= atOnce) await giveWay()
+      results[at] = await work(item)
+    }
+  }
+  await Promise.all(Array.from({ length: Math.min(atOnce, items.length) }, workOff))
+  return results
+}
