@@ -31,7 +31,7 @@ const ONE_REPLICA: GroupConfiguration = {
   places: [{ replica: 1, node: 1 }],
 }
 
-const BASE: BaseRecord = {
+export const BASE: BaseRecord = {
   index: 1,
   term: 1,
   chain: 7,
