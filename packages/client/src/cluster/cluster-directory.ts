@@ -24,6 +24,8 @@ export interface TopicView {
   readonly partitions: number
   /** Scheduled records wait in one of the first so many. 0: the cluster takes none yet, nor records with ids. */
   readonly schedulePartitions: number
+  /** Whether it has an index by key. If so, all nodes of the cluster understand conditions on keys. */
+  readonly hasKeys: boolean
   /** When it was asked for, by `runningMs`. */
   readonly at: number
   /** Base URL of each partition's leader; undefined: not known. */
@@ -70,6 +72,10 @@ export class ClusterDirectory {
 
   get routing(): Routing {
     return this.#options.routing
+  }
+
+  get isClosed(): boolean {
+    return this.#closed !== undefined
   }
 
   /** What is known of a topic without asking. */
@@ -302,6 +308,7 @@ export class ClusterDirectory {
       id,
       partitions: partitions.length,
       schedulePartitions: topic.schedulePartitions,
+      hasKeys: topic.config?.keys === true,
       at: runningMs(),
       leaderUrls,
       leaderNodes: partitions.map(({ leaderNode }) => leaderNode),

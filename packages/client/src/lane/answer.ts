@@ -25,6 +25,8 @@ export interface Failure {
   readonly details?: Readonly<Record<string, string | number | boolean>>
   /** With NOT_LEADER: client URL of the leader, where the broker knows it. */
   readonly leaderUrl?: string | undefined
+  /** With EXPECTATION_FAILED: how many of the batch's conditions on keys it names. */
+  readonly refuses?: 'some' | 'all'
   /** No node has answered: it is a failure of the way there. */
   readonly isConnectionFailure?: boolean
   /** What is behind it: the last refusal where time was over, or an error of the network. */
@@ -38,11 +40,13 @@ export type Answer = Stored | Failure
  * `retry`: the same batch under the same number, once the lane has drained;
  * `forgotten`: the partition does not know the producer any more;
  * `conflict`: the number is taken, so this epoch is over; the batch fails;
+ * `unmet`: conditions on keys do not hold; their records fail, and the rest of the batch goes on;
  * `terminal`: this batch fails, others go on.
  */
-export type Verdict = 'retry' | 'forgotten' | 'conflict' | 'terminal'
+export type Verdict = 'retry' | 'forgotten' | 'conflict' | 'unmet' | 'terminal'
 
 export function verdictOf(failure: Failure): Verdict {
+  if (failure.refuses !== undefined) return 'unmet'
   switch (failure.code) {
     case 'PRODUCER_UNKNOWN':
       return 'forgotten'

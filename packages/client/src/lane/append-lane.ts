@@ -15,6 +15,14 @@
  * - The old number is used again only if nothing that had it, or a later one, is uncertain. Otherwise a new epoch
  *   begins, which locks out whatever of the old one is still under way (`lane-renumbering.ts`).
  * - A new epoch begins when no batch of the old one is left, since it would lock that out too.
+ *
+ * A refusal of conditions on keys is certain even after a lost attempt. The leader looks for the number first, so the batch
+ * is not in its log; and it names a record of the key that is committed, so every attempt that comes later is refused too.
+ * Such a batch is in flight alone, and nothing behind it has a number yet:
+ *
+ * - All of it is refused: it leaves as `not stored`. If it was uncertain, a new epoch begins, by the second rule.
+ * - A part is refused: the rest is sent under the same number, at once. The partition takes one batch for a number, so the
+ *   rest is stored once at most, and it stays as uncertain as it was. Answers to the earlier bytes do not count any more.
  */
 
 import { backoffMs } from '../base/backoff.ts'
@@ -226,12 +234,29 @@ export class AppendLane {
         slot.refusal = failure
         this.#newEpochDue = failure.code === 'PRODUCER_FENCED' ? 'fresh-id' : 'same-id'
         return
+      case 'unmet':
+        this.#unmet(slot, failure)
+        return
       case 'terminal':
         slot.refusal = failure
         return
       case 'retry':
         this.#refusedForNow(slot, failure)
     }
+  }
+
+  /** The leader works, and so does the link: nothing waits, and nobody is looked for. */
+  #unmet(slot: Slot, failure: Failure): void {
+    this.#failures = 0
+    this.#lastFailure = undefined
+    if (failure.refuses === 'some' && !slot.abandoned) {
+      this.#forgetAttempts(slot)
+      this.#actions.push({ type: 'amend', batch: slot.batch, failure })
+      return
+    }
+    slot.refusal = failure
+    if (slot.uncertain && this.#newEpochDue === 'no') this.#newEpochDue = 'same-id'
+    slot.uncertain = false
   }
 
   #refusedForNow(slot: Slot, failure: Failure): void {
@@ -330,7 +355,7 @@ export class AppendLane {
         if (slot.batch.conditional) return
         continue
       }
-      if (this.#inFlight >= inflightBatchesMax) return
+      if (this.#inFlight >= inflightBatchesMax || slot.batch.isHeld) return
       if (slot.batch.conditional && this.#inFlight > 0) return
       if (slot.sequence < 0 && !this.#number(slot)) return
       slot.attempt = ++this.#lastAttempt
@@ -366,9 +391,13 @@ export class AppendLane {
     return true
   }
 
-  #unnumber(slot: Slot): void {
+  #forgetAttempts(slot: Slot): void {
     for (const attempt of slot.attempts) this.#byAttempt.delete(attempt)
     slot.attempts.length = 0
+  }
+
+  #unnumber(slot: Slot): void {
+    this.#forgetAttempts(slot)
     slot.sequence = -1
     slot.uncertain = false
     slot.doubts = 0

@@ -1,7 +1,7 @@
 /** What an `AppendLane` wants done, and its configuration: everything that crosses between it and the world. */
 
 import type { BackoffConfig } from '../base/backoff.ts'
-import type { Answer } from './answer.ts'
+import type { Answer, Failure } from './answer.ts'
 import type { LaneBatch } from './lane-slot.ts'
 
 export interface LaneConfig extends BackoffConfig {
@@ -34,6 +34,8 @@ export type LaneAction =
     }
   /** Tell the caller. */
   | { readonly type: 'settle'; readonly batch: LaneBatch; readonly answer: Answer }
+  /** Take the records that the failure names out of the batch, and tell their callers: they are not stored. */
+  | { readonly type: 'amend'; readonly batch: LaneBatch; readonly failure: Failure }
   /** The batch's bytes are not needed any more. */
   | { readonly type: 'release'; readonly batch: LaneBatch }
   /** Find the leader and open a link to it; answer with `linked`, `notFound` or `permanentFailure`. */

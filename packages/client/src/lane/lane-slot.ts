@@ -2,7 +2,8 @@
  * A batch in its lane, and what is known about its attempts.
  *
  * A slot has a sequence number from its first attempt on. It is `uncertain` once an attempt ended without an answer: it
- * may be stored, and bytes of that attempt may still arrive at a broker, however late. That never heals.
+ * may be stored, and bytes of that attempt may still arrive at a broker, however late. Only a refusal of its
+ * conditions on keys says more (`append-lane.ts`).
  */
 import type { Failure } from './answer.ts'
 
@@ -11,6 +12,8 @@ export interface LaneBatch {
   readonly id: number
   /** Has an expectation: it is sent with nothing else of this lane in flight. */
   readonly conditional: boolean
+  /** Neither it nor one behind it may be sent yet. Its owner sets this to false, and then calls `tick`. */
+  readonly isHeld?: boolean
   /** Time of the caller's clock at which to give up. */
   readonly deadline: number
 }

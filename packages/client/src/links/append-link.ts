@@ -6,12 +6,20 @@
 import type { MillraceError } from '@millrace/record'
 import type { Answer } from '../lane/answer.ts'
 
-/** Conditions on the log: the append is refused with EXPECTATION_FAILED where they do not hold. */
-export type Expectation =
-  /** The partition's next offset. */
-  | { readonly partitionOffset: number }
-  /** Offset of the newest record with this key, or that there is none. Brokers of this version answer UNSUPPORTED. */
-  | { readonly keyOffset: number | 'none' }
+/** The batch is stored only if this is the partition's next offset. */
+export interface PartitionExpectation {
+  readonly partitionOffset: number
+}
+
+/** The batch is stored only if the partition has no record of a key behind an offset. */
+export interface BatchCondition {
+  /** The first record of the batch that has the key, from 0. */
+  readonly record: number
+  /** Records under the condition, from that one on. */
+  readonly count: number
+  /** −1: the partition must have no record of the key at all. */
+  readonly after: number
+}
 
 /** One batch as it goes on the wire. */
 export interface BatchRequest {
@@ -24,7 +32,8 @@ export interface BatchRequest {
   readonly sequence: number
   /** An earlier attempt may have been stored. */
   readonly retry: boolean
-  readonly expect: Expectation | undefined
+  readonly expect: PartitionExpectation | undefined
+  readonly conditions: readonly BatchCondition[]
   readonly bytes: Uint8Array
   readonly crc: number
   readonly count: number

@@ -6,13 +6,14 @@ import {
   type AppendStreamRequest,
   AppendStreamRequestSchema,
   type ExpectationSchema,
+  type KeyConditionSchema,
   type KnownRecord,
   type ProducerPositionSchema,
 } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import type { Answer } from '../lane/answer.ts'
 import { detailFailure, errorFailure } from './append-failure.ts'
-import type { BatchRequest, Expectation } from './append-link.ts'
+import type { BatchCondition, BatchRequest, PartitionExpectation } from './append-link.ts'
 
 export function streamRequest(id: number, request: BatchRequest): AppendStreamRequest {
   const expect = wireExpectation(request.expect)
@@ -23,6 +24,7 @@ export function streamRequest(id: number, request: BatchRequest): AppendStreamRe
     partition: request.partition,
     producer: wireProducer(request),
     ...(expect === undefined ? {} : { expect }),
+    keyConditions: request.conditions.map(wireCondition),
     payloadCrc: request.crc,
     count: request.count,
     codec: request.codec,
@@ -36,14 +38,13 @@ export function wireProducer(request: BatchRequest): MessageInitShape<typeof Pro
 }
 
 export function wireExpectation(
-  expect: Expectation | undefined,
+  expect: PartitionExpectation | undefined,
 ): MessageInitShape<typeof ExpectationSchema> | undefined {
-  if (expect === undefined) return undefined
-  if ('partitionOffset' in expect) {
-    return { condition: { case: 'partitionOffset', value: BigInt(expect.partitionOffset) } }
-  }
-  if (expect.keyOffset === 'none') return { condition: { case: 'keyAbsent', value: true } }
-  return { condition: { case: 'keyOffset', value: BigInt(expect.keyOffset) } }
+  return expect && { condition: { case: 'partitionOffset', value: BigInt(expect.partitionOffset) } }
+}
+
+export function wireCondition({ record, count, after }: BatchCondition): MessageInitShape<typeof KeyConditionSchema> {
+  return after < 0 ? { record, count } : { record, count, after: BigInt(after) }
 }
 
 export function answerOf({ result }: AppendResult): Answer {

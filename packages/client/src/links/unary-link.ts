@@ -10,7 +10,7 @@ import type { Connection } from '../transport/connection.ts'
 import { isFromBroker, rpcError } from '../transport/rpc-error.ts'
 import { errorFailure } from './append-failure.ts'
 import type { AppendLink, BatchRequest } from './append-link.ts'
-import { storedAnswer, wireExpectation, wireProducer } from './append-wire.ts'
+import { storedAnswer, wireCondition, wireExpectation, wireProducer } from './append-wire.ts'
 
 export class UnaryLink implements AppendLink {
   readonly id: number
@@ -55,6 +55,7 @@ export class UnaryLink implements AppendLink {
           body: { case: 'recordSet', value: request.bytes },
           producer: wireProducer(request),
           ...(expect === undefined ? {} : { expect }),
+          keyConditions: request.conditions.map(wireCondition),
           // 0: as long as the node allows.
           timeoutMs: this.#timeoutMs <= TIMER_MS_MAX ? Math.ceil(this.#timeoutMs) : 0,
         },

@@ -3,9 +3,9 @@
  * keep, per record, who waits for it; a record whose caller gives up in time is taken out again.
  */
 import { encodePartitionCommand } from '@millrace/proto'
-import { crc32, type MillraceError, type RecordInput, RecordSetBuilder, recordInputs } from '@millrace/record'
+import { crc32, LIMITS, MillraceError, type RecordInput, RecordSetBuilder, recordInputs } from '@millrace/record'
 import type { LaneBatch } from '../lane/lane-slot.ts'
-import type { Expectation } from '../links/append-link.ts'
+import type { PartitionExpectation } from '../links/append-link.ts'
 import type { Appended } from './append-input.ts'
 import type { RecordSchedule, Route } from './route.ts'
 import type { UnroutedRecord } from './unrouted-records.ts'
@@ -22,7 +22,8 @@ export interface StoredRecord extends Appended {
 }
 
 export interface AppendBatch extends LaneBatch {
-  readonly expect: Expectation | undefined
+  readonly expect: PartitionExpectation | undefined
+  isHeld: boolean
   recordSet: Uint8Array
   /** What is sent: the record set, or a command that schedules its records. */
   bytes: Uint8Array
@@ -50,6 +51,11 @@ export class BatchBuilder {
   readonly #records: RecordSetBuilder
   /** For records that are to come later, which are not compressed. */
   #scheduled: RecordSetBuilder | undefined
+  /** For records under conditions on their keys. It takes a call of any size, since a call is never cut. */
+  #conditional: RecordSetBuilder | undefined
+  /** The keys of these conditions. Each comes once: a second condition would depend on the first. */
+  readonly #keys = new Set<string>()
+  readonly #compression: Compression
   #builder: RecordSetBuilder
   #scheduleBytes = 0
   /** The different cron expressions of the batch, with their time zones. */
@@ -68,6 +74,7 @@ export class BatchBuilder {
 
   constructor(compression: Compression, batchBytesMax: number) {
     this.#batchBytesMax = batchBytesMax
+    this.#compression = compression
     this.#records = new RecordSetBuilder({ codec: compression, bytesMax: batchBytesMax })
     this.#builder = this.#records
   }
@@ -89,6 +96,40 @@ export class BatchBuilder {
   add(record: RecordInput, waiter: AppendWaiter, index: number, route: Route, now: number): number {
     const scheduleBytes = this.#choose(route.schedule)
     if (scheduleBytes < 0 || (this.#cancelled > 0 && !this.#isOneStep(record.createTime))) return -1
+    return this.#take(record, waiter, index, route, now, scheduleBytes)
+  }
+
+  /**
+   * Takes the records of one call in, all or none, under the condition of their route. Their indexes count from 0.
+   *
+   * @returns as `add`; −1 also where the batch has their key already
+   * @throws RECORD_TOO_LARGE, INVALID_ARGUMENT
+   */
+  addCall(records: readonly RecordInput[], waiter: AppendWaiter, route: Route, now: number): number {
+    const { key } = route.condition!
+    const bytes = callBytes(records)
+    if (this.count > 0) {
+      const isFull =
+        this.#keys.size >= CONDITIONS_MAX || this.byteLength + bytes > Math.min(this.#batchBytesMax, KEYS_BATCH_BYTES)
+      if (this.#builder !== this.#conditional || isFull || this.#keys.has(key)) return -1
+      // Any call may be refused, and the others have to fit into one set without it.
+      const times = records.map(({ createTime }) => createTime)
+      if (!this.#isOneStep(Math.min(...times), Math.max(...times))) return -1
+    }
+    this.#conditional ??= new RecordSetBuilder({ codec: this.#compression })
+    this.#builder = this.#conditional
+    this.#keys.add(key)
+    return records.reduce((charge, record, index) => charge + this.#take(record, waiter, index, route, now, 0), 0)
+  }
+
+  #take(
+    record: RecordInput,
+    waiter: AppendWaiter,
+    index: number,
+    route: Route,
+    now: number,
+    scheduleBytes: number,
+  ): number {
     const before = this.#builder.byteLength
     if (!this.#builder.add(record)) return -1
     this.#scheduleBytes += scheduleBytes
@@ -109,7 +150,7 @@ export class BatchBuilder {
     if (this.count === 0) {
       this.#scheduled ??= schedule && new RecordSetBuilder({ bytesMax: this.#batchBytesMax })
       this.#builder = schedule === undefined ? this.#records : this.#scheduled!
-    } else if ((schedule === undefined) !== (this.#builder === this.#records)) return -1
+    } else if (this.#builder !== (schedule === undefined ? this.#records : this.#scheduled)) return -1
     if (schedule === undefined) return 0
     if (this.count >= SCHEDULES_MAX) return -1
     if (this.count === 0) this.#crons.clear()
@@ -118,9 +159,9 @@ export class BatchBuilder {
     return this.count > 0 && this.byteLength + bytes > this.#batchBytesMax ? -1 : bytes
   }
 
-  /** Whether any of the records, and one of that time, may be neighbours in a set: others can then leave. */
-  #isOneStep(time: number): boolean {
-    return Math.max(this.#newestTime, time) - Math.min(this.#oldestTime, time) <= TIME_STEP_MS_MAX
+  /** Whether any of the records, and those of these times, may be neighbours in a set: others can then leave. */
+  #isOneStep(oldest: number, newest: number = oldest): boolean {
+    return Math.max(this.#newestTime, newest) - Math.min(this.#oldestTime, oldest) <= TIME_STEP_MS_MAX
   }
 
   /**
@@ -129,7 +170,7 @@ export class BatchBuilder {
    * @returns their indexes; none where those around them would not fit into one set without them
    */
   drop(waiter: AppendWaiter): readonly number[] {
-    if (!this.#isOneStep(this.#newestTime)) return []
+    if (!this.#isOneStep(this.#newestTime) && this.#waiters.some(other => other !== waiter)) return []
     const dropped: number[] = []
     for (const [at, known] of this.#waiters.entries()) {
       if (known !== waiter) continue
@@ -141,12 +182,13 @@ export class BatchBuilder {
   }
 
   /** What was gathered, as a batch; null where it is empty. The builder is empty afterwards. */
-  seal(id: number, deadline: number, expect: Expectation | undefined): AppendBatch | null {
+  seal(id: number, deadline: number, expect: PartitionExpectation | undefined): AppendBatch | null {
     if (this.#waiters.length === 0) return null
     const { bytes: recordSet, codec } = this.#builder.build()
     const batch: AppendBatch = {
       id,
-      conditional: expect !== undefined,
+      conditional: expect !== undefined || this.#keys.size > 0,
+      isHeld: false,
       deadline,
       expect,
       recordSet,
@@ -164,6 +206,7 @@ export class BatchBuilder {
     this.#waiters = []
     this.#indexes = []
     this.#routes = []
+    if (batch.conditional) this.#keys.clear()
     this.#cancelled = 0
     this.#charge = 0
     this.#scheduleBytes = 0
@@ -178,6 +221,27 @@ export class BatchBuilder {
 
 /** In a record set the times of neighbours are at most so far apart. */
 const TIME_STEP_MS_MAX = 0x7fff_ffff
+
+/** A record is looked up by reading its whole batch, so batches of topics with an index by key are small. */
+export const KEYS_BATCH_BYTES = 65_536
+/** A refusal names all conditions that do not hold, and has to fit into the trailers of a call. */
+const CONDITIONS_MAX = 512
+
+/** What the records of a call take as a set of their own. @throws RECORD_TOO_LARGE, INVALID_ARGUMENT: they are no set */
+function callBytes(records: readonly RecordInput[]): number {
+  const set = new RecordSetBuilder()
+  for (const [i, record] of records.entries()) {
+    if (set.add(record)) continue
+    const what = `records under one condition are stored as one batch, and record ${i} of ${records.length}`
+    if (Math.abs(record.createTime - records[i - 1]!.createTime) > TIME_STEP_MS_MAX) {
+      throw new MillraceError('INVALID_ARGUMENT', `${what} has a createTime over 24 days from that of the one before`)
+    }
+    const { recordSetBytesMax, recordsPerSetMax } = LIMITS
+    const message = `${what} does not fit into its ${recordSetBytesMax} bytes and ${recordsPerSetMax} records`
+    throw new MillraceError('RECORD_TOO_LARGE', message, { details: { recordSetBytesMax, recordsPerSetMax } })
+  }
+  return set.byteLength
+}
 
 /** Of a schedule without its texts. */
 const SCHEDULE_BYTES = 80
@@ -209,8 +273,15 @@ export const RECORD_OVERHEAD_BYTES = 64
  * set without them, and nothing was changed.
  */
 export function removeWaiter(batch: AppendBatch, waiter: AppendWaiter): boolean {
+  return keepRecords(
+    batch,
+    batch.waiters.map(other => other !== waiter),
+  )
+}
+
+/** The same by record; also for a batch that was refused for the records that leave. */
+export function keepRecords(batch: AppendBatch, keep: readonly boolean[]): boolean {
   const builder = new RecordSetBuilder({ codec: batch.codec === 1 ? 'zstd' : 'none' })
-  const keep = batch.waiters.map(w => w !== waiter)
   for (const [i, record] of recordInputs(batch.recordSet).entries()) if (keep[i] && !builder.add(record)) return false
   batch.waiters = batch.waiters.filter((_, i) => keep[i])
   batch.indexes = batch.indexes.filter((_, i) => keep[i])

@@ -69,6 +69,12 @@ export function refusalOf(reason: unknown): MillraceError {
   })
 }
 
+/** An error of something that came before the records were sent, as the error of their append. */
+export function notStored(error: MillraceError): MillraceError {
+  const { code, message, details, retryable } = error
+  return new MillraceError(code, message, { cause: error, outcome: 'not_stored', details, retryable })
+}
+
 /** The error of a call with many records: the first one, with what became of each record. */
 export class AppendManyError extends MillraceError {
   /** One per record, in the order given: where it was stored, or why it was not. */

@@ -1,8 +1,8 @@
 /** What a caller appends, and how it becomes a record. */
 import { checkOptions, MillraceError, type RecordHeader, type RecordInput } from '@millrace/record'
 import type { Codec } from '../base/codec.ts'
-import type { Expectation } from '../links/append-link.ts'
 import { RECORD_OVERHEAD_BYTES } from './append-batch.ts'
+import type { Expectation } from './expectation.ts'
 
 /**
  * Headers as they are read, as an object, or as pairs of name and value, which a Map and the `Headers` of fetch have too.
@@ -31,7 +31,7 @@ export interface AppendInput<T, K = string> {
    * `duplicate: true` and the place of the first one. Without a key the id decides the partition.
    */
   readonly id?: string | undefined
-  /** Store it only if this holds; otherwise EXPECTATION_FAILED. Such a record is a batch of its own. */
+  /** Store it only if this holds; otherwise EXPECTATION_FAILED, and it is not stored. */
   readonly expect?: Expectation | undefined
   /** Gives up: not stored where it was not sent yet, otherwise unknown. */
   readonly signal?: AbortSignal | undefined
@@ -81,8 +81,7 @@ export function encodeInput<T, K>(
   input: AppendInput<T, K>,
   { value, key, idWindowMs }: RecordCodecs<T, K>,
 ): RecordInput {
-  const { id, expect } = input
-  if (expect !== undefined) checkExpectation(expect)
+  const { id } = input
   return {
     ...(id !== undefined && { id, idWindowMs }),
     key: input.key == null ? null : encodeKey(key, input.key),
@@ -98,17 +97,14 @@ export function encodeKey<K>(codec: Codec<K>, key: K): Uint8Array {
   return toBytes(encode(codec, key as K & {}, 'key'))
 }
 
-/** What cannot be written on the wire has to be refused before it is part of a batch. */
-function checkExpectation(expect: Expectation): void {
-  const [name, ...others] = Object.keys(expect)
-  const offset: unknown = Object.values(expect)[0]
-  const whole = Number.isSafeInteger(offset) && Number(offset) >= 0
-  const known = name === 'partitionOffset' ? whole : name === 'keyOffset' && (whole || offset === 'none')
-  if (known && others.length === 0) return
-  throw new MillraceError(
-    'INVALID_ARGUMENT',
-    `expect: ${JSON.stringify(expect)} is neither { partitionOffset: n } nor { keyOffset: n } nor { keyOffset: 'none' }`,
-  )
+/**
+ * The key that a call asks for, as a copy: the caller may use its array again while the call waits.
+ *
+ * @throws INVALID_ARGUMENT
+ */
+export function askedKey<K>(codec: Codec<K>, key: K): Uint8Array {
+  if (key == null) throw new MillraceError('INVALID_ARGUMENT', `key: ${key} is no key`)
+  return new Uint8Array(encodeKey(codec, key))
 }
 
 function tombstone(value: unknown): null {

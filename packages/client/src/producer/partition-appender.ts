@@ -5,6 +5,9 @@
  * A batch is sent at once when nothing of this partition is under way; otherwise records are gathered until the last
  * batch is acknowledged, or until there are enough to send them beside others. Where as many are in flight as may be, more
  * batches would only wait: the last one grows instead, because a node takes few large ones faster than many small ones.
+ *
+ * Records under conditions on their keys are gathered in batches of their own. Where the leader refuses some of them, their
+ * callers are told, and the others are sent again.
  */
 import { MillraceError, type RecordInput, storedPlaces } from '@millrace/record'
 import { queueMicrotask } from '@millrace/record/real-timers'
@@ -14,7 +17,7 @@ import type { Answer, Failure } from '../lane/answer.ts'
 import { AppendLane } from '../lane/append-lane.ts'
 import type { LaneAction, LaneConfig } from '../lane/lane-action.ts'
 import { errorFailure, failureError } from '../links/append-failure.ts'
-import type { AppendLink, Expectation } from '../links/append-link.ts'
+import type { AppendLink, PartitionExpectation } from '../links/append-link.ts'
 import { LeaderSearch, type LeaderSearchContext } from '../links/leader-search.ts'
 import { isTransient, rpcError } from '../transport/rpc-error.ts'
 import {
@@ -23,10 +26,14 @@ import {
   BatchBuilder,
   type Compression,
   isScheduled,
+  KEYS_BATCH_BYTES,
+  keepRecords,
   recordsOf,
   removeWaiter,
 } from './append-batch.ts'
 import type { AppendBuffer } from './append-buffer.ts'
+import { notStored } from './append-call.ts'
+import { conditionsOf, refusalsOf, withRefused } from './key-conditions.ts'
 import type { Route } from './route.ts'
 import type { UnroutedRecord } from './unrouted-records.ts'
 
@@ -70,7 +77,9 @@ export class PartitionAppender {
   readonly #context: AppenderContext
   readonly #lane: AppendLane
   readonly #search: LeaderSearch
-  readonly #nextBatch: BatchBuilder
+  #nextBatch: BatchBuilder
+  /** Calls whose batches are held until a check of theirs has ended. */
+  readonly #checking = new Set<AppendWaiter>()
   readonly #gatherMs: number
   readonly #batches = new Map<number, AppendBatch>()
   #link: AppendLink | null = null
@@ -118,10 +127,67 @@ export class PartitionAppender {
       this.#seal(undefined)
       charge = this.#nextBatch.add(record, waiter, index, route, now)
     }
+    this.#added(charge, 1, now)
+  }
+
+  /**
+   * Takes the records of one call, which stay together, under the condition on their key that the route has.
+   *
+   * @param check they keep their place in the order, but are sent only when this has resolved, and fail where it rejects
+   * @throws as `add`
+   */
+  addCall(
+    records: readonly RecordInput[],
+    waiter: AppendWaiter,
+    route: Route,
+    now: number,
+    check?: () => Promise<void>,
+  ): void {
+    if (this.#isGathered(now)) this.#seal(undefined)
+    let charge = this.#nextBatch.addCall(records, waiter, route, now)
+    if (charge < 0) {
+      this.#seal(undefined)
+      charge = this.#nextBatch.addCall(records, waiter, route, now)
+    }
+    if (check !== undefined) void this.#holdUntil(check(), waiter)
+    this.#added(charge, records.length, now)
+  }
+
+  #added(charge: number, count: number, now: number): void {
     this.#context.buffer.take(charge)
     if (this.#isLargeEnough()) this.#seal(undefined)
     else if (this.#lane.idle) this.#scheduleSeal()
-    else if (this.#nextBatch.count === 1) this.#wakeAt(now + this.#gatherMs)
+    else if (this.#nextBatch.count === count) this.#wakeAt(now + this.#gatherMs)
+  }
+
+  async #holdUntil(check: Promise<void>, waiter: AppendWaiter): Promise<void> {
+    this.#checking.add(waiter)
+    try {
+      await check
+      this.#stopHolding(waiter)
+    } catch (reason) {
+      const error = notStored(rpcError(reason, 'not-sent'))
+      for (const index of this.drop(waiter)) waiter.failed(index, error)
+      if (error.code === 'TOPIC_REPLACED') this.onReplaced()
+    }
+  }
+
+  #stopHolding(waiter: AppendWaiter): void {
+    if (!this.#checking.delete(waiter)) return
+    for (const batch of this.#batches.values()) batch.isHeld &&= this.#isHeld(batch)
+    this.#lane.tick(this.#context.now())
+    this.#act()
+  }
+
+  #isHeld({ waiters }: AppendBatch): boolean {
+    return this.#checking.size > 0 && waiters.some(waiter => this.#checking.has(waiter))
+  }
+
+  /** Whether the topic has an index by key, which bounds the batches that are begun from now on. */
+  followKeys(hasKeys: boolean): void {
+    const { compression, batchBytesMax } = this.#context
+    this.#seal(undefined)
+    this.#nextBatch = new BatchBuilder(compression, hasKeys ? Math.min(batchBytesMax, KEYS_BATCH_BYTES) : batchBytesMax)
   }
 
   /** Takes a record that is a batch of its own, under the condition of its route. */
@@ -155,6 +221,7 @@ export class PartitionAppender {
       if (batch.waiters.length === 0 && this.#lane.withdraw(batch.id)) this.#act()
       dropped.push(...indexes)
     }
+    this.#stopHolding(waiter)
     return dropped
   }
 
@@ -201,7 +268,7 @@ export class PartitionAppender {
     return !this.#isAnswerFast || this.#lane.size < inflightBatchesMax
   }
 
-  #seal(expect: Expectation | undefined, builder: BatchBuilder = this.#nextBatch): void {
+  #seal(expect: PartitionExpectation | undefined, builder: BatchBuilder = this.#nextBatch): void {
     const deadline = builder.lastAt + this.#context.appendTimeoutMs
     const batch = builder.seal(this.#lastBatch + 1, deadline, expect)
     if (batch === null) return
@@ -209,6 +276,7 @@ export class PartitionAppender {
       this.#context.buffer.give(batch.charge)
       return
     }
+    batch.isHeld = this.#isHeld(batch)
     this.#lastBatch = batch.id
     this.#batches.set(batch.id, batch)
     this.#lane.enqueue(batch, this.#context.now())
@@ -238,6 +306,9 @@ export class PartitionAppender {
       case 'settle':
         this.#settle(this.#batches.get(action.batch.id)!, action.answer)
         return
+      case 'amend':
+        this.#amend(this.#batches.get(action.batch.id)!, action.failure)
+        return
       case 'release':
         this.#release(this.#batches.get(action.batch.id)!)
         return
@@ -252,6 +323,7 @@ export class PartitionAppender {
   #send(action: Extract<LaneAction, { type: 'send' }>): void {
     const batch = this.#batches.get(action.batch.id)!
     const link = this.#link!
+    const { routes } = batch
     const { attempt, producerId, epoch, sequence, retry } = action
     const { now, lane } = this.#context
     const fastUntil = now() + lane.attemptTimeoutMs * FAST_ANSWER_SHARE
@@ -265,13 +337,15 @@ export class PartitionAppender {
         sequence,
         retry,
         expect: batch.expect,
+        conditions: conditionsOf(routes),
         bytes: batch.bytes,
         crc: batch.crc,
         count: isScheduled(batch) ? 0 : batch.waiters.length,
         codec: batch.codec,
       },
-      answer => {
-        if (answer.ok) this.#context.status.clear(this)
+      given => {
+        const answer = withRefused(given, routes)
+        if (answer.ok || answer.refuses !== undefined) this.#context.status.clear(this)
         else this.#search.learn(answer, link)
         if (!answer.ok && answer.code === 'TOPIC_REPLACED') this.onReplaced()
         const answeredAt = now()
@@ -336,6 +410,8 @@ export class PartitionAppender {
         const due = dueTimes?.[i]
         waiters[i]!.stored(indexes[i]!, due === undefined ? { partition, ...place } : { partition, ...place, due })
       }
+    } else if (answer.refuses !== undefined) {
+      this.#refuse(batch, answer)
     } else if (this.#isReturned(batch, answer)) {
       this.#returnRecords?.(recordsOf(batch))
     } else {
@@ -345,11 +421,22 @@ export class PartitionAppender {
     this.#settled(batch)
   }
 
+  /** Tells the callers whose conditions do not hold. @returns for each record whether it is left */
+  #refuse({ waiters, indexes, routes }: AppendBatch, failure: Failure): readonly boolean[] {
+    return refusalsOf(failure, routes, `${this.topic}/${this.partition}`).map((error, i) => {
+      if (error !== undefined) waiters[i]!.failed(indexes[i]!, error)
+      return error === undefined
+    })
+  }
+
+  /** The rest always fits into one set: `BatchBuilder.addCall` sees to that. */
+  #amend(batch: AppendBatch, failure: Failure): void {
+    keepRecords(batch, this.#refuse(batch, failure))
+  }
+
   /** A condition speaks of offsets of the old topic. */
-  #isReturned({ expect }: AppendBatch, { code, outcome }: Failure): boolean {
-    return (
-      this.#returnRecords !== undefined && code === 'TOPIC_REPLACED' && outcome === 'not_stored' && expect === undefined
-    )
+  #isReturned({ conditional }: AppendBatch, { code, outcome }: Failure): boolean {
+    return this.#returnRecords !== undefined && code === 'TOPIC_REPLACED' && outcome === 'not_stored' && !conditional
   }
 
   #settled(batch: AppendBatch): void {

@@ -42,6 +42,11 @@ export class UnroutedRecords {
     return this.#entries.reduce((first, { deadline }) => Math.min(first, deadline), Number.POSITIVE_INFINITY)
   }
 
+  /** Whether one of them stands under a condition on its key. */
+  get hasKeyCondition(): boolean {
+    return this.#entries.some(({ route }) => route.condition !== undefined)
+  }
+
   /** The bytes of the record are copied: the caller may use its arrays again. */
   add(unrouted: UnroutedRecord): void {
     this.#entries.push(this.#entry({ ...unrouted, record: owned(unrouted.record) }, ++this.#lastNumber))

@@ -1,11 +1,12 @@
 /**
  * Reads many partitions through one stream: for browsers, which open six connections to a host, for all tabs together, and
- * for clients that reach all nodes through one address. Any node serves it. After a loss another stream goes on where each
- * cursor stands. Pull only, as a read of one partition.
+ * for clients that reach all nodes through one address, and for reads by key. Any node serves it. After a loss another
+ * stream goes on where each cursor stands. Pull only, as a read of one partition.
  */
 import { Format, type ReadPartitionsResponse } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { cancelled, sleep } from '../base/cancellation.ts'
+import { noIndexError } from '../cluster/latest-call.ts'
 import type { Connection } from '../transport/connection.ts'
 import { CLIENT_HELLO } from '../transport/connection.ts'
 import { detailError, rpcError } from '../transport/rpc-error.ts'
@@ -86,7 +87,7 @@ export class MergedReader {
 
   /** One stream, until nothing more comes of it. */
   async *#stream(url: string, call: AbortController): AsyncGenerator<PartitionBatch> {
-    const { topic, identity, live, batchBytesMax } = this.#options
+    const { topic, identity, live, batchBytesMax, key } = this.#options
     const { connections, directory, format } = this.#context
     // Both at once: a partition that is added later ends this call.
     const open = this.#unfinished()
@@ -103,7 +104,9 @@ export class MergedReader {
           live,
           batchBytesMax,
           hello: CLIENT_HELLO,
-          anyReplica: directory.routing === 'any',
+          // The history of a key is read in order to decide on it, so it has to be complete.
+          anyReplica: directory.routing === 'any' && key === undefined,
+          ...(key !== undefined && { key }),
         },
         { signal: call.signal },
       )
@@ -135,7 +138,9 @@ export class MergedReader {
     }
     if (event.case !== 'read') return null
     if (event.value.event.case === 'subscribed') {
-      const { identity } = this.#options
+      const { topic, identity, key } = this.#options
+      // A node of an earlier version would send the records of all keys.
+      if (key !== undefined && !event.value.event.value.byKey) throw noIndexError(topic)
       const topicId = Number(event.value.event.value.topicId)
       if (topicId === 0) await identity.confirm(connection)
       else identity.check(topicId)
@@ -144,7 +149,7 @@ export class MergedReader {
       if (this.#failing.size === 0) this.#context.status.clear(this)
     }
     const batch = cursor.take(event.value)
-    if (batch !== null) this.#retry.received()
+    if (batch?.runs.length) this.#retry.received()
     return batch
   }
 

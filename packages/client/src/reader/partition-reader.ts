@@ -83,7 +83,7 @@ export class PartitionReader {
         }
         const batch = cursor.take(response)
         if (batch !== null) {
-          this.#retry.received()
+          if (batch.runs.length > 0) this.#retry.received()
           yield batch
         }
         if (cursor.atEnd) return

@@ -1,6 +1,7 @@
 /**
  * From what a Read stream sends to runs of records, in both formats: frames, verified and opened here, or records that
- * the broker has decoded (where this runtime cannot). Offsets must go on without a gap from what was asked for.
+ * the broker has decoded (where this runtime cannot). Offsets must go on without a gap from what was asked for,
+ * except in a read by key.
  */
 import { decodeHeaders, type ReadRecord } from '@millrace/proto'
 import {
@@ -68,6 +69,19 @@ export function openRecords(given: readonly ReadRecord[], next: number, end: num
     nextOffset = baseOffset + columns.count
   }
   return { runs, baseOffset: next, nextOffset, byteLength }
+}
+
+/** The same for records of one key, whose offsets have gaps. */
+export function openKeyRecords(given: readonly ReadRecord[], next: number, end: number): OpenedMessage {
+  const records = given.filter(({ offset }) => offset >= next && offset < end)
+  let byteLength = 0
+  const runs = records.map((record): RecordRun => {
+    const columns = new DecodedColumns([record])
+    byteLength += columns.byteLength
+    return { columns, first: 0, baseOffset: Number(record.offset), timestamp: Number(record.timestamp) }
+  })
+  const nextOffset = (runs.at(-1)?.baseOffset ?? next - 1) + 1
+  return { runs, baseOffset: runs[0]?.baseOffset ?? next, nextOffset, byteLength }
 }
 
 /** Nothing is ever passed over in silence. */

@@ -49,9 +49,9 @@ function chosen(
   start: ReadStart,
   partitions?: readonly number[],
 ): PartitionStart[] {
-  const { named, others } = start
+  const { named, others, only } = start
   const all = others === null ? [...named.keys()] : Array.from({ length: count }, (_, i) => i)
-  const wanted = partitions ?? [...new Set([...all, ...named.keys()])]
+  const wanted = partitions ?? (only ? [only(count)] : [...new Set([...all, ...named.keys()])])
   return wanted.map(partition => {
     const from = named.get(partition) ?? others
     if (Number.isInteger(partition) && partition >= 0 && partition < count && from !== null) return { partition, from }

@@ -31,5 +31,7 @@ export interface StreamOptions {
   readonly identity: TopicIdentity
   readonly live: boolean
   readonly batchBytesMax: number
+  /** Only records with this key. */
+  readonly key?: Uint8Array | undefined
   readonly signal: AbortSignal
 }

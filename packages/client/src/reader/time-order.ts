@@ -13,17 +13,19 @@ export interface BatchSource {
 /**
  * Leaves the sources where they stand when it ends; when it is left early, it ends them.
  *
- * @param ends offset of each partition behind the last record that is to be in order
+ * @param ends offset of each partition behind the last record that is to be in order; undefined: its high watermark
+ *   when the read began. Its cursor must be watched then
  */
 export async function* inTimeOrder(
   sources: readonly BatchSource[],
-  ends: ReadonlyMap<PartitionCursor, number>,
+  ends: ReadonlyMap<PartitionCursor, number | undefined>,
 ): AsyncGenerator<PartitionBatch> {
   /** Arrived, by partition, in pieces of one time each. */
   const waiting = new Map<PartitionCursor, PartitionBatch[]>()
   const isMissing = (cursor: PartitionCursor): boolean => {
     const { position } = cursor
-    const hasMore = position.at !== 'offset' || position.offset < ends.get(cursor)!
+    const end = ends.get(cursor) ?? cursor.firstHighWatermark
+    const hasMore = position.at !== 'offset' || end === undefined || position.offset < end
     return hasMore && (waiting.get(cursor)?.length ?? 0) === 0
   }
   const open = new Set(sources)
@@ -52,7 +54,7 @@ export async function* inTimeOrder(
 
 /** Records of one time stay together. */
 function byTime(batch: PartitionBatch): PartitionBatch[] {
-  const count = batch.nextOffset - batch.baseOffset
+  const count = batch.runs.reduce((sum, run) => sum + run.columns.count - run.first, 0)
   return batch.runs.map(run => {
     const baseOffset = run.baseOffset + run.first
     const nextOffset = run.baseOffset + run.columns.count
@@ -63,12 +65,11 @@ function byTime(batch: PartitionBatch): PartitionBatch[] {
 
 /** The partition whose next record is the oldest, up to where another one is older. */
 function takeOldest(waiting: ReadonlyMap<PartitionCursor, PartitionBatch[]>): PartitionBatch | undefined {
-  const queues = [...waiting.values()].filter(queue => queue.length > 0).toSorted((a, b) => timeOf(a) - timeOf(b))
+  const queues = [...waiting.values()].filter(queue => queue.length > 0).toSorted(byFirst)
   const [queue, next] = queues
   if (queue === undefined) return undefined
-  const until = next === undefined ? Number.POSITIVE_INFINITY : timeOf(next)
   const pieces: PartitionBatch[] = []
-  while (queue.length > 0 && (pieces.length === 0 || timeOf(queue) <= until)) pieces.push(queue.shift()!)
+  while (queue.length > 0 && (next === undefined || byFirst(queue, next) < 0)) pieces.push(queue.shift()!)
   return {
     ...pieces[0]!,
     runs: pieces.flatMap(({ runs }) => runs),
@@ -77,6 +78,20 @@ function takeOldest(waiting: ReadonlyMap<PartitionCursor, PartitionBatch[]>): Pa
   }
 }
 
-function timeOf(queue: readonly PartitionBatch[]): number {
-  return queue[0]!.runs[0]!.timestamp
+function byFirst([a]: readonly PartitionBatch[], [b]: readonly PartitionBatch[]): number {
+  return compareAppends(
+    { timestamp: a!.runs[0]!.timestamp, partition: a!.cursor.partition },
+    { timestamp: b!.runs[0]!.timestamp, partition: b!.cursor.partition },
+  )
+}
+
+/** When and where a record was appended. */
+export interface AppendTime {
+  readonly timestamp: number
+  readonly partition: number
+}
+
+/** Below 0 where `a` counts as the older one of two records in different partitions. Nodes decide so for `latest`, too. */
+export function compareAppends(a: AppendTime, b: AppendTime): number {
+  return a.timestamp - b.timestamp || a.partition - b.partition
 }

@@ -233,13 +233,13 @@ describe('conditional appends', () => {
     expect(await stored('single')).toEqual(['a', 'c'])
   })
 
-  test('by the offset of a key: of two with the same condition one wins', async () => {
-    const topic = single()
-    const appends = ['a', 'b'].map(value => topic.append({ key: 'k', value, expect: { keyOffset: 'none' } }))
-    const results = await Promise.allSettled(appends)
-    expect(results.map(result => result.status)).toEqual(['fulfilled', 'rejected'])
-    await topic.append({ key: 'k', value: 'c', expect: { keyOffset: 0 } })
-    expect(await stored('single')).toEqual(['a', 'c'])
+  test('by a key they are not sent to nodes of an earlier version, which would ignore the condition', async () => {
+    await expect(single().append({ key: 'k', value: 'a', expect: { keyOffset: 'none' } })).rejects.toMatchObject({
+      code: 'UNSUPPORTED',
+      outcome: 'not_stored',
+      message: expect.stringMatching(/millrace topics alter single --keys.*all nodes have to be upgraded/),
+    })
+    expect(await stored('single')).toEqual([])
   })
 })
 

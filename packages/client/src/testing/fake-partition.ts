@@ -76,7 +76,7 @@ export class FakePartition {
     const { epoch = 0, sequence = 0, retry = false } = batch.producer ?? {}
     const stored = producer === '' ? undefined : this.#decide(producer, { epoch, sequence, retry, crc })
     if (stored !== undefined) return stored
-    this.#expect(batch.expect, index.key(0))
+    this.#expect(batch.expect)
     const baseOffset = this.highWatermark
     const timestamp = this.nowMs ?? Date.now()
     const frame = sealFrame(
@@ -130,27 +130,9 @@ export class FakePartition {
     return stored
   }
 
-  #expect(expect: Expectation | undefined, key: Uint8Array | null): void {
+  #expect(expect: Expectation | undefined): void {
     const condition = expect?.condition
-    const partitionHolds = condition?.case !== 'partitionOffset' || Number(condition.value) === this.highWatermark
-    const keyOffset = key === null ? -1 : this.#newestOf(key)
-    const keyHolds = condition?.case !== 'keyOffset' || Number(condition.value) === keyOffset
-    const absent = condition?.case !== 'keyAbsent' || keyOffset === -1
-    if (partitionHolds && keyHolds && absent) return
-    throw new MillraceError('EXPECTATION_FAILED', `${condition?.case} does not hold`)
+    if (condition?.case !== 'partitionOffset' || Number(condition.value) === this.highWatermark) return
+    throw new MillraceError('EXPECTATION_FAILED', `${condition.case} does not hold`)
   }
-
-  #newestOf(key: Uint8Array): number {
-    for (const entry of this.entries.toReversed()) {
-      const index = recordSetIndex(entry.bytes.subarray(104, 104 + payloadLength(entry.bytes)))
-      for (let i = entry.count - 1; i >= 0; i--) {
-        if (Buffer.from(index.key(i) ?? []).equals(key)) return entry.baseOffset + i
-      }
-    }
-    return -1
-  }
-}
-
-function payloadLength(frame: Uint8Array): number {
-  return new DataView(frame.buffer, frame.byteOffset).getUint32(12, true)
 }

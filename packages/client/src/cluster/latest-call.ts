@@ -1,0 +1,64 @@
+/** Asks the cluster for the newest record of a key, until a node answers or the time is over. */
+import type { LatestResponse } from '@millrace/proto'
+import { MillraceError } from '@millrace/record'
+import { backoffMs } from '../base/backoff.ts'
+import { cancelled, sleep } from '../base/cancellation.ts'
+import { runningMs, within } from '../base/running-clock.ts'
+import { isTransient, rpcError } from '../transport/rpc-error.ts'
+import type { AnyCall, ClusterDirectory } from './cluster-directory.ts'
+
+export interface LatestQuestion {
+  readonly topic: string
+  /** 0: whichever topic has the name. */
+  readonly topicId: number
+  readonly key: Uint8Array
+  /** Empty: all. */
+  readonly partitions: readonly number[]
+}
+
+export interface LatestLimit {
+  /** What the caller knows the limit as. */
+  readonly name: string
+  readonly ms: number
+  readonly signal?: AbortSignal | undefined
+}
+
+const BACKOFF = { backoffMinMs: 20, backoffMaxMs: 200 }
+
+/** @throws MillraceError UNSUPPORTED, UNKNOWN_TOPIC, CANCELLED, SHUTTING_DOWN; the last error when the time is over */
+export async function askLatest(
+  directory: ClusterDirectory,
+  { topic, topicId, key, partitions }: LatestQuestion,
+  { name, ms, signal }: LatestLimit,
+): Promise<LatestResponse> {
+  const request = { topic, topicId: BigInt(topicId), key, partitions: [...partitions] }
+  const ask: AnyCall<LatestResponse> = ({ log }, call) => log.latest(request, call)
+  const until = runningMs() + ms
+  let error: MillraceError | undefined
+  for (let failures = 1; ; failures++) {
+    if (signal?.aborted) throw cancelled(signal)
+    try {
+      return await within(
+        until - runningMs(),
+        directory.call(ask, signal),
+        () => error ?? directory.unanswered(name, ms),
+      )
+    } catch (reason) {
+      error = rpcError(reason, 'not-sent')
+      // A node that knows the call says what the topic lacks. One that does not know it names the method, or nothing.
+      if (error.code === 'UNSUPPORTED' && !/\bkeys?\b/.test(error.message)) throw noIndexError(topic, error)
+      if (!isTransient(error) || directory.isClosed || runningMs() >= until) throw error
+    }
+    await sleep(backoffMs(failures, Math.random(), BACKOFF), signal)
+  }
+}
+
+/** For a topic without `keys`, and for a node of an earlier version: from outside they look the same. */
+export function noIndexError(topic: string, cause?: MillraceError): MillraceError {
+  return new MillraceError(
+    'UNSUPPORTED',
+    `${topic} has no index by key: run \`millrace topics alter ${topic} --keys\`. During an upgrade all nodes have to be ` +
+      'upgraded first: `millrace cluster status` says which ones are not',
+    { details: { topic }, ...(cause && { cause }) },
+  )
+}

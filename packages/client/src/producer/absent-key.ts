@@ -1,0 +1,33 @@
+/**
+ * The part of `expect: { after: undefined }` that the leader of one partition cannot decide: whether the key lies in another
+ * one. It is asked before the record is sent, so it is not atomic with the append.
+ */
+import { MillraceError } from '@millrace/record'
+import type { ClusterDirectory, TopicView } from '../cluster/cluster-directory.ts'
+import { askLatest } from '../cluster/latest-call.ts'
+import { expectationError } from './key-conditions.ts'
+
+/**
+ * Resolves where the leader of `partition` can decide. It can also if the key is both elsewhere and there: it then refuses the
+ * records, or knows them by their ids.
+ *
+ * @throws MillraceError EXPECTATION_FAILED; as `askLatest`
+ */
+export async function checkAbsentElsewhere(
+  { directory, appendTimeoutMs }: { readonly directory: ClusterDirectory; readonly appendTimeoutMs: number },
+  { name: topic, id: topicId, partitions }: TopicView,
+  partition: number,
+  key: Uint8Array,
+): Promise<void> {
+  // Later appends to the partition wait for this one, and need time of their own.
+  const limit = { name: 'half of appendTimeoutMs', ms: appendTimeoutMs / 2 }
+  const others = Array.from({ length: partitions }, (_, i) => i).filter(other => other !== partition)
+  const elsewhere = await askLatest(directory, { topic, topicId, key, partitions: others }, limit)
+  if (elsewhere.record === undefined) return
+  const own = await askLatest(directory, { topic, topicId, key, partitions: [partition] }, limit)
+  if (own.record !== undefined) return
+  const { code, message, details } = expectationError(topic, -1, Number(elsewhere.record.offset))
+  throw new MillraceError(code, `${message}; it is in partition ${elsewhere.partition}`, {
+    details: { ...details, partition: elsewhere.partition },
+  })
+}

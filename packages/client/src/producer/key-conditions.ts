@@ -1,0 +1,70 @@
+/** The conditions on keys that a batch has, and what a refusal says about each of them. Pure. */
+import { MillraceError } from '@millrace/record'
+import type { Answer, Failure } from '../lane/answer.ts'
+import type { BatchCondition } from '../links/append-link.ts'
+import type { KeyCondition, Route } from './route.ts'
+
+/** @param routes one for each record of the batch; either all have a condition or none has */
+export function conditionsOf(routes: readonly Route[]): readonly BatchCondition[] {
+  const conditions: BatchCondition[] = []
+  for (let record = 0; routes[record]?.condition !== undefined; ) {
+    const { count, after } = routes[record]!.condition!
+    conditions.push({ record, count, after })
+    record += count
+  }
+  return conditions
+}
+
+/** The answer, with `refuses` where it names conditions of the batch. */
+export function withRefused(answer: Answer, routes: readonly Route[]): Answer {
+  if (answer.ok || answer.code !== 'EXPECTATION_FAILED') return answer
+  const named = new Set(numbers(answer, 'records'))
+  const conditions = conditionsOf(routes)
+  const { length } = conditions.filter(({ record }) => named.has(record))
+  return length === 0 ? answer : { ...answer, refuses: length === conditions.length ? 'all' : 'some' }
+}
+
+/**
+ * @param where for messages: `orders/2`
+ * @returns for each record of the batch why it was refused; undefined where it was not
+ */
+export function refusalsOf(
+  failure: Failure,
+  routes: readonly Route[],
+  where: string,
+): readonly (MillraceError | undefined)[] {
+  const offsets = numbers(failure, 'offsets')
+  const obstacles = new Map(numbers(failure, 'records').map((record, i) => [record, offsets[i]]))
+  const partlyKnown = new Set(numbers(failure, 'partlyKnown'))
+  return conditionsOf(routes).flatMap(({ record, count, after }) => {
+    const error = obstacles.has(record)
+      ? expectationError(where, after, obstacles.get(record), partlyKnown.has(record))
+      : undefined
+    return new Array<MillraceError | undefined>(count).fill(error)
+  })
+}
+
+/**
+ * @param actual offset of a record of the key that stands in the way
+ * @param isPartlyKnown some of the records are known by their ids, and others are not
+ */
+export function expectationError(
+  where: string,
+  after: KeyCondition['after'],
+  actual: number | undefined,
+  isPartlyKnown = false,
+): MillraceError {
+  const expected = after < 0 ? 'none' : after
+  const why = isPartlyKnown
+    ? 'some of the records were stored before under their ids, and others were not, so the call is neither new nor a repeat'
+    : `the key has a record at offset ${actual}, but none was expected${after < 0 ? '' : ` behind ${after}`}`
+  return new MillraceError('EXPECTATION_FAILED', `append to ${where}: ${why}`, {
+    details: { expected, ...(actual !== undefined && { actual }), ...(isPartlyKnown && { partlyKnown: true }) },
+  })
+}
+
+/** A detail that has numbers between commas. */
+function numbers({ details }: Failure, name: string): readonly number[] {
+  const text = String(details?.[name] ?? '')
+  return text === '' ? [] : text.split(',').map(Number)
+}

@@ -1,0 +1,23 @@
+/** The newest record of a key, as a reader gets it. */
+import { askLatest } from '../cluster/latest-call.ts'
+import { DecodedColumns } from './read-message.ts'
+import { positionToken } from './read-position.ts'
+import type { ReaderContext } from './reader-context.ts'
+import { ReceivedRecord, type RecordOrigin } from './received-record.ts'
+
+/** @returns undefined: no partition has the key. @throws as `askLatest` */
+export async function latestRecord<T, K>(
+  { directory, connectTimeoutMs }: ReaderContext,
+  source: Pick<RecordOrigin<T, K>, 'topic' | 'valueCodec' | 'keyCodec'>,
+  key: Uint8Array,
+  signal: AbortSignal | undefined,
+): Promise<ReceivedRecord<T, K> | undefined> {
+  const question = { topic: source.topic, topicId: 0, key, partitions: [] }
+  const limit = { name: 'connectTimeoutMs', ms: connectTimeoutMs, signal }
+  const { record, partition, topicId } = await askLatest(directory, question, limit)
+  if (record === undefined) return undefined
+  const positionAfter = (offset: number): string =>
+    positionToken([[partition, { at: 'offset', offset: offset + 1 }]], 0, Number(topicId))
+  const origin = { ...source, partition, positionAfter }
+  return new ReceivedRecord(origin, new DecodedColumns([record]), 0, Number(record.offset), Number(record.timestamp))
+}
