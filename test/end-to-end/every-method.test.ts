@@ -40,6 +40,8 @@ function callsOf(own: string): Calls {
     ['TopicService/ListTopics', {}],
     ['LogService/Append', { topic: own, partition: 1, records: { records: [{ value: 'YQ==' }] } }],
     ['LogService/ListOffsets', { topic: own }],
+    // The topic has no index by key, since an old node may take part.
+    ['LogService/Latest', { topic: own, key: 'YQ==' }, 'unimplemented'],
     ['LogService/CancelScheduled', { topic: own, id: 'one' }],
     ['LogService/ListScheduled', { topic: own, partition: 2 }],
     ['GroupService/CreateGroup', group],
@@ -114,6 +116,7 @@ const NEWER = [
   'LogService/CancelScheduled',
   'LogService/ListScheduled',
   'LogService/FindIds',
+  'LogService/Latest',
   'AccessService/NoteUses',
 ]
 

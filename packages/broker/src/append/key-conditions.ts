@@ -9,7 +9,7 @@ import { MillraceError } from '@millrace/record'
 import type { KeyCondition } from '@millrace/topics'
 
 /** `after` of a key that must have no record. */
-const NO_RECORD = -1
+export const NO_RECORD = -1
 
 /**
  * The conditions of a request; undefined if it has none. An expectation about a key is a condition on the first record.

@@ -1,6 +1,7 @@
 /** Parses the parameters of a GET of records. */
 import { MillraceError } from '@millrace/record'
 import type { TopicInfo } from '@millrace/topics'
+import { checkKey } from '../catalogue/keyed-topic.ts'
 import { checkPartition, topicReplaced } from '../catalogue/topic-lookup.ts'
 import { type ParsedPositions, parsePositions } from '../read/position-vector.ts'
 import type { StartPosition } from '../read/start-position.ts'
@@ -9,6 +10,8 @@ import { booleanParameter, numberParameter, parseQuery, type Query, withPlus } f
 
 export interface ReadQuery {
   readonly partitions: readonly number[]
+  /** Only the records of this key. */
+  readonly key: Uint8Array | undefined
   /** Start position of each partition. */
   readonly from: (partition: number) => StartPosition
   readonly live: boolean
@@ -19,7 +22,7 @@ export interface ReadQuery {
   readonly ends?: ReadonlyMap<number, number> | undefined
 }
 
-const PARAMETERS: readonly string[] = ['from', 'last', 'partition', 'live', 'max']
+const PARAMETERS: readonly string[] = ['from', 'last', 'partition', 'key', 'live', 'max']
 
 /** Topic id in the start position of a request; 0 if there is none. */
 export function requestedTopicId(text: string, lastEventId: string | undefined): number {
@@ -36,8 +39,11 @@ export function readQuery(topic: TopicInfo, text: string, lastEventId: string | 
   if (partition !== undefined) checkPartition(topic, partition)
   const all = topic.partitions.map(entry => entry.partition)
   const live = booleanParameter(query, 'live')
+  const key = query.key === undefined ? undefined : new TextEncoder().encode(query.key)
+  if (key !== undefined) checkKey(key)
   return {
     partitions: partition === undefined ? all : [partition],
+    key,
     from: startOf(topic, query, partition, live, lastEventId),
     live,
     max: numberParameter(query, 'max') ?? Number.POSITIVE_INFINITY,
@@ -49,6 +55,10 @@ function lastOf(query: Query): number | undefined {
   const last = numberParameter(query, 'last')
   if (last === undefined) return undefined
   if (last === 0) throw new MillraceError('INVALID_ARGUMENT', 'parameter last: must be at least 1')
+  if (query.key !== undefined) {
+    const message = 'parameters key and last: a key is read from a position on; …/latest?key= has its newest record'
+    throw new MillraceError('INVALID_ARGUMENT', message)
+  }
   if (query.from === undefined) return last
   throw new MillraceError('INVALID_ARGUMENT', 'parameters from and last: both say where to begin; use one')
 }

@@ -175,7 +175,7 @@ export async function* readBatches(
 }
 
 /** Cuts an event behind so many records. The reader continues at the first one that is left out. */
-export function firstRecords(event: RecordsEvent, count: number): RecordsEvent {
+function firstRecords(event: RecordsEvent, count: number): RecordsEvent {
   const { records } = event
   if (records.length <= count) return event
   return { ...event, records: records.slice(0, count), nextOffset: records[count]!.offset }

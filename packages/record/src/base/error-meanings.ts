@@ -9,6 +9,7 @@ export const ERROR_MEANINGS: Readonly<Record<ErrorCode, string>> = {
   UNDECODABLE: "A stored key or value does not have the format that the reader's codec expects.",
   UNKNOWN_TOPIC: 'There is no topic with this name.',
   UNKNOWN_PARTITION: 'The topic has no partition with this number.',
+  UNKNOWN_KEY: 'The topic has no record with this key. Only over HTTP: the SDK returns `undefined`.',
   TOPIC_EXISTS: 'A topic with this name exists and has another configuration.',
   TOPIC_REPLACED:
     'The topic was deleted, and another one now has its name. Saved positions of the old topic are not valid in the new one.',
@@ -30,10 +31,10 @@ export const ERROR_MEANINGS: Readonly<Record<ErrorCode, string>> = {
   PRODUCER_SEQUENCE_GAP: 'An earlier batch of this producer is missing.',
   PRODUCER_UNKNOWN: 'The partition no longer knows this producer, so it cannot tell a retry from a new batch.',
   PRODUCER_CONFLICT: 'Another batch was stored under the same producer id, epoch and sequence.',
-  EXPECTATION_FAILED: 'The condition of a conditional append does not hold.',
+  EXPECTATION_FAILED: 'The condition of a conditional append does not hold. For a key, the detail `actual` is the offset of a record that stands in the way.',
   CHANGE_IN_PROGRESS: "Another change of the group's members is in progress; only one is possible at a time.",
   REPLICA_BEHIND:
-    'A replica has not caught up: a new one did not do so in time and stays a learner; its log is still behind its state, so it cannot be read yet; or it has had no leader for 30 s.',
+    'A replica has not caught up: a new one did not do so in time and stays a learner; its log is still behind its state, so it cannot be read yet; its index by key is being built; or it has had no leader for 30 s.',
   APPEND_TIMEOUT: 'There was no answer within the time limit. The write may or may not be stored.',
   LEADERSHIP_LOST: 'The leader stepped down before it knew whether the write is committed.',
   CANCELLED: 'The caller cancelled the call after the write was sent.',
@@ -47,7 +48,7 @@ export const ERROR_MEANINGS: Readonly<Record<ErrorCode, string>> = {
   UNAUTHENTICATED:
     'The cluster does not know the caller: the token or certificate is missing, wrong, expired or revoked.',
   PERMISSION_DENIED: 'The identity of the caller lacks a permission; the message names it.',
-  UNSUPPORTED: 'This version does not support the request.',
+  UNSUPPORTED: 'This version does not support the request, some nodes must be upgraded first, or the topic needs `keys`.',
   SHUTTING_DOWN: 'The node or client is stopping.',
   INTERNAL: 'An internal error of Millrace; the message and the log contain details.',
 }

@@ -27,6 +27,7 @@ export type ErrorCode =
   | 'UNDECODABLE'
   | 'UNKNOWN_TOPIC'
   | 'UNKNOWN_PARTITION'
+  | 'UNKNOWN_KEY'
   | 'TOPIC_EXISTS'
   | 'TOPIC_REPLACED'
   | 'UNKNOWN_GROUP'
@@ -107,6 +108,13 @@ export const ERRORS: Readonly<Record<ErrorCode, ErrorRow>> = {
     connect: 'not_found',
   },
   UNKNOWN_PARTITION: {
+    outcome: 'not_stored',
+    retryable: false,
+    otherNodeMayHelp: false,
+    status: 404,
+    connect: 'not_found',
+  },
+  UNKNOWN_KEY: {
     outcome: 'not_stored',
     retryable: false,
     otherNodeMayHelp: false,

@@ -12,8 +12,9 @@ export function frontPage({ context, request, response }: RouteCall): void {
   curl --data-binary 'hello' ${base}/v1/topics/demo/records
   curl -N '${base}/v1/topics/demo/records?from=earliest&live=true'
 
-  POST   /v1/topics/{topic}/records    append; ?partition= ?key=
-  GET    /v1/topics/{topic}/records    read; ?from=earliest|latest|<offset>|<time> ?last=10 ?partition= ?live=true ?max=
+  POST   /v1/topics/{topic}/records    append; ?partition= ?key= ?expect=<offset>|none
+  GET    /v1/topics/{topic}/records    read; ?from=earliest|latest|<offset>|<time> ?last=10 ?partition= ?key= ?live=true ?max=
+  GET    /v1/topics/{topic}/latest     the newest record of ?key=
   DELETE /v1/topics/{topic}/records    remove the oldest of a partition; ?partition= &before=OFFSET
   GET    /v1/topics                    list topics
   POST   /v1/topics                    create one: {"name":"orders","partitions":3}

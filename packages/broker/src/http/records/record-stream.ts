@@ -3,12 +3,14 @@
  * An error after the headers is sent at the end of the body.
  */
 import { framePayload, MillraceError, RecordSetReader } from '@millrace/record'
+import { performance } from '@millrace/record/real-timers'
 import type { CallAccess } from '../../access/call-access.ts'
 import type { BrokerContext } from '../../cluster/broker-context.ts'
 import { mergeEvents } from '../../read/added-partitions.ts'
 import { type MergedEvent, mergeReads } from '../../read/merged-read.ts'
 import type { PositionVector } from '../../read/position-vector.ts'
-import type { OpenRead, ReadEvent } from '../../read/read-event.ts'
+import type { BatchEvent, FramesEvent, OpenRead, RecordsEvent } from '../../read/read-event.ts'
+import { recordBytes } from '../../read/record-bytes.ts'
 import { toMillraceError } from '../../support/connect-error.ts'
 import { giveWay } from '../../support/give-way.ts'
 import { renderRecord } from '../../text/record-line.ts'
@@ -17,6 +19,8 @@ import { renderRecord } from '../../text/record-line.ts'
 export interface RecordFormat {
   /** @param positions the next offset of every partition after this record */
   record(line: string, positions: PositionVector): string
+  /** Tells the client positions that have moved without a record, as they do in a read by key. Absent: it keeps none. */
+  position?(positions: PositionVector): string
   error(error: MillraceError, positions: PositionVector): string
   /** Resolves when the client can take more, to false if it has disconnected. */
   write(text: string | Uint8Array): Promise<boolean>
@@ -58,45 +62,119 @@ export async function sendRecords(context: BrokerContext, stream: RecordStream, 
 
 /** Whether the client got everything that it requested, or has disconnected. */
 async function sendBatches(
-  { counters }: BrokerContext,
-  { access, topic, reads, added, live, max }: RecordStream,
+  { counters, settings }: BrokerContext,
+  stream: RecordStream,
   format: RecordFormat,
   positions: Map<number, number>,
 ): Promise<boolean> {
+  const { access, reads, added, live, max } = stream
+  const silent = new SilentMoves(positions, format)
   let left = max
   const events = added === undefined ? mergeReads(reads) : mergeEvents([mergeReads(reads), added])
   for await (const { partition, event } of left > 0 ? events : []) {
     access.recheck()
-    if (event.type !== 'frames') continue
-    let records = 0
-    for (const chunk of renderFrames(topic, partition, event, positions, left, format)) {
-      if (records > 0) await giveWay()
-      access.recheck()
-      records += chunk.records
-      if (!(await format.write(chunk.bytes))) return true
-      await access.pace(chunk.bytes.length)
+    if (event.type !== 'idle') {
+      const render = { topic: stream.topic, partition, positions, max: left, format }
+      const chunks = event.type === 'frames' ? renderFrames(render, event) : renderRecords(render, event)
+      const records = await sendChunks(access, chunks, format)
+      if (records === undefined) return true
+      left -= records
+      counters.recordsRead += records
+      counters.bytesRead += bytesOf(event)
+      if (left <= 0) return true
     }
-    left -= records
-    counters.recordsRead += records
-    counters.bytesRead += event.frames.reduce((sum, frame) => sum + frame.bytes.length, 0)
-    if (left <= 0) return true
+    if (event.type === 'frames' || event.nextOffset === undefined) continue
+    silent.move(partition, event.nextOffset)
+    // All partitions become idle together, so this is once for each idle time.
+    if (event.type === 'idle') await silent.tell(settings.readIdleMs / 2)
   }
+  await silent.tell(0)
   return !live && reads.every(read => positions.get(read.partition)! >= read.highWatermark)
+}
+
+/** @returns the number of records; undefined if the client has disconnected */
+async function sendChunks(
+  access: CallAccess,
+  chunks: Iterable<Chunk>,
+  format: RecordFormat,
+): Promise<number | undefined> {
+  let records = 0
+  for (const chunk of chunks) {
+    if (records > 0) await giveWay()
+    access.recheck()
+    records += chunk.records
+    if (!(await format.write(chunk.bytes))) return undefined
+    await access.pace(chunk.bytes.length)
+  }
+  return records
+}
+
+/** Moves positions past the records of other keys, and tells the client now and then. */
+class SilentMoves {
+  readonly #positions: Map<number, number>
+  readonly #format: RecordFormat
+  #hasMoved = false
+  #toldAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(positions: Map<number, number>, format: RecordFormat) {
+    this.#positions = positions
+    this.#format = format
+  }
+
+  move(partition: number, offset: number): void {
+    if (offset <= this.#positions.get(partition)!) return
+    this.#positions.set(partition, offset)
+    this.#hasMoved = true
+  }
+
+  /** @param afterMs does nothing if it has told the client more recently */
+  async tell(afterMs: number): Promise<void> {
+    if (!this.#hasMoved || this.#format.position === undefined || performance.now() - this.#toldAtMs < afterMs) return
+    this.#hasMoved = false
+    this.#toldAtMs = performance.now()
+    await this.#format.write(this.#format.position(this.#positions))
+  }
+}
+
+function bytesOf(event: BatchEvent): number {
+  if (event.type === 'frames') return event.frames.reduce((sum, frame) => sum + frame.bytes.length, 0)
+  return event.records.reduce((sum, { data }) => sum + recordBytes(data), 0)
 }
 
 function stoppingError({ nodeId }: BrokerContext): MillraceError {
   return new MillraceError('SHUTTING_DOWN', `node ${nodeId} is stopping; continue at another one`)
 }
 
-/** Renders a batch in chunks of about {@link CHUNK_CHARS}, and updates `positions`. */
-function* renderFrames(
-  topic: string,
-  partition: number,
-  event: Extract<ReadEvent, { type: 'frames' }>,
-  positions: Map<number, number>,
-  max: number,
-  format: RecordFormat,
-): Generator<{ readonly bytes: Uint8Array; readonly records: number }> {
+interface Render {
+  readonly topic: string
+  readonly partition: number
+  /** Updated with each record. */
+  readonly positions: Map<number, number>
+  readonly max: number
+  readonly format: RecordFormat
+}
+
+/** About {@link CHUNK_CHARS} of the body. */
+interface Chunk {
+  readonly bytes: Uint8Array
+  readonly records: number
+}
+
+function* renderRecords({ topic, partition, positions, max, format }: Render, event: RecordsEvent): Generator<Chunk> {
+  const wanted = event.records.slice(0, max)
+  for (let at = 0; at < wanted.length; ) {
+    const first = at
+    let text = ''
+    for (; at < wanted.length && text.length < CHUNK_CHARS; at++) {
+      const { offset, timestamp, data } = wanted[at]!
+      positions.set(partition, offset + 1)
+      text += format.record(renderRecord({ topic, partition, offset, timestamp, record: data }), positions)
+    }
+    yield { bytes: Buffer.from(text), records: at - first }
+  }
+}
+
+function* renderFrames({ topic, partition, positions, max, format }: Render, event: FramesEvent): Generator<Chunk> {
   let text = ''
   let records = 0
   let total = 0

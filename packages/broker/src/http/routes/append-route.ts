@@ -2,6 +2,7 @@
 import { LIMITS, MillraceError, storedPlaces } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import { FEW_VALUES, roomForValues, VALUE_BYTES } from '../../access/room-for-values.ts'
+import { conditionMessage } from '../../append/key-conditions.ts'
 import { appendPlain } from '../../append/plain-append.ts'
 import { schedulePlain } from '../../append/plain-schedule.ts'
 import { checkPartition, findTopic } from '../../catalogue/topic-lookup.ts'
@@ -10,6 +11,7 @@ import { inPieces, mapped } from '../../pieces/in-pieces.ts'
 import { closedSignal, header, type NodeResponse } from '../../support/node-http.ts'
 import { sendJson, sendJsonText } from '../http-error.ts'
 import { numberParameter, parseQuery } from '../query.ts'
+import { expectedOffset } from '../records/expected-offset.ts'
 import { recordsAtMost, requestRecords } from '../records/request-records.ts'
 import { ID_PARAMETERS, identified, SCHEDULE_PARAMETERS, scheduled } from '../records/scheduled-append.ts'
 import { readBody } from '../request-body.ts'
@@ -24,8 +26,9 @@ export async function appendRoute({
   request,
   response,
 }: RouteCall): Promise<void> {
-  const parameters = parseQuery(query, ['partition', 'key', ...ID_PARAMETERS, ...SCHEDULE_PARAMETERS])
+  const parameters = parseQuery(query, ['partition', 'key', 'expect', ...ID_PARAMETERS, ...SCHEDULE_PARAMETERS])
   const partition = numberParameter(parameters, 'partition')
+  const after = expectedOffset(parameters)
   checkEncoding(header(request, 'content-encoding'))
   const topic = await findTopic(context, topicName, 0n, partition)
   if (partition !== undefined) checkPartition(topic, partition)
@@ -49,7 +52,8 @@ export async function appendRoute({
     const waiting = await schedulePlain(context, topic, later, call)
     return sendAnswer(response, waiting, many, result => result)
   }
-  const plain = { records: identified(parameters, records), partition }
+  const keyConditions = after === undefined ? [] : [conditionMessage({ record: 0, count: records.length, after })]
+  const plain = { records: identified(parameters, records), partition, keyConditions }
   const [appended] = await appendPlain(context, roundRobin, topic, plain, call)
   if (appended === undefined) throw new MillraceError('INTERNAL', 'an append gave no result')
   const { partition: chosen } = appended

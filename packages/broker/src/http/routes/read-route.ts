@@ -6,12 +6,13 @@
 import { MillraceError } from '@millrace/record'
 import type { TopicInfo } from '@millrace/topics'
 import type { CallAccess } from '../../access/call-access.ts'
+import { requireKeys } from '../../catalogue/keyed-topic.ts'
 import { findTopic } from '../../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../cluster/broker-context.ts'
 import { addedRecords } from '../../read/added-partitions.ts'
 import { openLeaderRead } from '../../read/leader-read.ts'
 import type { MergedEvent } from '../../read/merged-read.ts'
-import { countReads } from '../../read/open-reads.ts'
+import { countReads, readsFor } from '../../read/open-reads.ts'
 import { formatPositions, type PositionVector } from '../../read/position-vector.ts'
 import { batchBytesMax, shareBuffer } from '../../read/read-buffer.ts'
 import { ReadRoom } from '../../read/read-room.ts'
@@ -91,7 +92,8 @@ async function findRequested(
 async function answerLines(call: ReadCall): Promise<void> {
   const { context, access, topic, query, request, response } = call
   const parsed = readQuery(topic, query, undefined)
-  using _counted = countReads(context, parsed.partitions.length)
+  if (parsed.key !== undefined) await requireKeys(context, topic)
+  using _counted = countReads(context, readsFor(parsed))
   const asked = await fromNewest(call, parsed)
   const open = opener(call, asked)
   const reads = await Promise.all(asked.partitions.map(partition => open(partition, asked.from(partition))))
@@ -116,7 +118,8 @@ async function answerEvents(
   const { context, access, topic, query, request, response } = call
   const parsed = eventQuery(topic, query, lastEventId, replaced)
   if (lastEventId !== undefined && parsed.max === 0) return endEvents(response)
-  using _counted = countReads(context, parsed.partitions.length)
+  if (parsed.key !== undefined) await requireKeys(context, topic)
+  using _counted = countReads(context, readsFor(parsed))
   const asked = await fromNewest(call, parsed)
   const open = opener(call, asked)
   const { reads, notices } = await openEvents(asked, open)
@@ -133,6 +136,7 @@ async function answerEvents(
         left--
         return `id: ${idOf(positions)}\ndata: ${line}\n\n`
       },
+      position: positions => `id:${idOf(positions)}\n\n`,
       error: (error, positions) => {
         const id = isTopicGone(error) ? idOf(atStart(positions), 0) : undefined
         return `${retryField()}${errorEvent(error, id)}`
@@ -160,13 +164,13 @@ function endEvents(response: NodeResponse): void {
   response.end()
 }
 
-/** A live read of all partitions continues with those that are added. */
+/** A live read of all partitions continues with those that are added. A topic with `keys` gets none. */
 function addedTo(
   { context, topic, signal }: ReadCall,
-  { live, partitions }: ReadQuery,
+  { live, partitions, key }: ReadQuery,
   open: OpenPartition,
 ): AsyncIterator<MergedEvent> | undefined {
-  if (!live || partitions.length < topic.partitions.length) return undefined
+  if (!live || key !== undefined || partitions.length < topic.partitions.length) return undefined
   return addedRecords(context.topics, topic, partition => open(partition, { type: 'earliest' }), signal)
 }
 
@@ -194,6 +198,7 @@ function opener({ context, access, topic, signal }: ReadCall, asked: ReadQuery):
       ...shared,
       room,
       from,
+      key: asked.key,
       live: asked.live,
       anyReplica: false,
       idleMs: readIdleMs,

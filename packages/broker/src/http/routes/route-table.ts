@@ -29,6 +29,7 @@ import {
   takeRoute,
 } from './group-routes.ts'
 import { livezRoute, readyzRoute } from './health.ts'
+import { latestRoute } from './latest-route.ts'
 import { readRoute } from './read-route.ts'
 import { cancelScheduleRoute, listSchedulesRoute } from './schedule-routes.ts'
 import { alterRoute, createRoute, deleteRoute, describeRoute, listRoute, trimRoute } from './topic-routes.ts'
@@ -83,6 +84,7 @@ export const ROUTES: readonly Route[] = [
   { method: 'GET', path: `${TOPIC}/records`, needs: READ, handle: readRoute },
   { method: 'POST', path: `${TOPIC}/records`, needs: APPEND, handle: appendRoute },
   { method: 'DELETE', path: `${TOPIC}/records`, needs: MANAGE, handle: trimRoute },
+  { method: 'GET', path: `${TOPIC}/latest`, needs: READ, handle: latestRoute },
   { method: 'GET', path: `${TOPIC}/schedules`, needs: READ, handle: listSchedulesRoute },
   { method: 'DELETE', path: `${TOPIC}/schedules/{id}`, needs: APPEND, handle: cancelScheduleRoute },
   { method: 'GET', path: `${TOPIC}/groups`, needs: KNOW_TOPIC, handle: listGroupsRoute },
