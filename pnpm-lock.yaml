@@ -266,6 +266,16 @@ importers:
         specifier: 'catalog:'
         version: 24.19.2
 
+  examples/orders:
+    dependencies:
+      millrace:
+        specifier: link:../../package
+        version: link:../../package
+    devDependencies:
+      '@types/node':
+        specifier: 'catalog:'
+        version: 24.19.2
+
   examples/worker:
     dependencies:
       millrace:

@@ -33,6 +33,8 @@ const PRINTS: Readonly<Record<string, RegExp>> = {
   'README.md': /pack 2 × mill/,
   'docs/start.md': /^12$/m,
   'docs/concepts/browser.md': /^hello$/m,
+  'docs/concepts/keys.md': /^left: 10\n\{ balance: 10 \} 1$/m,
+  'docs/concepts/event-sourcing.md': /^placed\n(paid\ninvoiced|cancelled)\nthe program/,
   'docs/concepts/projections.md': /^caught up: 7$/m,
 }
 
