@@ -17,8 +17,12 @@ vi.mock('../base/running-clock.ts', async original => {
 const opened = vi.hoisted(() => ({ sessions: [] as ClientHttp2Session[] }))
 vi.mock('node:http2', async original => {
   const real = await original<typeof import('node:http2')>()
-  const connect = (...args: Parameters<typeof real.connect>) => {
-    const session = real.connect(...args)
+  const connect = (authority: string, options: object) => {
+    // This name is never resolved, which looks like an address that drops all packets.
+    const session = real.connect(authority, {
+      ...options,
+      ...(authority.includes('silent.invalid') && { lookup: () => {} }),
+    })
     opened.sessions.push(session)
     return session
   }
@@ -33,6 +37,13 @@ test('a session that is ended in the moment in which it connects is refused, and
   opened.sessions.at(-1)!.prependListener('connect', () => session.end(new Error('the client is closed')))
   await expect(session.opened).rejects.toThrow('no connection to')
   server.close()
+})
+
+test.each(['http', 'https'])('a session that is ended while it dials by %s closes its socket', async scheme => {
+  const session = new Http2Session(`${scheme}://silent.invalid:7070`, new Credentials())
+  session.end(new Error('the client is closed'))
+  await expect(session.opened).rejects.toThrow('the client is closed')
+  await session.closed
 })
 
 test('many calls at once after a pause do not end the session', async () => {

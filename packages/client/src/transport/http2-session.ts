@@ -34,6 +34,8 @@ export class Http2Session {
   readonly closed: Promise<void>
   readonly #authority: string
   readonly #http2: ClientHttp2Session
+  /** Node would let the socket of a destroyed session go on dialling for minutes, and the process with it. */
+  #dialling: AbortController | undefined = new AbortController()
   /** The other side has proved that it speaks HTTP/2. */
   #isHttp2 = false
   #isOtherProtocol = false
@@ -56,6 +58,8 @@ export class Http2Session {
     const http2 = connect(authority, {
       ...(authority.startsWith('https:') && credentials.dialOptions),
       settings: { initialWindowSize: STREAM_WINDOW_BYTES, enablePush: false },
+      // For the socket, which gets all options. Node's types do not list this one.
+      ...{ signal: this.#dialling?.signal },
     })
     this.#http2 = http2
     this.closed = new Promise(resolve => http2.once('close', resolve))
@@ -118,6 +122,7 @@ export class Http2Session {
   end(reason: Error): void {
     this.#isEndedHere = true
     if (!this.#http2.destroyed) this.#http2.destroy(reason, constants.NGHTTP2_CANCEL)
+    this.#dialling?.abort()
   }
 
   #opening(): Promise<void> {
@@ -126,6 +131,7 @@ export class Http2Session {
       const patience = timeLimit(OPENING_MS, () => this.end(new Error('no answer')), UNREFERENCED)
       http2.once('connect', () => {
         patience.cancel()
+        this.#dialling = undefined
         // Node announces the connection a moment later. `close` rejects if the client was closed meanwhile.
         if (http2.destroyed) return
         // Not before: nothing else keeps the process alive while TLS begins.
