@@ -72,7 +72,7 @@ async function requestAdmission(parts: ClusterJoining): Promise<JoinClusterRespo
         return await ask(url, node, parts)
       } catch (error) {
         if (error instanceof StartError) throw error
-        report(`${url}: ${toMillraceError(error).message}`)
+        report(url, `${url}: ${toMillraceError(error).message}`)
       }
     }
     await sleep(RETRY_MS, signal)
@@ -100,15 +100,18 @@ function ask(
   return peerClient(url, target, tls).joinCluster(request, { timeoutMs: ANSWER_TIMEOUT_MS, ...(signal && { signal }) })
 }
 
-/** Logs a new reason at once, and the same reason every 30 s. */
-function waitingReporter({ notReady, log }: ClusterJoining): (reason: string) => void {
-  const loggedAtMs = new Map<string, number>()
-  return reason => {
+/** Logs a new reason of a node at once, and the same reason every 30 s. */
+export function waitingReporter({
+  notReady,
+  log,
+}: Pick<ClusterJoining, 'notReady' | 'log'>): (url: string, reason: string) => void {
+  const logged = new Map<string, { readonly reason: string; readonly atMs: number }>()
+  return (url, reason) => {
     notReady(`the node waits until the cluster admits it: ${reason}`)
     const nowMs = performance.now()
-    if (nowMs < (loggedAtMs.get(reason) ?? 0) + LOG_AGAIN_MS) return
-    loggedAtMs.clear()
-    loggedAtMs.set(reason, nowMs)
+    const last = logged.get(url)
+    if (last?.reason === reason && nowMs < last.atMs + LOG_AGAIN_MS) return
+    logged.set(url, { reason, atMs: nowMs })
     log.info({ reason }, 'the node waits until the cluster admits it')
   }
 }
