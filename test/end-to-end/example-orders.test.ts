@@ -17,7 +17,8 @@ it('decides on orders, lets one of two rivals win, and projects each event once'
   const folder = mkdtempSync(join(tmpdir(), 'millrace-orders-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const env = { ...process.env, ...cluster.programEnv, ORDERS_DB: join(folder, 'orders.db') }
-  const node = async (args: string) => (await promisify(execFile)(process.execPath, args.split(' '), { cwd: ROOT, env })).stdout
+  const node = async (args: string) =>
+    (await promisify(execFile)(process.execPath, args.split(' '), { cwd: ROOT, env })).stdout
   const order = (args: string) => node(COMMANDS[0]!.replace(/place .*/, args))
 
   const printed = []

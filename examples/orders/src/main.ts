@@ -12,7 +12,7 @@ const rules = new Map<string, Rule>([
 if (/^\d+$/.test(cents)) rules.set('place', place(customer, Number(cents)))
 const rule = rules.get(command)
 if (rule === undefined || id === '') {
-  console.error('usage: place ORDER CUSTOMER CENTS | pay ORDER | cancel ORDER | show ORDER')
+  process.stderr.write('usage: place ORDER CUSTOMER CENTS | pay ORDER | cancel ORDER | show ORDER\n')
   process.exit(2)
 }
 
@@ -22,8 +22,8 @@ try {
   await decide(orders, id, rule)
 } catch (error) {
   if (!(error instanceof Refused)) throw error
-  console.error(`${id}: ${error.message}`)
+  process.stderr.write(`${id}: ${error.message}\n`)
   process.exitCode = 1
 }
 const history = await historyOf(orders, id)
-console.log(`${id}: ${history.map(({ value }) => value.type).join(', ') || 'no events'}`)
+process.stdout.write(`${id}: ${history.map(({ value }) => value.type).join(', ') || 'no events'}\n`)

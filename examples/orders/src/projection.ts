@@ -38,4 +38,4 @@ for await (const { records, position } of orders.read({ from, live: process.argv
   }
   from = position
 }
-for (const { customer, cents } of revenue.all()) console.log(`${customer}: ${cents} cents`)
+for (const { customer, cents } of revenue.all()) process.stdout.write(`${customer}: ${cents} cents\n`)
