@@ -75,6 +75,33 @@ describe.runIf(hasChromium).each([
     await stranger.page.getByLabel('Token').waitFor()
   })
 
+  test('a search for a key says why it reads all records, and pages through the index', async () => {
+    await client.topics.create('accounts', { partitions: 2 })
+    const records = Array.from({ length: 450 }, (_, n) => ({ key: `a-${n % 3}`, value: `entry ${n}` }))
+    await client.topic('accounts', { value: text }).appendMany(records)
+    await seen.open('#/topics/accounts?key=a-1')
+    await page.getByText('millrace topics alter accounts --keys').waitFor()
+
+    await client.topics.alter('accounts', { keys: true })
+    await page.route('**/SearchRecords', async route => {
+      await route.fulfill({ json: { ...(await (await route.fetch()).json()), partitionsIndexing: [1] } })
+    })
+    await seen.open('#/topics/accounts?key=a-1')
+    await page.getByText('The index by key is being built in partition 1').waitFor()
+    await page.unrouteAll({ behavior: 'wait' })
+
+    await client.topic('accounts', { value: text }).latest('a-1')
+    await seen.open('#/topics/accounts?key=a-1')
+    await expect
+      .poll(async () => {
+        if (await button('More').isVisible()) await button('More').click()
+        return await page.getByRole('status').filter({ hasText: 'found' }).textContent()
+      })
+      .toMatch(/^150 found in 450 of /)
+    expect(await page.getByText('This topic has no index').count()).toBe(0)
+    await client.topics.delete('accounts')
+  })
+
   test('parked records: retry by reason, one alone, drop', async () => {
     await seen.open('#/groups/orders/packing')
     const before = (await packing()).parked

@@ -1,7 +1,8 @@
 /** The calls of the console on three nodes: each knows what it leads, and the one that is asked adds it up. */
 import { createClient } from '@connectrpc/connect'
 import { createConnectTransport } from '@connectrpc/connect-node'
-import { ConsoleService, type SearchRecordsResponse } from '@millrace/proto'
+import { ConsoleService, type SearchRecordsRequest, type SearchRecordsResponse } from '@millrace/proto'
+import { MillraceError } from '@millrace/record'
 import * as timers from '@millrace/record/real-timers'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { type MemoryNode, startMemoryNodes } from '../testing/memory-nodes.ts'
@@ -25,10 +26,7 @@ async function append(partition: number, value: string): Promise<void> {
 }
 
 /** As the page does. */
-async function searchAll(
-  node: number,
-  request: { readonly terms: string[]; readonly recordsMax?: number; readonly since?: bigint; readonly until?: bigint },
-) {
+async function searchAll(node: number, request: Partial<Omit<SearchRecordsRequest, '$typeName'>>) {
   const answers: SearchRecordsResponse[] = []
   do
     answers.push(
@@ -36,7 +34,9 @@ async function searchAll(
     )
   while (answers.at(-1)!.ranges.length > 0)
   const found = answers.flatMap(({ records }) => records.map(({ record }) => new TextDecoder().decode(record!.value)))
-  return { found, lookedAt: answers.reduce((sum, { lookedAt }) => sum + Number(lookedAt), 0), calls: answers.length }
+  const lookedAt = answers.reduce((sum, answer) => sum + Number(answer.lookedAt), 0)
+  const indexing = [...new Set(answers.flatMap(({ partitionsIndexing }) => partitionsIndexing))]
+  return { found, lookedAt, indexing, calls: answers.length }
 }
 
 test('topics and groups are the same on every node', async () => {
@@ -107,6 +107,47 @@ test('a live search begins now, and counts what it does not show', async () => {
   const values = next.records.map(({ record }) => new TextDecoder().decode(record!.value))
   expect(values).toEqual(['n-0', 'n-1', 'n-2'])
   expect([next.lookedAt, next.leftOut]).toEqual([10n, 7n])
+})
+
+test('a search for a key asks the index, and reads all records where it is missing or being built', async () => {
+  const key = new TextEncoder().encode('k')
+  const fill = async (topic: string, first: number, end: number): Promise<void> => {
+    for (let n = first; n < end; n++) {
+      const url = `${nodes[0]!.url}/v1/topics/${topic}/records?partition=${n % 2}&key=${n % 3 === 0 ? 'k' : 'other'}`
+      await fetch(url, { method: 'POST', body: `{"n":${n}}` })
+    }
+    const count = (partition: number): number => nodes[0]!.topics.partition(topic, partition)!.highWatermark
+    await vi.waitUntil(() => count(0) + count(1) === end, { interval: 5 })
+  }
+  await nodes[0]!.topics.create({ name: 'keyed', config: { partitions: 2, keys: true }, ifNotExists: false })
+  await Promise.all([fill('orders', 0, 18), fill('keyed', 0, 18)])
+  const search = async (request: object) => {
+    const { found, ...rest } = await searchAll(0, { topic: 'keyed', key, terms: [], ...request })
+    return { numbers: found.map(value => JSON.parse(value).n).sort((a, b) => a - b), ...rest }
+  }
+  const whole = { numbers: [0, 3, 6, 9, 12, 15], lookedAt: 18, indexing: [] }
+  expect(await search({ topic: 'orders' })).toMatchObject(whole)
+
+  const partitions = [0, 1].map(partition => nodes[0]!.topics.partition('keyed', partition)!)
+  const scans = partitions.map(partition => vi.spyOn(partition, 'read'))
+  expect(await search({})).toMatchObject(whole)
+  // Reads of one byte only ask for the time of a record.
+  expect(scans.flatMap(({ mock }) => mock.calls).filter(([, bytesMax]) => bytesMax === 1_048_576)).toEqual([])
+  const paged = await search({ recordsMax: 2 })
+  expect(paged).toMatchObject(whole)
+  expect(paged.calls).toBeGreaterThan(2)
+  expect(await search({ terms: ['n > 5'], partition: 1 })).toMatchObject({ numbers: [9, 15], lookedAt: 9 })
+  expect(await search({ until: 1n })).toMatchObject({ numbers: [] })
+
+  const live = { topic: 'keyed', key, live: true, recordsMax: 1 }
+  const { ranges } = await consoleOf(0).searchRecords(live)
+  await fill('keyed', 18, 22)
+  const news = { records: [{ partition: 0 }], lookedAt: 4n, leftOut: 1n }
+  expect(await consoleOf(0).searchRecords({ ...live, ranges })).toMatchObject({ ...news, partitionsIndexing: [] })
+
+  vi.spyOn(partitions[1]!, 'readKey').mockRejectedValue(new MillraceError('REPLICA_BEHIND', 'it is being built'))
+  expect(await search({})).toMatchObject({ numbers: [...whole.numbers, 18, 21], lookedAt: 22, indexing: [1] })
+  expect(await consoleOf(0).searchRecords({ ...live, ranges })).toMatchObject({ ...news, partitionsIndexing: [1] })
 })
 
 test('a long value comes from shortly before the match on', async () => {

@@ -23,23 +23,28 @@ export function foundRecord(
   bytesMax: number,
   matchAt: number = 0,
 ): FoundRecord {
-  const { key, value, headers } = data
+  const { value } = data
   const length = value?.length ?? 0
   const isLong = length > bytesMax
   const from = isLong ? characterStart(value!, Math.max(0, Math.min(matchAt - BEFORE_MATCH, length - bytesMax))) : 0
   const shown = isLong ? value!.subarray(from, characterStart(value!, from + bytesMax)) : value
-  const copy = {
-    ...data,
-    key: key && new Uint8Array(key),
-    value: shown && new Uint8Array(shown),
-    headers: headers.map(header => ({ ...header, value: new Uint8Array(header.value) })),
-  }
   return create(FoundRecordSchema, {
     partition,
-    record: recordMessage(copy, offset, timestamp),
+    record: recordMessage(copyOf({ ...data, value: shown }), offset, timestamp),
     valueBytes: length,
     valueFrom: from,
   })
+}
+
+/** A record that shares no bytes with its batch. */
+export function copyOf(data: RecordData): RecordData {
+  const { key, value, headers } = data
+  return {
+    ...data,
+    key: key && new Uint8Array(key),
+    value: value && new Uint8Array(value),
+    headers: headers.map(header => ({ ...header, value: new Uint8Array(header.value) })),
+  }
 }
 
 /** The same place, or that of the character in UTF-8 which it is in the middle of. */

@@ -1,4 +1,7 @@
-/** Looks through the partitions that this node has a replica of, for a moment. */
+/**
+ * Looks through the partitions that this node has a replica of, for a moment. A search for a key asks the index, and reads all
+ * records only where there is none, or none yet.
+ */
 import { create } from '@bufbuild/protobuf'
 import {
   type FoundRecord,
@@ -8,12 +11,13 @@ import {
   type SearchRecordsResponse,
   SearchRecordsResponseSchema,
 } from '@millrace/proto'
-import { type Frame, framePayload, keyHash, nextOffsetAfter, RecordSetReader } from '@millrace/record'
+import { type Frame, framePayload, keyHash, MillraceError, nextOffsetAfter, RecordSetReader } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
-import type { Partition } from '@millrace/topics'
+import type { KeyRecord, Partition } from '@millrace/topics'
 import type { Steps } from '../pieces/in-pieces.ts'
 import { giveWay } from '../support/give-way.ts'
 import { foundRecord, type PlacedData } from './found-record.ts'
+import { newestFirst } from './key-history.ts'
 import { matchAll, parseTerms } from './record-match.ts'
 import { SearchPace } from './search-pace.ts'
 
@@ -22,6 +26,8 @@ const VALUE_BYTES_DEFAULT = 2_048
 /** How long one call looks. */
 const SEARCH_MS = 400
 const READ_BYTES = 1_048_576
+/** Of a live search by the index, where each record may cost a read of its batch. */
+const KEY_READ_BYTES = 16_384
 /** Backwards, records are read in pieces of about this size. */
 const PIECE_BYTES = 2 * READ_BYTES
 const PIECE_RECORDS_MAX = 65_536
@@ -48,13 +54,18 @@ export class PartitionSearch {
   readonly #terms: ReturnType<typeof parseTerms>
   readonly #keyHash: number | undefined
   readonly #pace: SearchPace
+  readonly #isByIndex: boolean
+  /** Partitions whose index was not ready in this call. */
+  readonly #unindexed = new Set<number>()
   readonly #found: FoundRecord[] = []
   #foundBytes = 0
   #lookedAt = 0
   #leftOut = 0
   #removed = 0
 
-  constructor(request: SearchRecordsRequest, signal: AbortSignal) {
+  /** @param hasIndex whether the topic has `keys` */
+  constructor(request: SearchRecordsRequest, hasIndex: boolean, signal: AbortSignal) {
+    this.#isByIndex = hasIndex && request.key !== undefined
     this.#pace = new SearchPace(SEARCH_MS, signal)
     this.#request = request
     this.#recordsMax = request.recordsMax || RECORDS_DEFAULT
@@ -75,6 +86,10 @@ export class PartitionSearch {
       let offset = Math.max(Number(first ?? partition.highWatermark), partition.logStartOffset)
       const end = partition.highWatermark
       while (offset < end && !this.#pace.isOver) {
+        if (this.#asksIndex(partition)) {
+          offset = await this.#followKey(partition, offset, end)
+          if (this.#asksIndex(partition)) continue
+        }
         // Nobody has to open what is only counted.
         const isCounted = this.#terms.length === 0 && this.#keyHash === undefined && this.#isFull
         const { frames, nextOffset } = await partition.read(offset, READ_BYTES)
@@ -103,7 +118,10 @@ export class PartitionSearch {
     for (let isFirst = true; isFirst || (!this.#isFull && !this.#pace.isOver); isFirst = false) {
       const [next] = open().sort((a, b) => b.reachedMs - a.reachedMs)
       if (next === undefined) break
-      left.splice(left.indexOf(next), 1, ...(await this.#lookBack(next, left.length)))
+      const rest = this.#asksIndex(next.partition)
+        ? await this.#lookUpKey(next, left.length)
+        : await this.#lookBack(next, left.length)
+      left.splice(left.indexOf(next), 1, ...rest)
     }
     const rest = open()
     const reached = rest.map(({ reachedMs }) => reachedMs).filter(Number.isFinite)
@@ -160,6 +178,61 @@ export class PartitionSearch {
     return offset < end ? [{ ...range, first: offset }, rest] : [rest]
   }
 
+  #asksIndex({ partition }: Partition): boolean {
+    return this.#isByIndex && !this.#unindexed.has(partition)
+  }
+
+  /** Looks at the records of the key from the end of a range on. @returns what is left of it */
+  async #lookUpKey(range: Piece, ranges: number): Promise<Piece[]> {
+    const { partition } = range
+    let rest = range
+    try {
+      for await (const record of newestFirst(partition, this.#request.key!, range, () => this.#pace.isOver)) {
+        await this.#lookAtRecord(partition, record)
+        rest = { ...range, end: record.offset, reachedMs: record.timestamp }
+        if (this.#isFull || this.#pace.isOver) return [rest]
+      }
+      rest = { ...rest, end: range.first }
+      return []
+    } catch (error) {
+      this.#noteRefusal(partition, error)
+    } finally {
+      this.#lookedAt += range.end - rest.end
+    }
+    // At once, since the wait for the index may have taken all the time of this call.
+    return rest.first < rest.end ? this.#lookBack(rest, ranges) : []
+  }
+
+  /** Looks at some new records of the key. @returns the offset at which it has stopped */
+  async #followKey(partition: Partition, from: number, end: number): Promise<number> {
+    try {
+      const { records, nextOffset } = await partition.readKey(this.#request.key!, from, KEY_READ_BYTES)
+      for (const record of records) if (record.offset < end) await this.#lookAtRecord(partition, record)
+      this.#lookedAt += Math.min(nextOffset, end) - from
+      return Math.min(nextOffset, end)
+    } catch (error) {
+      this.#noteRefusal(partition, error)
+      return from
+    }
+  }
+
+  /** A replica may learn a moment later than the catalogue that it has an index. @throws what is not about the index */
+  #noteRefusal({ partition }: Partition, error: unknown): void {
+    const code = error instanceof MillraceError ? error.code : undefined
+    if (code !== 'REPLICA_BEHIND' && code !== 'UNSUPPORTED') throw error
+    this.#unindexed.add(partition)
+  }
+
+  async #lookAtRecord({ partition }: Partition, record: KeyRecord): Promise<void> {
+    const { key, value, headers } = record.data
+    const parts = { key: () => key, value: () => value, headers: () => headers }
+    // Without terms there is no work to rest from.
+    const matchAt = this.#terms.length === 0 ? 0 : await this.#pace.run(matchAll(this.#terms, parts))
+    if (matchAt === undefined) return
+    if (this.#request.live && this.#isFull) this.#leftOut++
+    else this.#keep({ ...record, partition }, matchAt)
+  }
+
   /** Looks at one record at least. @returns the offset at which it has stopped */
   *#look(partition: Partition, frames: readonly Frame[], from: number, end: number): Steps<number> {
     for (const frame of frames) {
@@ -203,6 +276,7 @@ export class PartitionSearch {
       leftOut: BigInt(this.#leftOut),
       ranges,
       removed: BigInt(this.#removed),
+      partitionsIndexing: [...this.#unindexed],
       ...(reachedMs !== undefined && { time: BigInt(reachedMs) }),
     })
   }

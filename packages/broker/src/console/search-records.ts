@@ -88,7 +88,7 @@ async function searchHere(
     if (partition !== undefined) return [partition, range] as const
     throw new MillraceError('NOT_LEADER', `node ${nodeId} has no replica of ${topic.name}/${range.partition}`)
   })
-  return new PartitionSearch(request, signal).run(here)
+  return new PartitionSearch(request, topic.config.keys === true, signal).run(here)
 }
 
 /** The ranges are still to be looked at. */
@@ -120,6 +120,7 @@ function joined(answers: readonly SearchRecordsResponse[]): SearchRecordsRespons
     removed: sum(answer => answer.removed),
     nodesMissing: answers.flatMap(answer => answer.nodesMissing),
     partitionsMissing: answers.flatMap(answer => answer.partitionsMissing).sort((a, b) => a - b),
+    partitionsIndexing: answers.flatMap(answer => answer.partitionsIndexing).sort((a, b) => a - b),
     ranges,
     ...(times.length === unfinished.length && time !== undefined && { time }),
   })

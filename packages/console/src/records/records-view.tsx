@@ -1,6 +1,7 @@
 /** Finds records of a topic, and shows them as they come. */
 import type { VNode } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
+import { commandOf } from '../base/command.ts'
 import { link } from '../base/link.ts'
 import { TIME_FORMS } from '../base/parse-time.ts'
 import { go, type Place } from '../base/place.ts'
@@ -17,11 +18,13 @@ import { queryOf } from './search-query.ts'
 interface RecordsViewProps {
   readonly topic: string
   readonly partitions: number
+  /** Whether the topic has an index by key. */
+  readonly hasIndex: boolean
   readonly place: Place
   readonly missing: Missing
 }
 
-export function RecordsView({ topic, partitions, place, missing }: RecordsViewProps): VNode {
+export function RecordsView({ topic, partitions, hasIndex, place, missing }: RecordsViewProps): VNode {
   const { query } = place
   const asked = JSON.stringify(
     ['since', 'until', 'key', 'text', 'partition', 'live'].map(name => query.get(name) ?? ''),
@@ -54,6 +57,9 @@ export function RecordsView({ topic, partitions, place, missing }: RecordsViewPr
           </p>
         ) : (
           <Progress query={read} state={state} place={place} search={search.current} />
+        )}
+        {parsed !== undefined && parsed.key !== '' && (
+          <IndexNote topic={topic} hasIndex={hasIndex} indexing={state.partitionsIndexing} />
         )}
       </section>
       <div class={record === '' ? undefined : 'found'}>
@@ -208,6 +214,33 @@ function Progress({ query, state, place, search }: ProgressProps): VNode {
       {error !== undefined && <Problem error={error} {...(!isRunning && { onAgain: () => void search?.run() })} />}
       {isSaving && <SaveDialog topic={query.topic} records={records} onClose={() => setSaving(false)} />}
     </>
+  )
+}
+
+interface IndexNoteProps {
+  readonly topic: string
+  readonly hasIndex: boolean
+  /** Partitions whose index is being built. */
+  readonly indexing: readonly number[]
+}
+
+/** Says why a search for a key reads all records, where it does. */
+function IndexNote({ topic, hasIndex, indexing }: IndexNoteProps): VNode | null {
+  if (!hasIndex) {
+    return (
+      <p class="head soft index-hint">
+        <span>
+          This topic has no index by key, so every record is read. Turn it on under Settings, or with{' '}
+          <code>{commandOf(['topics', 'alter', topic, '--keys'])}</code>
+        </span>
+      </p>
+    )
+  }
+  if (indexing.length === 0) return null
+  return (
+    <p class="head warn">
+      The index by key is being built in {named('partition', indexing)}: until it is ready, every record is read there.
+    </p>
   )
 }
 

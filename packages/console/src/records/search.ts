@@ -35,6 +35,8 @@ export interface SearchState {
   readonly removed: number
   /** Their records come later. */
   readonly partitionsMissing: readonly number[]
+  /** Their index by key is being built. */
+  readonly partitionsIndexing: readonly number[]
   readonly error: CallError | undefined
 }
 
@@ -48,6 +50,7 @@ export const NO_SEARCH: SearchState = {
   leftOut: 0,
   removed: 0,
   partitionsMissing: [],
+  partitionsIndexing: [],
   error: undefined,
 }
 
@@ -150,17 +153,22 @@ export class Search {
       reachedMs,
       isFinished,
       partitionsMissing,
+      // Of the whole search: one call may reach only one of them.
+      partitionsIndexing: [...new Set([...this.#state.partitionsIndexing, ...answer.partitionsIndexing])].sort(
+        (a, b) => a - b,
+      ),
       error: undefined,
     })
   }
 
-  #addLive({ records, lookedAt, ranges, leftOut, partitionsMissing }: SearchAnswer): void {
+  #addLive({ records, lookedAt, ranges, leftOut, partitionsMissing, partitionsIndexing }: SearchAnswer): void {
     this.#ranges = ranges
     this.#change({
       records: [...records.toSorted(newestFirst), ...this.#state.records].slice(0, RECORDS_MAX),
       lookedAt: this.#state.lookedAt + Number(lookedAt),
       leftOut: (Number(leftOut) * 1_000) / LIVE_MS,
       partitionsMissing,
+      partitionsIndexing,
       error: undefined,
     })
   }

@@ -72,6 +72,7 @@ export function TopicPage({ place }: { readonly place: Place }): VNode {
                 key={topic}
                 topic={topic}
                 partitions={row.config!.partitions}
+                hasIndex={row.config!.keys === true}
                 place={place}
                 missing={missing}
               />
