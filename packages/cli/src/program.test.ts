@@ -50,6 +50,12 @@ describe('the command line', () => {
     [['append', 'demo', '/no/such/file'], /cannot read \/no\/such\/file: there is no such file/],
     [['append', 'demo', '--encoding', 'ansi'], /--encoding: "ansi" is not a name such as utf-16le, windows-1252.*/],
     [['append', 'demo', '--array', '-0'], /.*cannot be used with option '--array'/],
+    [['append', 'demo', '--expect', '41'], /--expect is a condition on a key: add --key/],
+    [['append', 'demo', '--key', 'k', '--expect', '4.1'], /--expect: "4.1" is not an offset such as 41, .*/],
+    [['append', 'demo', '--key', ''], /--key is empty.*/],
+    [['append', 'demo', '--literal-key'], /--literal-key belongs to --key/],
+    [['get', 'demo'], /missing required argument 'KEY'/],
+    [['get', 'demo', 'k', '--position', '--json'], /.*cannot be used with option '--json'/],
     [['tail', 'demo', '--from', '7'], /--from OFFSET needs --partition.*/],
     [['tail', 'demo', '--last', '0'], /--last: "0" is not a whole number from 1 up/],
     [['tail', 'demo', '--last', '3', '--from', 'earliest'], /.*--last <N>' cannot be used with option '--from.*/],
@@ -77,6 +83,7 @@ describe('the command line', () => {
     ['cluster', 'status'],
     ['append', 'demo', process.execPath],
     ['tail', 'demo'],
+    ['get', 'demo', 'k'],
     ['bench', 'read'],
   ])('says when no node answers, with an exit code of its own: %s %s', async (...args) => {
     expect(await run(...args, '--url', 'http://127.0.0.1:1')).toMatchObject(

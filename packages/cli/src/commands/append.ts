@@ -8,9 +8,11 @@ import { stopSignal } from '../process/stop-signal.ts'
 import { appendStream } from '../records/append-stream.ts'
 import { type AppendSummary, failureText, summaryJson, summaryText } from '../records/append-summary.ts'
 import { appendBatch, type BatchResult } from '../records/batch-result.ts'
+import { appendUnderCondition } from '../records/conditional-append.ts'
+import { type Expected, parseExpected } from '../records/key-condition.ts'
 import { openInput } from '../records/open-input.ts'
 import { noteOtherEncoding } from '../records/other-text.ts'
-import { type InputRecord, jsonRecord, plainRecord } from '../records/record-input.ts'
+import { type InputRecord, jsonRecord, type ParseRecord, plainRecord, withKey } from '../records/record-input.ts'
 import { readRecords } from '../records/record-stream.ts'
 import { scheduleBatch } from '../records/schedule-batch.ts'
 import { CliError, describeError, exitCodeOf, Interrupted } from '../terminal/cli-error.ts'
@@ -22,6 +24,8 @@ import type { Terminal } from '../terminal/terminal.ts'
 interface AppendFlags extends ClusterFlags, ScheduleFlags {
   readonly json?: boolean
   readonly key?: string
+  readonly literalKey?: boolean
+  readonly expect?: Expected
   readonly id?: string
   readonly array?: boolean
   readonly null?: boolean
@@ -37,7 +41,19 @@ export function appendCommand(terminal: Terminal): Command {
       .argument('<TOPIC>')
       .argument('[FILE]', 'default: stdin')
       .option('--json', 'records are JSON; the summary is JSON too')
-      .option('--key <PATH>', 'take the key from this field of each JSON record, such as .user.id (implies --json)')
+      .option(
+        '--key <KEY>',
+        'the key of all records; with a dot first, such as .user.id, the field of each JSON record that has its key (implies --json)',
+      )
+      .option('--literal-key', '--key is the key itself, also if it begins with a dot or is the name of a field')
+      .addOption(
+        new Option(
+          '--expect <POSITION>',
+          `store all records or none, and only if their key has no record behind this one: 41, 2:41 as get --position prints it, or none; otherwise the exit code is ${EXIT.conditionFailed}`,
+        )
+          .argParser(parseExpected)
+          .conflicts(['delay', 'at', 'cron', 'every']),
+      )
       .option(
         '--id <ID>',
         'store the record once: again within 5 minutes it is not; with one of the options for later it replaces what waits',
@@ -51,10 +67,10 @@ export function appendCommand(terminal: Terminal): Command {
       ),
   ).action(async (topic: string, file: string | undefined, flags: AppendFlags) => {
     const started = performance.now()
-    const { counts, hint, due, interrupted } = await append(terminal, topic, file, flags)
-    const summary = { topic, counts, seconds: (performance.now() - started) / 1000, hint, due }
+    const { interrupted, ...result } = await append(terminal, topic, file, flags)
+    const summary = { ...result, topic, seconds: (performance.now() - started) / 1000 }
     terminal.note(flags.json === true ? summaryJson(summary) : summaryText(summary))
-    const { error, failed } = counts
+    const { error, failed } = result.counts
     if (error !== undefined)
       throw new CliError(`${failureText(failed)}${describeError(error)}`, exitCodeOf(error), { cause: error })
     if (interrupted) throw new Interrupted()
@@ -69,7 +85,7 @@ function parseEncoding(name: string): string {
   throw new CliError(`--encoding: "${name}" is not a name such as ${some}`, EXIT.usage)
 }
 
-interface AppendResult extends Pick<AppendSummary, 'counts' | 'hint' | 'due'> {
+interface AppendResult extends Omit<AppendSummary, 'topic' | 'seconds'> {
   readonly interrupted: boolean
 }
 
@@ -80,14 +96,16 @@ async function append(
   flags: AppendFlags,
 ): Promise<AppendResult> {
   const when = whenOf(flags)
-  const isJson = flags.json === true || flags.key !== undefined || flags.array === true
-  const parse = isJson ? jsonRecord(flags.key) : plainRecord
+  const { path, key } = keyOf(flags)
+  const isJson = flags.json === true || path !== undefined || flags.array === true
+  const parseValue = isJson ? jsonRecord(path) : plainRecord
+  const parseKeyed = key === undefined ? parseValue : withKey(parseValue, key, flags.literalKey === true)
   const cluster = clusterOf(flags)
   const input = await openInput(terminal, file)
   using stop = stopSignal()
   stop.signal.addEventListener('abort', () => input.destroy())
   // The SDK would wait for a cluster to come up; a person would rather know at once.
-  await describeTopic(cluster, name)
+  const described = await describeTopic(cluster, name)
   const { bytes, connect } = await import('@millrace/client')
   await using client = connect(cluster.urls, cluster.clientOptions)
   using _notes = noteConnectionProblems(client.status$, line => terminal.note(line))
@@ -95,35 +113,46 @@ async function append(
   const form = { json: isJson, nul: flags.null === true, items: flags.array === true, encoding: flags.encoding }
   const records = readRecords(input, form)
   const contentType = isJson ? 'application/json' : ''
-  const { id } = flags
+  const { id, expect: expected } = flags
   const first = { timeMs: Number.POSITIVE_INFINITY }
   const store = (batch: readonly InputRecord[]): Promise<BatchResult> => {
-    const records = batch.map(record => ({ ...record, contentType, ...(id !== undefined && { id }) }))
-    if (when === undefined) return appendBatch(batch, () => topic.appendMany(records))
-    return scheduleBatch(records, record => topic.schedule({ ...record, ...when }), first)
+    if (when === undefined) return appendBatch(batch, () => topic.appendMany(batch))
+    return scheduleBatch(batch, record => topic.schedule({ ...record, ...when }), first)
   }
   let last: InputRecord | undefined
-  const counts = await appendStream(
-    isJson || form.nul ? records : noteOtherEncoding(records, line => terminal.note(line)),
-    {
-      parse(value, number) {
-        const record = parse(value, number)
-        if (id !== undefined && last !== undefined && record !== undefined)
-          throw new CliError(`record ${number}: --id names a single record, and the input has more`, EXIT.usage)
-        last = record ?? last
-        return record
-      },
-      append: store,
-      signal: stop.signal,
-      onProgress: progressLine(terminal),
-    },
-  )
+  const parse: ParseRecord = (value, number) => {
+    const record = parseKeyed(value, number)
+    if (record === undefined) return undefined
+    if (id !== undefined && last !== undefined)
+      throw new CliError(`record ${number}: --id names a single record, and the input has more`, EXIT.usage)
+    last = record
+    return { ...record, contentType, ...(id !== undefined && { id }) }
+  }
+  const lines = isJson || form.nul ? records : noteOtherEncoding(records, line => terminal.note(line))
+  const { signal } = stop
+  const result =
+    expected === undefined
+      ? { counts: await appendStream(lines, { parse, append: store, signal, onProgress: progressLine(terminal) }) }
+      : await appendUnderCondition(lines, { topic, partitions: described.partitions.length, expected, parse, signal })
   terminal.live('')
   input.destroy()
-  const isOneArray = isJson && !form.items && counts.appended === 1 && isFilledArray(last?.value)
+  const isOneArray = isJson && !form.items && result.counts.appended === 1 && isFilledArray(last?.value)
   const hint = isOneArray ? 'the whole input is one record, an array: --array appends each of its items' : undefined
   const due = when === undefined ? undefined : first.timeMs
-  return { counts, hint, due, interrupted: stop.signal.aborted }
+  return { ...result, hint, due, key, interrupted: signal.aborted }
+}
+
+/** What `--key` is: the path to a field, or the key itself. @throws CliError */
+function keyOf({ key, literalKey, expect }: AppendFlags): { readonly path?: string; readonly key?: string } {
+  if (key === undefined) {
+    if (expect !== undefined) throw new CliError('--expect is a condition on a key: add --key', EXIT.usage)
+    if (literalKey === true) throw new CliError('--literal-key belongs to --key', EXIT.usage)
+    return {}
+  }
+  if (literalKey === true) return { key }
+  // Most often a variable that is not set.
+  if (key === '') throw new CliError('--key is empty: add --literal-key if that is the key', EXIT.usage)
+  return key.startsWith('.') ? { path: key } : { key }
 }
 
 /** Whether a JSON value is an array with items. */

@@ -4,7 +4,8 @@ import { Command, Option } from 'commander'
 import { describeTopic } from '../cluster/topic-api.ts'
 import { addClusterOptions, type ClusterFlags, clusterOf, jsonOption } from '../options/common-options.ts'
 import { stopSignal } from '../process/stop-signal.ts'
-import { jsonLine, plainLine } from '../records/record-text.ts'
+import { lastOfKey } from '../records/last-of-key.ts'
+import { jsonLine, plainLine, type ShownRecord } from '../records/record-text.ts'
 import { type From, parseFrom, parseUntil } from '../records/start-position.ts'
 import { CliError, Interrupted } from '../terminal/cli-error.ts'
 import { noteConnectionProblems } from '../terminal/connection-notes.ts'
@@ -16,6 +17,7 @@ interface TailFlags extends ClusterFlags {
   readonly from?: From
   readonly until?: Date
   readonly last?: number
+  readonly key?: string
   readonly partition?: number
   readonly count?: number
   /** Undefined: as the terminal is. */
@@ -43,6 +45,7 @@ export function tailCommand(terminal: Terminal): Command {
           .argParser(text => parseCount(text, '--last', 1))
           .conflicts('from'),
       )
+      .option('--key <KEY>', 'with this key only; the topic needs an index by key')
       .option('--partition <N>', 'of this partition only', text => parseCount(text, '--partition', 0))
       .option('-n, --count <N>', 'end after this many records', text => parseCount(text, '--count', 1))
       .option('-f, --follow', 'wait for new records')
@@ -53,15 +56,13 @@ export function tailCommand(terminal: Terminal): Command {
 
 async function tail(terminal: Terminal, name: string, flags: TailFlags): Promise<void> {
   const untilMs = flags.until?.getTime()
-  if (untilMs !== undefined && flags.follow === true)
-    throw new CliError('--until ends at the end of the log at the latest: leave out --follow', EXIT.usage)
-  const live = flags.follow ?? (terminal.interactive && untilMs === undefined)
-  const from = readFrom(flags, live)
+  const live = follows(flags, terminal)
+  let from = readFrom(flags, live)
   const cluster = clusterOf(flags)
   using stop = stopSignal()
   // The SDK would wait for a cluster to come up; a person would rather know at once.
   const described = await describeTopic(cluster, name)
-  // Loaded only here and in append: the other commands start without the SDK.
+  // Loaded only where records are read or appended: the other commands start without the SDK.
   const { bytes, connect } = await import('@millrace/client')
   await using client = connect(cluster.urls, cluster.clientOptions)
   using _notes = noteConnectionProblems(client.status$, line => terminal.note(line))
@@ -69,23 +70,41 @@ async function tail(terminal: Terminal, name: string, flags: TailFlags): Promise
   if (terminal.interactive && from === 'latest')
     terminal.note(`millrace: waiting for new records of ${name}; --last 10 shows the newest, --from earliest all`)
   const partitions = flags.partition === undefined ? {} : { partitions: [flags.partition] }
+  const options = { ...partitions, key: flags.key, signal: stop.signal }
+  const lineOf = (record: ShownRecord): Uint8Array => Buffer.from(linesOf([record], flags))
   let left = flags.count ?? Number.POSITIVE_INFINITY
   const unfinished = new Set(partitions.partitions ?? described.partitions.keys())
   try {
-    for await (const batch of topic.read({ from, live, signal: stop.signal, ...partitions })) {
+    if (flags.key !== undefined && flags.last !== undefined) {
+      const last = await lastOfKey(topic.read({ ...options, from: 'earliest' }), flags.last, lineOf)
+      await terminal.write(Buffer.concat(last.lines.slice(0, left)))
+      left -= last.lines.length
+      if (left <= 0 || !live) return
+      from = last.from
+    }
+    for await (const batch of topic.read({ ...options, from, live })) {
       const all = [...batch.records]
       const inTime = untilMs === undefined ? all : all.filter(({ timestamp }) => timestamp < untilMs)
       if (inTime.length < all.length) unfinished.delete(batch.partition)
       const records = inTime.slice(0, left)
       left -= records.length
-      if (flags.json === true) await terminal.write(records.map(jsonLine).join(''))
-      else await terminal.write(Buffer.concat(records.map(plainLine)))
+      await terminal.write(linesOf(records, flags))
       if (left <= 0 || unfinished.size === 0) return
     }
   } catch (error) {
     if (!stop.signal.aborted) throw error
   }
   if (stop.signal.aborted) throw new Interrupted()
+}
+
+function follows({ until, follow }: TailFlags, { interactive }: Terminal): boolean {
+  if (until !== undefined && follow === true)
+    throw new CliError('--until ends at the end of the log at the latest: leave out --follow', EXIT.usage)
+  return follow ?? (interactive && until === undefined)
+}
+
+function linesOf(records: readonly ShownRecord[], { json }: TailFlags): string | Uint8Array {
+  return json === true ? records.map(jsonLine).join('') : Buffer.concat(records.map(plainLine))
 }
 
 function readFrom({ from, last, partition }: TailFlags, live: boolean): ReadFrom {

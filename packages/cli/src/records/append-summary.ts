@@ -2,6 +2,7 @@
 import { describeError } from '../terminal/cli-error.ts'
 import { formatBytes, formatCount, formatCounted } from '../terminal/quantities.ts'
 import type { AppendCounts } from './append-stream.ts'
+import { ConditionFailed, placeText, type RecordPlace } from './key-condition.ts'
 
 export interface AppendSummary {
   readonly topic: string
@@ -11,26 +12,32 @@ export interface AppendSummary {
   readonly hint: string | undefined
   /** When the first record comes, milliseconds since 1970; undefined: they were appended at once. */
   readonly due?: number | undefined
+  /** The key of all records, where the command line gives it. */
+  readonly key?: string | undefined
+  /** Of the last record that was stored under a condition. */
+  readonly place?: RecordPlace | undefined
 }
 
 /** For people. */
-export function summaryText({ topic, counts, seconds, hint, due }: AppendSummary): string {
+export function summaryText({ topic, counts, seconds, hint, due, key, place }: AppendSummary): string {
   const { appended, partitions, bytes } = counts
   const spread = [...partitions].map(([partition, count]) => `${partition}: ${formatCount(count)}`).join(', ')
   const where = spread === '' ? '' : ` (partition ${spread})`
   const rate = seconds > 0 ? `, ${formatCount(Math.round(appended / seconds))}/s` : ''
-  const what = `${formatCounted(appended, 'record')} (${formatBytes(bytes)})`
+  const keyed = key === undefined ? '' : ` with the key ${JSON.stringify(key)}`
+  const what = `${formatCounted(appended, 'record')} (${formatBytes(bytes)})${keyed}`
   const verb = due === undefined ? 'appended' : 'scheduled'
   const first =
     due === undefined || appended === 0
       ? ''
       : `; ${appended === 1 ? 'it' : 'the first'} comes at ${new Date(due).toISOString()}`
-  const text = `${verb} ${what} to ${topic}${where} in ${seconds.toFixed(2)} s${rate}${first}`
+  const next = place === undefined ? '' : `; the next --expect is ${placeText(place)}`
+  const text = `${verb} ${what} to ${topic}${where} in ${seconds.toFixed(2)} s${rate}${first}${next}`
   return hint === undefined ? text : `${text}\nmillrace: ${hint}`
 }
 
 /** For programs: one line. */
-export function summaryJson({ topic, counts, seconds, hint, due }: AppendSummary): string {
+export function summaryJson({ topic, counts, seconds, hint, due, place }: AppendSummary): string {
   const { appended, partitions, failed, bytes, error } = counts
   return JSON.stringify({
     topic,
@@ -40,6 +47,8 @@ export function summaryJson({ topic, counts, seconds, hint, due }: AppendSummary
     partitions: Object.fromEntries(partitions),
     notStored: failed.not_stored,
     unknown: failed.unknown,
+    ...(place === undefined ? {} : { position: placeText(place) }),
+    ...(error instanceof ConditionFailed ? { obstacle: placeText(error.obstacle) } : {}),
     ...(error === undefined ? {} : { error: describeError(error) }),
     ...(hint === undefined ? {} : { hint }),
   })

@@ -7,6 +7,8 @@ import { inputError } from './input-error.ts'
 export interface InputRecord {
   readonly value: Uint8Array
   readonly key?: string
+  readonly contentType?: string
+  readonly id?: string
 }
 
 export type ParseRecord = (bytes: Uint8Array, number: number) => InputRecord | undefined
@@ -26,6 +28,37 @@ export function jsonRecord(keyPath: string | undefined): ParseRecord {
     if (isBlank(value)) return undefined
     const json = parsed(value, number)
     return path === undefined ? { value } : { value, key: keyOf(json, value, path, number) }
+  }
+}
+
+/**
+ * Gives all records the same key.
+ *
+ * @param isLiteral false: the key may be a path whose first dot was forgotten
+ * @throws CliError from the returned function, if it may be that and the first record has such a field
+ */
+export function withKey(parse: ParseRecord, key: string, isLiteral: boolean): ParseRecord {
+  let isChecked = isLiteral
+  return (value, number) => {
+    const record = parse(value, number)
+    if (record === undefined) return undefined
+    if (!isChecked && hasField(value, key.split('.'))) {
+      const ways = `write --key .${key} for the value of that field, or add --literal-key`
+      throw new CliError(`--key: record ${number} of the input has a field "${key}": ${ways}`, EXIT.usage)
+    }
+    isChecked = true
+    return { ...record, key }
+  }
+}
+
+/** What is not JSON has no fields. */
+function hasField(value: Uint8Array, path: readonly string[]): boolean {
+  try {
+    const json = parseJson(value)
+    return !Array.isArray(json) && fieldOf(json, path) !== undefined
+  } catch (error) {
+    if (error instanceof TextError) return false
+    throw error
   }
 }
 

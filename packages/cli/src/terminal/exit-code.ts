@@ -10,6 +10,12 @@ export const EXIT = {
   unreachable: 3,
   /** A port or a folder is in use by another process. */
   inUse: 4,
+  /** `get`: the key has no record. */
+  unknownKey: 5,
+  /** `get`: the newest record of the key is a tombstone. */
+  tombstone: 6,
+  /** `append --expect`: a record of the key is in the way; nothing was stored. */
+  conditionFailed: 7,
   /** Stopped by Ctrl-C before its end. */
   interrupted: 130,
 } as const
@@ -23,5 +29,8 @@ export const EXIT_MEANINGS: Readonly<Record<ExitCode, string>> = {
   2: 'The command line, a setting or the input is wrong.',
   3: 'No node of the cluster could be reached.',
   4: 'A port or a folder is in use by another process.',
+  5: 'get: the key has no record.',
+  6: 'get: the key is deleted; its newest record is a tombstone.',
+  7: 'append --expect: a record of the key is in the way; nothing was stored.',
   130: 'Ctrl-C before its end.',
 }

@@ -1,0 +1,121 @@
+/** Appends a whole input under one condition on its key. Nothing is sent unless the input was read to its end. */
+import type { Appended, Topic } from '@millrace/client'
+import { keyHash, LIMITS, MillraceError, partitionOf } from '@millrace/record'
+import { CliError } from '../terminal/cli-error.ts'
+import { EXIT } from '../terminal/exit-code.ts'
+import { formatBytes, formatCount } from '../terminal/quantities.ts'
+import type { AppendCounts } from './append-stream.ts'
+import { appendBatch } from './batch-result.ts'
+import { ConditionFailed, type Expected, type RecordPlace } from './key-condition.ts'
+import type { InputRecord, ParseRecord } from './record-input.ts'
+
+export interface ConditionalAppendOptions {
+  readonly topic: Topic<Uint8Array>
+  /** How many the topic has. */
+  readonly partitions: number
+  readonly expected: Expected
+  readonly parse: ParseRecord
+  /** Ends the reading; not an error. */
+  readonly signal: AbortSignal
+}
+
+export interface ConditionalResult {
+  readonly counts: AppendCounts
+  /** Of the last record, where they are stored. */
+  readonly place?: RecordPlace | undefined
+}
+
+const NOTHING: AppendCounts = {
+  appended: 0,
+  partitions: new Map(),
+  failed: { not_stored: 0, unknown: 0 },
+  bytes: 0,
+  error: undefined,
+}
+
+/** Does not reject: the counts have the error, which is a ConditionFailed where a record is in the way. */
+export async function appendUnderCondition(
+  input: AsyncIterable<readonly Uint8Array[]>,
+  options: ConditionalAppendOptions,
+): Promise<ConditionalResult> {
+  const { topic, partitions, expected, parse, signal } = options
+  const records: InputRecord[] = []
+  try {
+    await collect(input, parse, records)
+    const key = records[0]!.key!
+    const partition = expected.partition ?? partitionOf(keyHash(Buffer.from(key)), partitions)
+    if (partition >= partitions)
+      throw new CliError(`--expect: ${topic.name} has partitions 0 to ${partitions - 1}`, EXIT.usage)
+    // A node checks one partition only, where an offset of another one would hold by chance.
+    const newest = partitions === 1 ? undefined : await newestIfAllowed(topic, key, signal)
+    if (newest !== undefined && newest.partition !== partition) {
+      const isBare = expected.partition === undefined && expected.offset !== 'none'
+      const advice = isBare ? `; an offset without a partition counts in the key's own, ${partition}` : ''
+      throw new ConditionFailed(key, newest, { advice })
+    }
+    signal.throwIfAborted()
+    return await store(topic, records, partition, expected.offset)
+  } catch (error) {
+    const failed = { not_stored: records.length, unknown: 0 }
+    return { counts: { ...NOTHING, failed, error: signal.aborted ? undefined : error } }
+  }
+}
+
+/** @throws CliError unless there are records, of one key, that may fit into a batch */
+async function collect(
+  input: AsyncIterable<readonly Uint8Array[]>,
+  parse: ParseRecord,
+  records: InputRecord[],
+): Promise<void> {
+  let number = 0
+  let bytes = 0
+  for await (const lines of input) {
+    for (const line of lines) {
+      const record = parse(line, ++number)
+      if (record === undefined) continue
+      records.push(record)
+      bytes += record.value.length
+      if (record.key !== records[0]!.key)
+        throw new CliError(`record ${number} of the input has another key: --expect is about one key`, EXIT.usage)
+      if (bytes > LIMITS.recordSetBytesMax || records.length > LIMITS.recordsPerSetMax) {
+        const most = `${formatCount(LIMITS.recordsPerSetMax)} records and ${formatBytes(LIMITS.recordSetBytesMax)}`
+        throw new CliError(`--expect stores the input as one batch, which has at most ${most}`, EXIT.usage)
+      }
+    }
+  }
+  if (records.length === 0) throw new CliError('--expect needs a record, and the input has none', EXIT.usage)
+}
+
+/** A condition needs no permission to read. */
+async function newestIfAllowed(
+  topic: Topic<Uint8Array>,
+  key: string,
+  signal: AbortSignal,
+): Promise<RecordPlace | undefined> {
+  try {
+    return await topic.latest(key, { signal })
+  } catch (error) {
+    if (error instanceof MillraceError && error.code === 'PERMISSION_DENIED') return undefined
+    throw error
+  }
+}
+
+async function store(
+  topic: Topic<Uint8Array>,
+  records: readonly InputRecord[],
+  partition: number,
+  keyOffset: Expected['offset'],
+): Promise<ConditionalResult> {
+  let places: readonly Appended[] = []
+  const { stored, error, ...rest } = await appendBatch(records, async () => {
+    places = await topic.appendMany(records, { partition, expect: { keyOffset } })
+    return places
+  })
+  const actual =
+    error instanceof MillraceError && error.code === 'EXPECTATION_FAILED' ? error.details.actual : undefined
+  const failure =
+    actual === undefined
+      ? error
+      : new ConditionFailed(records[0]!.key!, { partition, offset: Number(actual) }, { cause: error })
+  return { counts: { ...rest, appended: stored, error: failure }, place: places.at(-1) }
+}
