@@ -166,7 +166,7 @@ function keyNames(random: RandomStream, count: number): readonly string[] {
 }
 
 /** So that few records reach every limit. */
-function smallSizes(random: RandomStream): Record<keyof typeof WORK_SIZES, number> {
+function smallSizes(random: RandomStream): Partial<Record<keyof typeof WORK_SIZES, number>> {
   return {
     pageRows: random.pick([4, 8]),
     blockRows: 16,
