@@ -39,3 +39,23 @@ function conditionOf({ record, count, after }: WireCondition): KeyCondition {
 export function conditionMessage({ record, count, after }: KeyCondition): WireCondition {
   return create(KeyConditionSchema, { record, count, ...(after !== NO_RECORD && { after: BigInt(after) }) })
 }
+
+/** Details of a refusal that list numbers, an item for each condition that does not hold. */
+const LISTS = ['records', 'offsets', 'partlyKnown'] as const
+/** Of these lists together. Longer details would be cut on their way to the client, in the middle of a number. */
+const LIST_CHARS_MAX = 3_840
+
+/** A refusal that names only as many conditions as fit into an error. The client learns of others when it sends the rest again. */
+export function withShortLists(error: unknown): unknown {
+  if (!(error instanceof MillraceError) || error.code !== 'EXPECTATION_FAILED') return error
+  const { code, message, details } = error
+  const lists = LISTS.filter(name => name in details).map(name => ({ name, text: String(details[name]) }))
+  if (lists.reduce((sum, { text }) => sum + text.length, 0) <= LIST_CHARS_MAX) return error
+  // No more items than characters can fit.
+  const items = lists.map(({ text }) => text.split(',', LIST_CHARS_MAX))
+  const charsAt = (at: number): number => items.reduce((sum, list) => sum + (list[at]?.length ?? 0) + 1, 0)
+  let count = 0
+  for (let chars = charsAt(0); chars <= LIST_CHARS_MAX; chars += charsAt(count)) count++
+  const short = Object.fromEntries(lists.map(({ name }, i) => [name, items[i]!.slice(0, count).join()]))
+  return new MillraceError(code, message, { details: { ...details, ...short } })
+}

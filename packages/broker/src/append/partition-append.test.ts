@@ -1,5 +1,5 @@
-import { create } from '@bufbuild/protobuf'
-import { ExpectationSchema, ProducerPositionSchema } from '@millrace/proto'
+import { create, toBinary } from '@bufbuild/protobuf'
+import { ExpectationSchema, KeyConditionSchema, PartitionCommandSchema, ProducerPositionSchema } from '@millrace/proto'
 import { encodeRecordSet } from '@millrace/record'
 import { expect, test } from 'vitest'
 import { checkBatch } from './partition-append.ts'
@@ -32,4 +32,10 @@ test.each([
 ])('converts the expectation %o', (condition, expected) => {
   const batch = checkBatch({ payload, expect: create(ExpectationSchema, { condition }) })
   expect({ expect: batch.expect, conditions: batch.conditions }).toEqual(expected)
+})
+
+test('records for later cannot have conditions', () => {
+  const command = create(PartitionCommandSchema, { command: { case: 'schedule', value: { recordSet: payload } } })
+  const parts = { payload: toBinary(PartitionCommandSchema, command), keyConditions: [create(KeyConditionSchema)] }
+  expect(() => checkBatch(parts)).toThrow('records for later cannot have conditions')
 })

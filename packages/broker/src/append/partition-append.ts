@@ -32,7 +32,7 @@ import type { NodeDirectory } from '../cluster/node-directory.ts'
 import { notLeader } from '../cluster/not-leader.ts'
 import { ValueCounter } from '../pieces/value-counter.ts'
 import { giveWay } from '../support/give-way.ts'
-import { conditionsOf } from './key-conditions.ts'
+import { conditionsOf, withShortLists } from './key-conditions.ts'
 
 export interface BatchParts {
   readonly payload: Uint8Array
@@ -229,7 +229,7 @@ class CountedAppend implements AppendDone {
 
   failed(error: unknown): void {
     this.#context.counters.appendsRefused++
-    this.#done.failed(withLeaderUrl(this.#context.directory, this.#partition, error))
+    this.#done.failed(withLeaderUrl(this.#context.directory, this.#partition, withShortLists(error)))
   }
 }
 

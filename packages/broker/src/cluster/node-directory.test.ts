@@ -1,5 +1,8 @@
 import { createServer } from 'node:http'
+import { createServer as createHttp2Server } from 'node:http2'
 import { type AddressInfo, createServer as createNetServer } from 'node:net'
+import { create } from '@bufbuild/protobuf'
+import { ReadRequestSchema } from '@millrace/proto'
 import pino from 'pino'
 import { expect, test } from 'vitest'
 import { loadConfig } from '../config/load-config.ts'
@@ -47,4 +50,32 @@ test('a node that does not speak TLS, and one that ends the connection, are repo
   directory.close()
   tls.close()
   for (const server of [plain, ending]) server.close()
+})
+
+test('reads get another connection when those that are open are full', { tags: ['slow'] }, async () => {
+  const server = createHttp2Server()
+  const open = { connections: 0, reads: 0 }
+  server.on('session', () => open.connections++)
+  server.on('stream', stream => {
+    open.reads++
+    // The directory ends its connections with an error code.
+    stream.on('error', () => undefined)
+  })
+  await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
+  const clientUrl = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const directory = new NodeDirectory(1, [{ node: 2, clientUrl, peerAddress: '' }])
+  const read = (signal = new AbortController().signal) =>
+    directory.clients(2).read(create(ReadRequestSchema), signal).next()
+  const ended = new AbortController()
+  const reads = [read(ended.signal), ...Array.from({ length: 3_199 }, () => read())].map(call => call.catch(String))
+  await expect.poll(() => open, { timeout: 60_000 }).toEqual({ connections: 8, reads: 3_200 })
+  ended.abort()
+  for (const connections of [8, 9]) {
+    const count = open.reads + 1
+    reads.push(read().catch(String))
+    await expect.poll(() => open).toEqual({ connections, reads: count })
+  }
+  directory.close()
+  await Promise.all(reads)
+  await new Promise(resolve => server.close(resolve))
 })

@@ -4,11 +4,9 @@
  */
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import type { LatestResponseSchema, LogService } from '@millrace/proto'
-import type { KeyRecord, Partition } from '@millrace/topics'
 import { checkKey, requireKeys } from '../catalogue/keyed-topic.ts'
 import { checkPartition, findTopic } from '../catalogue/topic-lookup.ts'
 import type { LeaderWiseRead } from '../cluster/node-call.ts'
-import { endOffset } from '../cluster/serves-reads.ts'
 import { mapSomeAtOnce } from '../support/some-at-once.ts'
 import { confirmLeaderships } from './leader-confirmation.ts'
 import { recordMessage } from './read-stream.ts'
@@ -36,7 +34,7 @@ export const latestRecord: LeaderWiseRead<typeof LogService.method.latest> = {
   handle: async ({ topics, counters }, partitions, { key, topicId }) => {
     await confirmLeaderships(topics, partitions)
     const answers = await mapSomeAtOnce(partitions, LOOKUPS_AT_ONCE, async (partition): Promise<Answer> => {
-      const found = await latestIn(partition, key)
+      const found = await partition.latest(key)
       if (found === undefined) return { topicId }
       counters.recordsRead++
       counters.bytesRead += recordBytes(found.data)
@@ -46,13 +44,6 @@ export const latestRecord: LeaderWiseRead<typeof LogService.method.latest> = {
     return newest(answers)
   },
   join: newest,
-}
-
-/** @throws MillraceError PARTITION_HALTED if a newer record may lie in the part of the log that cannot be applied */
-async function latestIn(partition: Partition, key: Uint8Array): Promise<KeyRecord | undefined> {
-  const { halt, highWatermark } = partition
-  if (halt !== undefined && highWatermark < endOffset(partition)) throw halt.error
-  return partition.latest(key)
 }
 
 function newest(answers: readonly Answer[]): Answer {

@@ -31,7 +31,8 @@ export const ERROR_MEANINGS: Readonly<Record<ErrorCode, string>> = {
   PRODUCER_SEQUENCE_GAP: 'An earlier batch of this producer is missing.',
   PRODUCER_UNKNOWN: 'The partition no longer knows this producer, so it cannot tell a retry from a new batch.',
   PRODUCER_CONFLICT: 'Another batch was stored under the same producer id, epoch and sequence.',
-  EXPECTATION_FAILED: 'The condition of a conditional append does not hold. For a key, the detail `actual` is the offset of a record that stands in the way.',
+  EXPECTATION_FAILED:
+    'The condition of a conditional append does not hold. For a key, the detail `actual` is the offset of a record that stands in the way.',
   CHANGE_IN_PROGRESS: "Another change of the group's members is in progress; only one is possible at a time.",
   REPLICA_BEHIND:
     'A replica has not caught up: a new one did not do so in time and stays a learner; its log is still behind its state, so it cannot be read yet; its index by key is being built; or it has had no leader for 30 s.',
@@ -48,7 +49,8 @@ export const ERROR_MEANINGS: Readonly<Record<ErrorCode, string>> = {
   UNAUTHENTICATED:
     'The cluster does not know the caller: the token or certificate is missing, wrong, expired or revoked.',
   PERMISSION_DENIED: 'The identity of the caller lacks a permission; the message names it.',
-  UNSUPPORTED: 'This version does not support the request, some nodes must be upgraded first, or the topic needs `keys`.',
+  UNSUPPORTED:
+    'This version does not support the request, some nodes must be upgraded first, or the topic needs `keys`.',
   SHUTTING_DOWN: 'The node or client is stopping.',
   INTERNAL: 'An internal error of Millrace; the message and the log contain details.',
 }
