@@ -14,6 +14,8 @@ import type { NodeKeys } from '../keys/node-keys.ts'
 import type { PartitionMachine, RecordFollower } from './partition-machine.ts'
 
 const STEP_BYTES = 262_144
+/** Of frames that are applied during a step: so much is kept for it, and so much more may the next one read. */
+const ARRIVED_BYTES_MAX = 4 * 1_048_576
 const RETRY_MS = 1_000
 /** How long a call waits for an index that is not complete. */
 const READY_MS = 1_000
@@ -48,6 +50,10 @@ export class KeyFollower implements RecordFollower {
   #forgottenAt = 0
   /** Holes of the log that the index has passed over. */
   #skipped: Hole[] = []
+  /** What is applied during the step under way, which takes it in too. Else steps would stay behind a busy log for ever. */
+  #arrived: { readonly frames: Frame[]; bytes: number } | undefined
+  /** Grows with what has arrived during the last step, so that each one gains on the log. */
+  #stepBytes = STEP_BYTES
   /** Why the last step has failed; undefined: it has not. */
   #problem: unknown
   #working: Promise<void> | undefined
@@ -108,6 +114,11 @@ export class KeyFollower implements RecordFollower {
   applied(frame: Frame): void {
     if (this.#isWanted !== true) return
     const { waiters } = this
+    const arrived = this.#arrived
+    if (arrived !== undefined && arrived.bytes < ARRIVED_BYTES_MAX) {
+      arrived.frames.push(frame)
+      arrived.bytes += frame.bytes.length
+    }
     if (this.#index?.committed !== frame.header.baseOffset) waiters.wakeAll()
     else this.#index.commit(frame, waiters.isEmpty ? undefined : waiters.wake)
   }
@@ -232,10 +243,12 @@ export class KeyFollower implements RecordFollower {
 
   async #readLog(index: KeyIndex): Promise<void> {
     const from = index.committed
+    const arrived = { frames: [] as Frame[], bytes: 0 }
+    this.#arrived = arrived
     try {
-      const frames = await this.#unlessInterrupted(this.#partition.framesFrom(from, STEP_BYTES))
+      const frames = await this.#unlessInterrupted(this.#partition.framesFrom(from, this.#stepBytes))
       const step = (): void => {
-        for (const frame of frames)
+        for (const frame of [...frames, ...arrived.frames])
           if (index === this.#index && !this.#isClosed && frame.header.baseOffset === index.committed)
             index.commit(frame)
       }
@@ -244,6 +257,9 @@ export class KeyFollower implements RecordFollower {
       if (!(error instanceof LogDamaged && this.#mayPass(error.hole, from))) throw error
       this.#skipped.push(error.hole)
       index.skipTo(error.hole.last.nextOffset)
+    } finally {
+      this.#arrived = undefined
+      this.#stepBytes = STEP_BYTES + Math.min(2 * arrived.bytes, ARRIVED_BYTES_MAX)
     }
   }
 

@@ -73,6 +73,30 @@ test('the index can be turned off, which removes its tables, and on again', asyn
   expect(await at.history('a')).toEqual([...ALL_OF_A, 30])
 })
 
+/** About 200 KB. */
+const LARGE = Array.from({ length: 100 }, (_, i) => String(i).padEnd(1_000, 'x')).join(' ')
+
+test.each([
+  ['a record', keyed('b')],
+  ['more than a step reads', keyed(`${LARGE} ${LARGE}`)],
+])('an index that is built catches up, although each turn brings %s', async (_, load) => {
+  const at = await KeyedPartition.create()
+  at.replica.indexKeys(false)
+  await at.stored('a', LARGE, LARGE, LARGE)
+  at.replica.indexKeys(true)
+  let found: number | undefined
+  const latest = at.replica.latest(bytesOf('a')).then(record => (found = record?.offset))
+  const passing = at.pass(0)
+  for (let turn = 0; turn < 20 && found === undefined; turn++) {
+    at.append(load)
+    at.group.commit()
+    await new Promise(resolve => setImmediate(resolve))
+  }
+  expect(found).toBe(0)
+  await Promise.all([latest, passing])
+  expect(await at.latest('99'.padEnd(1_000, 'x'))).toBe(load.count === 1 ? 300 : at.replica.highWatermark - 1)
+})
+
 describe('a start', () => {
   test.each([true, false])('reads only what the tables lack; closed before: %s', async isClean => {
     useSmallKeyTables()
