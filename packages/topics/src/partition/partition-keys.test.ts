@@ -1,5 +1,6 @@
 import { FrameKind } from '@millrace/record'
 import { describe, expect, test, vi } from 'vitest'
+import { TOPIC_LIMITS } from '../base/topic-limits.ts'
 import { bytesOf, KeyedPartition, keyed } from '../testing/keyed-partition.ts'
 import { batch } from '../testing/partition-fixture.ts'
 import { useSmallKeyTables } from '../testing/small-keys.ts'
@@ -138,6 +139,21 @@ describe('trouble', () => {
     await at.pass(5_000)
     await at.stored('a', 'a')
     expect([await at.history('a'), [...(await at.store.list(5)).keys()]]).toEqual([[0, 4, 8, 9], ['0-10.keys']])
+  })
+
+  test('damaged entries without records do not stop the building', async () => {
+    const at = await KeyedPartition.create()
+    await at.stored('a')
+    const { index } = at.group.append({ kind: FrameKind.noop }).header
+    at.group.commitFrames(1)
+    await at.stored('a')
+    // So many that the replica has forgotten where the second record begins.
+    for (let i = 0; i < TOPIC_LIMITS.readCursorsMax; i++) at.replica.machine.recordStarts.remember(100 + i, 100 + i)
+    at.logStore.damage(5, index, index)
+    at.replica.indexKeys(false)
+    at.replica.indexKeys(true)
+    await at.pass(0)
+    expect([await at.latest('a', 1_000), at.warnings]).toEqual([1, []])
   })
 
   test('damaged records stop the building, until their loss is accepted', async () => {

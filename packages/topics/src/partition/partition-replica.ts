@@ -6,7 +6,7 @@
  * its batch is stored or, for a refused batch, when the reason for the refusal is certain.
  */
 
-import { LogError } from '@millrace/log-store'
+import { LogDamaged, LogError } from '@millrace/log-store'
 import type { GroupHandle } from '@millrace/raft-node'
 import type { Frame } from '@millrace/record'
 import { FrameCodec, FrameKind, MillraceError, NO_PRODUCER, nextOffsetAfter } from '@millrace/record'
@@ -499,14 +499,16 @@ export class PartitionReplica implements Partition {
    */
   async #readFrom(index: number, end: number, bytesMax: number, offset: number): Promise<readonly Frame[]> {
     const { log } = this.handle
-    for (;;) {
+    for (let from = index; ; ) {
       if (log.base.nextOffset > offset) throw this.#outOfRange(offset)
-      const from = Math.max(index, log.base.index + 1)
+      from = Math.max(from, log.base.index + 1)
       try {
         return log.readCached(from, end, bytesMax) ?? (await log.read(from, end, bytesMax))
       } catch (error) {
         const wasTrimmed = error instanceof LogError && error.code === 'COMPACTED' && log.base.index >= from
-        if (!wasTrimmed) throw error
+        // Damaged entries without records are in nobody's way.
+        if (error instanceof LogDamaged && error.hole.last.nextOffset <= offset) from = error.hole.last.index + 1
+        else if (!wasTrimmed) throw error
       }
     }
   }
