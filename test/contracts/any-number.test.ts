@@ -47,6 +47,8 @@ const CALLS: Readonly<Record<string, (n: number) => unknown>> = {
   'append createTime': n => demo.append({ value: 'x', createTime: n }),
   'append expect.partitionOffset': n => demo.append({ value: 'x', expect: { partitionOffset: n } }),
   'append expect.keyOffset': n => demo.append({ key: 'k', value: 'x', expect: { keyOffset: n } }),
+  'append expect.after': n => demo.append({ key: 'k', value: 'x', expect: { after: { partition: n, offset: n } } }),
+  'table keysMax': async n => (await demo.table({ keysMax: n })).close(),
   'appendMany partition': n => demo.appendMany([{ value: 'x' }], { partition: n }),
   'flush timeoutMs': n => demo.flush({ timeoutMs: n }),
   'client.flush timeoutMs': n => client.flush({ timeoutMs: n }),

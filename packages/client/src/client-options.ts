@@ -19,7 +19,7 @@ export interface ClientOptions {
   readonly batchBytesMax?: number | undefined
   /** How values are compressed. `zstd` needs Node 22.15 or newer, for readers too. */
   readonly compression?: Compression | undefined
-  /** How long a read may look for its first connection; a connection that is lost later is retried indefinitely. */
+  /** How long `latest` may take, and a read may look for its first connection; one that is lost later is retried indefinitely. */
   readonly connectTimeoutMs?: number | undefined
   /** Time limit of one attempt at one node, for appends and calls. */
   readonly attemptTimeoutMs?: number | undefined
@@ -64,12 +64,15 @@ export const CALL_DEFAULTS: {
   readonly readBatchBytesMax: number
   readonly windowCount: number
   readonly windowBytes: number
+  readonly keysMax: number
 } = {
   /** Bytes of frames per batch of a read. */
   readBatchBytesMax: 262_144,
   /** Unsettled deliveries of an observed topic, by number and bytes. */
   windowCount: 1_000,
   windowBytes: 8 * 1_048_576,
+  /** Keys of a table. */
+  keysMax: 100_000,
 }
 
 /** Nodes and how to reach them, for transports of one's own. */

@@ -93,5 +93,5 @@ export interface AppendTime {
 
 /** Below 0 where `a` counts as the older one of two records in different partitions. Nodes decide so for `latest`, too. */
 export function compareAppends(a: AppendTime, b: AppendTime): number {
-  return a.timestamp - b.timestamp || a.partition - b.partition
+  return a.timestamp - b.timestamp || b.partition - a.partition
 }

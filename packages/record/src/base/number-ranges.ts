@@ -25,6 +25,7 @@ export type NumberName =
   | 'readBatchBytesMax'
   | 'windowCount'
   | 'windowBytes'
+  | 'keysMax'
   | 'concurrency'
   | 'timeoutMs'
   | 'idWindowMs'
@@ -78,6 +79,7 @@ export const NUMBER_RANGES: Readonly<Record<NumberName, NumberRange>> = {
   readBatchBytesMax: { min: 0, max: UINT32_MAX },
   windowCount: { min: 1, max: Number.POSITIVE_INFINITY, fractions: true },
   windowBytes: { min: 0, max: Number.POSITIVE_INFINITY, fractions: true },
+  keysMax: { min: 1, max: Number.POSITIVE_INFINITY, fractions: true },
   concurrency: { min: 1, max: EXACT_MAX },
   timeoutMs: { min: 0, max: Number.POSITIVE_INFINITY, fractions: true },
   ...numbersOf(TOPIC_FIELDS),
