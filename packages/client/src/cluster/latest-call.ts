@@ -45,8 +45,9 @@ export async function askLatest(
       )
     } catch (reason) {
       error = rpcError(reason, 'not-sent')
-      // A node that knows the call says what the topic lacks. One that does not know it names the method, or nothing.
-      if (error.code === 'UNSUPPORTED' && !/\bkeys?\b/.test(error.message)) throw noIndexError(topic, error)
+      // A node that knows the call names the topic that lacks an index, or the nodes to upgrade.
+      const { code, details } = error
+      if (code === 'UNSUPPORTED' && (details.topic ?? details.nodes) === undefined) throw noIndexError(topic, error)
       if (!isTransient(error) || directory.isClosed || runningMs() >= until) throw error
     }
     await sleep(backoffMs(failures, Math.random(), BACKOFF), signal)

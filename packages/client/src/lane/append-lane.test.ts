@@ -118,6 +118,82 @@ describe('a refused batch fails alone', () => {
   })
 })
 
+describe('conditions on keys that do not hold', () => {
+  const some = failure('EXPECTATION_FAILED', { refuses: 'some' })
+  const all = failure('EXPECTATION_FAILED', { refuses: 'all' })
+
+  /** Batch 1 is conditional and in flight, as attempt 2 where the first one was lost. Batch 2 waits. */
+  function conditionalInFlight(isLost: boolean): AppendLane {
+    const lane = newLane()
+    lane.enqueue(batch(1, true), 0)
+    lane.enqueue(batch(2), 0)
+    lane.linked(1, 0)
+    if (isLost) {
+      lane.unlinked(1, 0)
+      lane.linked(2, 0)
+    }
+    lane.takeActions()
+    return lane
+  }
+
+  test('the rest is sent again at once, under the same number and on the same link, however often', () => {
+    const lane = conditionalInFlight(false)
+    for (const attempt of [1, 2, 3]) {
+      lane.answer(attempt, some, 1)
+      expect(short(lane.takeActions())).toEqual(['amend', 'send 1 0/0'])
+    }
+    lane.answer(4, all, 1)
+    expect(short(lane.takeActions())).toEqual(['1 EXPECTATION_FAILED not_stored', 'send 2 0/0'])
+  })
+
+  test('after a lost attempt the batch is certainly not stored, and its number is not used again', () => {
+    const lane = conditionalInFlight(true)
+    lane.answer(2, all, 1)
+    expect(short(lane.takeActions())).toEqual(['1 EXPECTATION_FAILED not_stored', 'send 2 1/0'])
+  })
+
+  test('after a lost attempt the rest stays uncertain, and answers to the earlier bytes do not count', () => {
+    const lane = conditionalInFlight(true)
+    lane.answer(2, some, 1)
+    expect(lane.takeActions()).toMatchObject([{ type: 'amend' }, { type: 'send', sequence: 0, retry: true }])
+    lane.answer(1, stored(), 2)
+    expect(lane.takeActions()).toEqual([])
+    lane.answer(3, failure('PRODUCER_CONFLICT'), 2)
+    expect(short(lane.takeActions())).toEqual(['1 PRODUCER_CONFLICT unknown', 'send 2 1/0'])
+  })
+
+  test('a refusal of an attempt that was given up changes nothing', () => {
+    const lane = conditionalInFlight(true)
+    lane.answer(1, some, 1)
+    expect(lane.takeActions()).toEqual([])
+  })
+
+  test('the rest of a batch whose callers have timed out is not sent again', () => {
+    const lane = newLane()
+    lane.enqueue({ ...batch(1, true), deadline: 500 }, 0)
+    lane.linked(1, 0)
+    lane.takeActions()
+    lane.tick(500)
+    lane.answer(1, some, 600)
+    expect(short(lane.takeActions())).toEqual(['1 APPEND_TIMEOUT unknown'])
+    expect(lane.idle).toBe(true)
+  })
+
+  test('a batch that is held keeps those behind it waiting, until it is let go or its time is over', () => {
+    const lane = newLane()
+    const held = { ...batch(2, true), isHeld: true }
+    lane.enqueue({ ...batch(1, true), isHeld: true, deadline: 500 }, 0)
+    lane.enqueue(held, 0)
+    lane.enqueue(batch(3), 0)
+    lane.linked(1, 0)
+    lane.tick(500)
+    expect(short(lane.takeActions())).toEqual(['find', '1 APPEND_TIMEOUT not_stored'])
+    held.isHeld = false
+    lane.tick(600)
+    expect(short(lane.takeActions())).toEqual(['send 2 0/0'])
+  })
+})
+
 describe('a producer that the partition does not know', () => {
   const unknown = failure('PRODUCER_UNKNOWN', { outcome: 'unknown' })
 

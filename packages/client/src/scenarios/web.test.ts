@@ -20,6 +20,13 @@ afterEach(async () => {
   await cluster[Symbol.asyncDispose]()
 })
 
+test('a node of an earlier version never gives the records of other keys', async () => {
+  await topic.append({ key: 'other', value: 'x' })
+  const refusal = { code: 'UNSUPPORTED', message: expect.stringContaining('all nodes have to be upgraded first') }
+  await expect(topic.read({ key: 'k', from: 'earliest' }).next()).rejects.toMatchObject(refusal)
+  await expect(topic.latest('k')).rejects.toMatchObject(refusal)
+})
+
 test('appends by unary calls, idempotent and in order', async () => {
   const results = await Promise.all(['a', 'b', 'c'].map(value => topic.append({ key: 'k', value })))
   expect(results.map(result => result.offset)).toEqual([0, 1, 2])

@@ -81,6 +81,8 @@ class Simulation {
   readonly #faults: Readonly<Record<'loss' | 'elections' | 'refusals' | 'throttle' | 'zombies' | 'forget', number>>
   /** First attempts of number 0 that have not arrived. */
   readonly #firsts = new Set<Request>()
+  /** Batches whose condition on a key has failed: it never holds again. */
+  readonly #obstructed = new Set<number>()
   readonly #flagged: boolean
   #now = 0
   #order = 0
@@ -273,7 +275,15 @@ class Simulation {
       const first = known.find(entry => entry.epoch === request.epoch && entry.sequence === request.sequence)
       return first?.batch === request.batch ? first : failure('PRODUCER_CONFLICT', false)
     }
-    return request.conditional && this.#random() < 0.4 ? failure('EXPECTATION_FAILED', false) : 'accept'
+    return request.conditional ? this.#decideCondition(request.batch) : 'accept'
+  }
+
+  /** Batches with even numbers have conditions on keys, the others on the offset of the partition. */
+  #decideCondition(batch: number): 'accept' | Answer {
+    if (this.#random() >= 0.4 && !this.#obstructed.has(batch)) return 'accept'
+    if (batch % 2 === 1) return failure('EXPECTATION_FAILED', false)
+    this.#obstructed.add(batch)
+    return { ...failure('EXPECTATION_FAILED', false), refuses: 'all' }
   }
 
   #accept(connection: Connection, request: Request): void {
