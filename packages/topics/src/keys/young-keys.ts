@@ -76,36 +76,12 @@ export class YoungKeys {
     }
   }
 
-  /** Sorted by hash, then offset: one pass by the upper bits makes small groups, and insertion sorts those. */
-  sorted(): { readonly hashes: Uint32Array; readonly offsets: Uint32Array } {
+  /** Sorted by hash, then offset. A radix sort, whose time does not depend on which hashes there are. */
+  sorted(): Entries {
     const count = this.#count
-    // Groups of 4 to 8.
-    const groups = 2 ** Math.min(20, Math.max(4, Math.floor(Math.log2(count + 1)) - 2))
-    const shift = 32 - Math.log2(groups)
-    const places = new Uint32Array(groups + 1)
-    for (let i = 0; i < count; i++) places[(this.#hashes[i]! >>> shift) + 1]!++
-    for (let i = 0; i < groups; i++) places[i + 1]! += places[i]!
-    const hashes = new Uint32Array(count)
-    const offsets = new Uint32Array(count)
-    for (let i = 0; i < count; i++) {
-      const hash = this.#hashes[i]!
-      const to = places[hash >>> shift]!++
-      hashes[to] = hash
-      offsets[to] = this.#offsets[i]!
-    }
-    for (let i = 1; i < count; i++) {
-      const hash = hashes[i]!
-      if (hashes[i - 1]! <= hash) continue
-      const offset = offsets[i]!
-      let at = i
-      for (; at > 0 && hashes[at - 1]! > hash; at--) {
-        hashes[at] = hashes[at - 1]!
-        offsets[at] = offsets[at - 1]!
-      }
-      hashes[at] = hash
-      offsets[at] = offset
-    }
-    return { hashes, offsets }
+    let entries: Entries = { hashes: this.#hashes.subarray(0, count), offsets: this.#offsets.subarray(0, count) }
+    for (let shift = 0; shift < 32; shift += DIGIT_BITS) entries = sortedByDigit(entries, shift)
+    return entries
   }
 
   /** Number of the first entry at or above `offset`. */
@@ -137,4 +113,27 @@ export class YoungKeys {
       this.#buckets[bucket] = at
     }
   }
+}
+
+interface Entries {
+  readonly hashes: Uint32Array
+  readonly offsets: Uint32Array
+}
+
+const DIGIT_BITS = 11
+
+/** Entries with the same digit keep their order. */
+function sortedByDigit({ hashes, offsets }: Entries, shift: number): Entries {
+  const count = hashes.length
+  const mask = (1 << DIGIT_BITS) - 1
+  const places = new Uint32Array(mask + 2)
+  for (let i = 0; i < count; i++) places[((hashes[i]! >>> shift) & mask) + 1]!++
+  for (let i = 0; i < mask; i++) places[i + 1]! += places[i]!
+  const sorted = { hashes: new Uint32Array(count), offsets: new Uint32Array(count) }
+  for (let i = 0; i < count; i++) {
+    const to = places[(hashes[i]! >>> shift) & mask]!++
+    sorted.hashes[to] = hashes[i]!
+    sorted.offsets[to] = offsets[i]!
+  }
+  return sorted
 }
