@@ -13,6 +13,7 @@ const TITLES: Readonly<Record<SmallSimulation, string>> = {
   consumers: 'consumer groups',
   'moved-keys': 'moved keys',
   schedules: 'scheduled records',
+  keys: 'keys',
   mixed: 'all clients at once',
   changes: 'changes',
   elections: 'elections',

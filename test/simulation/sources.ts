@@ -4,6 +4,7 @@ import type * as changes from '../../packages/testkit/src/change-simulation/inde
 import type * as elections from '../../packages/testkit/src/election-simulation/index.ts'
 import type * as partitions from '../../packages/testkit/src/partition-simulation/index.ts'
 import type * as simulation from '../../packages/testkit/src/simulation/index.ts'
+import { checkLinearizable } from '../linearizability/check-linearizable.ts'
 
 /** Absolute path of a folder that contains `packages`. */
 export type Sources = string
@@ -25,6 +26,7 @@ export const SMALL_SIMULATIONS = [
   'consumers',
   'moved-keys',
   'schedules',
+  'keys',
   'mixed',
   'changes',
   'elections',
@@ -64,7 +66,8 @@ export async function loadSmall(
     const { simulatePartitions } = (await import(from('partition-simulation'))) as typeof partitions
     const focus = name === 'partitions' ? undefined : name
     return async seed => {
-      const { failure, counts, fingerprint } = await simulatePartitions(seed, focus, print)
+      const { counts, fingerprint, ...run } = await simulatePartitions(seed, focus, print)
+      const failure = run.failure ?? violationIn(run.history)
       const isRepeated = failure === undefined && seed % TWICE_EVERY === 0
       const differs = isRepeated && (await simulatePartitions(seed, focus)).fingerprint !== fingerprint
       return { seed, failure: differs ? RUNS_DIFFER : plain(failure), counts }
@@ -78,6 +81,13 @@ export async function loadSmall(
 }
 
 const RUNS_DIFFER = { invariant: 'a seed decides everything', message: 'two runs of it differ' }
+
+function violationIn(history: partitions.PartitionRun['history']): SmallRun['failure'] {
+  const verdict = checkLinearizable(history)
+  return verdict.type === 'linearizable'
+    ? undefined
+    : { invariant: 'histories are linearizable', message: verdict.message }
+}
 
 function plain(failure: SmallRun['failure']): SmallRun['failure'] {
   return failure && { invariant: failure.invariant, message: failure.message }

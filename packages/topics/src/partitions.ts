@@ -1,4 +1,4 @@
-/** Partitions with their consumer groups, schedules and retention: the parts that the simulator runs. */
+/** Partitions with their consumer groups, schedules, keys and retention: the parts that the simulator runs. */
 export { decodePartitionCommand, encodePartitionCommand } from '@millrace/proto'
 export { ClusterLevel } from './base/cluster-level.ts'
 export { TOPIC_LIMITS } from './base/topic-limits.ts'
@@ -13,7 +13,18 @@ export type { AppliedChange } from './consumers/state/partition-consumers.ts'
 export type { MemberChannel } from './delivery/active-group.ts'
 export { ConsumerGroups } from './delivery/consumer-groups.ts'
 export type { ConsumerHost } from './delivery/consumer-host.ts'
-export type { AppendBatch, AppendDone, Appended } from './partition/partition.ts'
+export type { KeyStore } from './keys/key-store.ts'
+export type { KeyWait } from './keys/key-waiters.ts'
+export { MemoryKeyStore } from './keys/memory-key-store.ts'
+export { NodeKeys } from './keys/node-keys.ts'
+export type {
+  AppendBatch,
+  AppendDone,
+  Appended,
+  KeyCondition,
+  KeyReadResult,
+  KeyRecord,
+} from './partition/partition.ts'
 export { PartitionMachine } from './partition/partition-machine.ts'
 export { PartitionReplica } from './partition/partition-replica.ts'
 export { kafkaProducerId } from './partition/producer-sequence.ts'

@@ -1,17 +1,21 @@
 /** What a seed draws: the cluster, its faults and its clients. With everything on at once no mechanism gets far. */
+import { FEATURE_LEVEL } from '@millrace/record'
 import { CONSUMER_LIMITS } from '@millrace/topics/consumers'
 import { TOPIC_LIMITS, WORK_SIZES } from '@millrace/topics/partitions'
 import type { RandomStream } from '../simulation/base/random-stream.ts'
+import { KeyLog } from './checks/key-log.ts'
 import type { FaultName } from './cluster/faults.ts'
 import type { ClusterSettings, SimCluster } from './cluster/sim-cluster.ts'
 import { Appends } from './workloads/appends.ts'
+import { Counters } from './workloads/counters.ts'
 import { KafkaPositions } from './workloads/kafka-positions.ts'
+import { KeyReaders } from './workloads/key-readers.ts'
 import { KeyedRecords } from './workloads/keyed-records.ts'
 import { Reminders } from './workloads/reminders.ts'
 import { Workers, type WorkersFault } from './workloads/workers.ts'
 import type { Workload } from './workloads/workload.ts'
 
-export const FOCUSES = ['appends', 'consumers', 'moved-keys', 'schedules', 'mixed'] as const
+export const FOCUSES = ['appends', 'consumers', 'moved-keys', 'schedules', 'keys', 'mixed'] as const
 
 /** What a run is mostly about. */
 export type Focus = (typeof FOCUSES)[number]
@@ -24,6 +28,8 @@ export interface Plan extends ClusterSettings {
   readonly faultPauseMs: number
   /** How many partitions are added each time, in the first half of the faults. */
   readonly growths: readonly number[]
+  /** How often the setting `keys` is turned on or off, in the first half of the faults. */
+  readonly keySwitches: number
   /** Limits of the product, and what they are in this run. */
   readonly limits: readonly (readonly [limits: object, values: object])[]
   readonly workloads: (cluster: SimCluster) => readonly Workload[]
@@ -35,9 +41,20 @@ const SWITCH_MS = 2_000
 const LEADER_FAULTS: readonly FaultName[] = ['deposed leader', 'deposed leader', 'crash', 'snapshot']
 const MEMBER_FAULTS: readonly WorkersFault[] = ['blocked member', 'blocked member', 'ended member', 'ended member']
 
+const DEFAULTS = {
+  retentionBytes: 0,
+  skewMs: 0,
+  lostAnswersShare: 0.05,
+  commitMs: 10,
+  diskMs: 0,
+  hasKeys: false,
+  keySwitches: 0,
+  growths: [],
+  limits: [],
+}
+
 export function drawPlan(focus: Focus, random: RandomStream): Plan {
-  const common = { level: random.pick([7, 8, 8]), retentionBytes: 0, skewMs: 0, lostAnswersShare: 0.05, growths: [] }
-  const plan = { ...common, limits: [], ...PLANS[focus](random) }
+  const plan = { ...DEFAULTS, level: random.pick([7, 8, 8]), ...PLANS[focus](random) }
   const sizes = random.chance(0.7) ? smallSizes(random) : {}
   return { ...plan, limits: [...plan.limits, [WORK_SIZES, sizes], [TOPIC_LIMITS, { newPartitionsKnownMs: SWITCH_MS }]] }
 }
@@ -123,6 +140,42 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
     }
   },
 
+  keys(random) {
+    const tableFaults = some(random, ['damaged tables', 'crash that damages tables', 'no room for tables'])
+    const others = some(random, ['stall', 'stall', 'throttle', 'removed old records'])
+    const faults = [...LEADER_FAULTS, 'deposed busy leader', 'deposed busy leader', ...tableFaults, ...others] as const
+    const losesRanges = random.chance(0.15)
+    const partitions = random.pick([1, 1, 1, 2])
+    const names = keyNames(random, random.between(3, 12))
+    const otherKeys = keyNames(random, 4)
+    // Programs compete for the first counter, and the last records of the others are in tables.
+    const counters = [...names, ...Array.from({ length: random.int(2 * names.length) }, () => names[0]!)]
+    // A lost range ends ids, and a repeat is then refused for its own records.
+    const idsShare = losesRanges ? 0 : random.pick([0, 0.3, 0.9])
+    const keySwitches = random.pick([0, 0, 0, 1, 2])
+    const plan = { programs: random.between(3, 8), pauseMs: random.pick([10, 60]), counters, otherKeys, idsShare }
+    return {
+      partitions,
+      level: FEATURE_LEVEL,
+      hasKeys: keySwitches % 2 === 0,
+      keySwitches,
+      // With slow commits, a leader is deposed while it has several batches in flight.
+      commitMs: random.pick([10, 150]),
+      diskMs: random.pick([0, 3, 3, 15]),
+      limits: [[WORK_SIZES, keySizes(random)]],
+      faults: losesRanges ? [...faults, 'lost range'] : faults,
+      faultsEndMs: 4_000,
+      faultPauseMs: random.pick([400, 1_000]),
+      workloads: cluster => {
+        const log = new KeyLog(cluster, partitions)
+        return [
+          new Counters(cluster, log, plan),
+          new KeyReaders(cluster, log, { keys: [...names, ...otherKeys], liveReaders: 3, pauseMs: 80 }),
+        ]
+      },
+    }
+  },
+
   mixed(random) {
     const others = some(random, ['stall', 'throttle', 'lost range', 'removed records', 'wrong clock'])
     const faults = [...MEMBER_FAULTS, 'broken connection', 'seek', 'taken back'] as const
@@ -165,8 +218,21 @@ function keyNames(random: RandomStream, count: number): readonly string[] {
   return Array.from({ length: count }, () => `key${random.next()}`)
 }
 
+type KeySize = Extract<keyof typeof WORK_SIZES, `key${string}`>
+
+/** So that few records make tables of several levels, and in every other run most keys share their hash with another one. */
+function keySizes(random: RandomStream): Record<KeySize, number> {
+  return {
+    keyTableEntries: random.pick([2, 4, 12, 40]),
+    keyTablesMerged: random.between(2, 4),
+    keyPageEntries: random.pick([3, 15]),
+    keyHashBits: random.pick([2, 3, 32, 32]),
+    keyCandidates: random.pick([4, 256]),
+  }
+}
+
 /** So that few records reach every limit. */
-function smallSizes(random: RandomStream): Partial<Record<keyof typeof WORK_SIZES, number>> {
+function smallSizes(random: RandomStream): Record<Exclude<keyof typeof WORK_SIZES, KeySize>, number> {
   return {
     pageRows: random.pick([4, 8]),
     blockRows: 16,

@@ -1,5 +1,5 @@
 /**
- * One run of a topic on three nodes, with the product's partitions, consumer groups, schedules and retention over a Raft that
+ * One run of a topic on three nodes, with the product's partitions, consumer groups, schedules, keys and retention over a Raft that
  * is reduced to its results. Faults occur for a while. Then every client must finish, and all replicas must be equal.
  *
  * A run changes limits of the product and globals of its thread, so nothing else may run there meanwhile.
@@ -7,6 +7,7 @@
 import { FEATURE_LEVEL } from '@millrace/record'
 import { inMacrotasks } from '../simulation/base/macrotasks.ts'
 import { invariant, type Violation } from '../simulation/invariants/violation.ts'
+import type { CounterOperation } from './checks/counter-history.ts'
 import { FAULTS } from './cluster/faults.ts'
 import { SimCluster } from './cluster/sim-cluster.ts'
 import { World } from './cluster/world.ts'
@@ -25,6 +26,8 @@ export interface PartitionRun {
   readonly counts: Readonly<Record<string, number>>
   /** Equal for two runs of a seed. */
   readonly fingerprint: string
+  /** Calls of clients that have to be linearizable, which the caller checks. Empty after a failure. */
+  readonly history: readonly CounterOperation[]
 }
 
 /**
@@ -46,21 +49,22 @@ export async function simulatePartitions(
   ]
   // Product and clients run in microtasks for which nobody waits.
   process.on('uncaughtException', fail).on('unhandledRejection', fail)
+  let history: PartitionRun['history'] | undefined
   try {
-    let isOver = false
-    void run(world, plan).then(() => {
-      isOver = true
+    void run(world, plan).then(calls => {
+      history = calls
     })
-    await inMacrotasks(() => !isOver && world.runNext(Number.POSITIVE_INFINITY)).catch(fail)
+    await inMacrotasks(() => history === undefined && world.runNext(Number.POSITIVE_INFINITY)).catch(fail)
     await new Promise(resolve => setImmediate(resolve))
   } finally {
     process.off('uncaughtException', fail).off('unhandledRejection', fail)
     for (const restore of restores) restore()
   }
-  return { failure: world.failure, counts: world.counts, fingerprint: `${world.nowMs} ${world.random.next()}` }
+  const fingerprint = `${world.nowMs} ${world.random.next()}`
+  return { failure: world.failure, counts: world.counts, fingerprint, history: history ?? [] }
 }
 
-async function run(world: World, plan: Plan): Promise<void> {
+async function run(world: World, plan: Plan): Promise<PartitionRun['history']> {
   const { random } = world
   const cluster = new SimCluster(world, plan)
   const workloads = plan.workloads(cluster)
@@ -82,6 +86,7 @@ async function run(world: World, plan: Plan): Promise<void> {
     partition.checkReplicas()
     for (const replica of partition.replicas.values()) await replica.checkpoint()
   }
+  return workloads.flatMap(workload => workload.history?.() ?? [])
 }
 
 function injectFault(cluster: SimCluster, { faults }: Plan): void {
@@ -91,10 +96,11 @@ function injectFault(cluster: SimCluster, { faults }: Plan): void {
   FAULTS[name](cluster, partition)
 }
 
-/** Adds partitions, and in some runs ends an upgrade. */
-async function changeCatalogue(cluster: SimCluster, { growths, level, faultsEndMs }: Plan): Promise<void> {
+/** Adds partitions, turns `keys` on and off, and in some runs ends an upgrade. */
+async function changeCatalogue(cluster: SimCluster, { growths, keySwitches, level, faultsEndMs }: Plan): Promise<void> {
   const { world } = cluster
   const changes = growths.map(count => () => cluster.addPartitions(count))
+  for (let i = 0; i < keySwitches; i++) changes.push(() => cluster.switchKeys())
   if (level < FEATURE_LEVEL && world.random.chance(0.5)) changes.push(() => cluster.raiseLevel(FEATURE_LEVEL))
   for (const change of world.random.shuffled(changes)) {
     await world.sleep(1 + world.random.int(faultsEndMs / 2 / changes.length))

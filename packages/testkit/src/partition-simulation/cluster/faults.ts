@@ -4,12 +4,14 @@ import { ignoreRefusal, type SimCluster } from './sim-cluster.ts'
 import type { SimNode } from './sim-node.ts'
 import type { SimPartition } from './sim-partition.ts'
 import type { SimReplica } from './sim-replica.ts'
+import { damageTables } from './table-faults.ts'
 
 /** Right clocks differ by so much from the real time. */
 export const SKEW_MS = 1_000
 
 export type FaultName =
   | 'deposed leader'
+  | 'deposed busy leader'
   | 'crash'
   | 'returning leader'
   | 'snapshot'
@@ -17,10 +19,15 @@ export type FaultName =
   | 'throttle'
   | 'lost range'
   | 'removed records'
+  | 'removed old records'
   | 'wrong clock'
+  | 'damaged tables'
+  | 'crash that damages tables'
+  | 'no room for tables'
 
 export const FAULTS: Readonly<Record<FaultName, (cluster: SimCluster, partition: SimPartition) => unknown>> = {
   'deposed leader': (cluster, partition) => partition.elect(otherThan(cluster, partition, partition.leader.process.id)),
+  'deposed busy leader': deposeWhenBusy,
   crash: cluster => crash(cluster, cluster.world.random.pick(cluster.nodes)),
   'returning leader': leadAfterRestart,
   snapshot: sendSnapshot,
@@ -32,11 +39,36 @@ export const FAULTS: Readonly<Record<FaultName, (cluster: SimCluster, partition:
   },
   'lost range': loseRange,
   'removed records': removeRecords,
+  'removed old records': (cluster, partition) => {
+    const { logStartOffset, highWatermark } = partition.leader.replica
+    return removeRecords(cluster, partition, cluster.world.random.between(logStartOffset, highWatermark))
+  },
   'wrong clock': setClocks,
+  'damaged tables': ({ world, nodes }, { group }) => damageTables(world, world.random.pick(nodes).keyStore, group),
+  'crash that damages tables': async (cluster, { group }) => {
+    const node = cluster.world.random.pick(cluster.nodes)
+    await damageTables(cluster.world, node.keyStore, group)
+    await crash(cluster, node)
+  },
+  'no room for tables': ({ world, nodes }) => {
+    world.random.pick(nodes).process.disk.fullUntilMs = world.nowMs + world.random.int(300)
+  },
 }
 
 function otherThan({ world }: SimCluster, { replicas }: SimPartition, node: number): SimReplica {
   return world.random.pick([...replicas.values()].filter(({ process }) => process.id !== node))
+}
+
+/** Waits a while for a commit that leaves several entries under way. */
+async function deposeWhenBusy(cluster: SimCluster, partition: SimPartition): Promise<void> {
+  const { world } = cluster
+  for (const endMs = world.nowMs + 500; world.nowMs < endMs; ) {
+    const { commit } = partition
+    await world.sleep(5)
+    const { uncommitted, process } = partition.leader
+    if (world.hasFaults && partition.commit > commit && uncommitted.length > 1)
+      return partition.elect(otherThan(cluster, partition, process.id))
+  }
 }
 
 /** The node starts again at once. @param losing a partition that it leads */
@@ -73,9 +105,9 @@ async function loseRange(cluster: SimCluster, partition: SimPartition): Promise<
   else await partition.leader.process.retention.look()
 }
 
-/** An operator removes the records so far, and retention has its next pass. */
-async function removeRecords(_: SimCluster, { leader }: SimPartition): Promise<void> {
-  await leader.replica.startLogAt(leader.replica.highWatermark).catch(ignoreRefusal)
+/** An operator removes the records so far, or those below an offset, and retention has its next pass. */
+async function removeRecords(_: SimCluster, { leader }: SimPartition, below?: number): Promise<void> {
+  await leader.replica.startLogAt(below ?? leader.replica.highWatermark).catch(ignoreRefusal)
   await leader.process.retention.look()
 }
 

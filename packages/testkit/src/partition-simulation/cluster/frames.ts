@@ -61,6 +61,8 @@ export interface StoredRecord {
   readonly timestamp: number
   /** Names the call that made the record. */
   readonly value: string
+  /** Undefined: it has none. */
+  readonly key: string | undefined
   /** The hash of its key; 0: it has none. */
   readonly lock: number
   /** Its id, and the key to which that belongs; undefined: it has no id. */
@@ -90,6 +92,7 @@ export function recordsIn(frame: Frame, partition: number): readonly StoredRecor
       offset: baseOffset + i,
       timestamp,
       value: textOf(value!),
+      key: key === null ? undefined : textOf(key),
       lock: key === null ? 0 : keyHash(key),
       id: id && idWithKey(textOf(id), key),
       idEndMs: timestamp + (notes?.idWindowMs ?? 0),

@@ -25,6 +25,12 @@ export interface ClusterSettings {
   readonly skewMs: number
   /** Of the calls while there are faults. */
   readonly lostAnswersShare: number
+  /** From a proposal to its commit, at most. */
+  readonly commitMs: number
+  /** How long a read of a disk takes, at most; 0: no time. */
+  readonly diskMs: number
+  /** The setting `keys` of the topic at the start. */
+  readonly hasKeys: boolean
 }
 
 export class SimCluster implements Peers {
@@ -46,14 +52,20 @@ export class SimCluster implements Peers {
   #catalogueIndex = 1
 
   constructor(world: World, settings: ClusterSettings) {
-    const { partitions, level, retentionBytes } = settings
+    const { partitions, level, retentionBytes, hasKeys } = settings
     this.world = world
     this.#settings = settings
     this.level = level
-    this.nodes = NODES.map(id => new SimNode(world, id, this, world.random.int(settings.skewMs)))
+    this.nodes = NODES.map(id => new SimNode(world, id, this, world.random.int(settings.skewMs), settings.diskMs))
     for (const node of NODES) this.#found({ type: 'registerNode', node, clientUrl: '', peerAddress: '' })
     this.#found({ type: 'raiseFeatureLevel', level })
-    const config = { partitions, replication: NODES.length, retentionMs: 0, retentionBytes }
+    const config = {
+      partitions,
+      replication: NODES.length,
+      retentionMs: 0,
+      retentionBytes,
+      ...(hasKeys && { keys: true }),
+    }
     this.#found({ type: 'createTopic', name: TOPIC, config, ifNotExists: false, nodes: NODES })
   }
 
@@ -67,7 +79,7 @@ export class SimCluster implements Peers {
   /** Starts the partitions that are new in the catalogue. */
   async openPartitions(): Promise<void> {
     for (const { partition: number, group } of this.#topic.partitions.slice(this.partitions.length)) {
-      const partition = new SimPartition(this.world, number, group, committed => {
+      const partition = new SimPartition(this.world, number, group, this.#settings.commitMs, committed => {
         for (const listener of this.onCommitted) listener(committed)
       })
       for (const node of this.nodes) await node.create(partition)
@@ -82,6 +94,12 @@ export class SimCluster implements Peers {
     const changes = { partitions: partitions.length + count }
     await this.#change({ type: 'alterTopic', name: TOPIC, id, changes, nodes: NODES })
     await this.openPartitions()
+  }
+
+  /** Turns the setting `keys` on or off. */
+  async switchKeys(): Promise<void> {
+    const { id, config } = this.#topic
+    await this.#change({ type: 'alterTopic', name: TOPIC, id, changes: { keys: config.keys !== true }, nodes: NODES })
   }
 
   async raiseLevel(level: number): Promise<void> {
@@ -163,7 +181,7 @@ export class SimCluster implements Peers {
     for (const node of this.nodes)
       this.world.after(this.world.random.int(CATALOGUE_MS), () => {
         node.catalogue.apply(command, at)
-        node.process.consumers.follow()
+        node.process.followCatalogue()
       })
     await this.world.sleep(CATALOGUE_MS)
   }

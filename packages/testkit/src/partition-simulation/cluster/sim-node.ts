@@ -1,6 +1,6 @@
 /** What a node keeps over restarts: its clock, which may be wrong, its catalogue and its files. */
 import { MemoryLogStore } from '@millrace/log-store/memory'
-import { CatalogueState, MemoryStateStore } from '@millrace/topics/partitions'
+import { CatalogueState, MemoryKeyStore, MemoryStateStore } from '@millrace/topics/partitions'
 import { BIRTH } from './frames.ts'
 import type { SimPartition } from './sim-partition.ts'
 import { type Peers, SimProcess } from './sim-process.ts'
@@ -12,6 +12,8 @@ const SEGMENT_BYTES_MAX = 1_000
 export class SimNode {
   readonly id: number
   readonly catalogue: CatalogueState = new CatalogueState(undefined, () => undefined)
+  readonly keyStore: MemoryKeyStore
+  readonly diskMs: number
   /** How far its clock is ahead of the real time. */
   aheadMs: number
   process: SimProcess
@@ -20,10 +22,12 @@ export class SimNode {
   readonly #logStore = new MemoryLogStore({ schedule: queueMicrotask, segmentBytesMax: SEGMENT_BYTES_MAX })
   readonly #stateStore = new MemoryStateStore()
 
-  constructor(world: World, id: number, peers: Peers, aheadMs: number) {
+  constructor(world: World, id: number, peers: Peers, aheadMs: number, diskMs: number) {
     this.#world = world
     this.id = id
     this.aheadMs = aheadMs
+    this.diskMs = diskMs
+    this.keyStore = new MemoryKeyStore([world.seed, id])
     this.#peers = peers
     this.process = new SimProcess(world, this, peers)
   }
@@ -54,7 +58,7 @@ export class SimNode {
   }
 
   #open(partition: SimPartition): SimReplica {
-    const log = this.#logStore.groups().find(({ group }) => group === partition.group)!
+    const log = this.process.disk.log(this.#logStore.groups().find(({ group }) => group === partition.group)!)
     const replica = new SimReplica(this.#world, partition, this.process, { log, stateStore: this.#stateStore })
     partition.replicas.set(this.id, replica)
     return replica

@@ -36,6 +36,7 @@ export class SimPartition {
   /** Until then the leader takes no proposals. */
   throttledUntilMs = 0
   readonly #world: World
+  readonly #commitMs: number
   readonly #onCommitted: (committed: Committed) => void
   readonly #witness: Witness
   /** All committed entries. */
@@ -44,10 +45,18 @@ export class SimPartition {
   #term = BIRTH.term
   #isReplicating = false
 
-  constructor(world: World, number: number, group: number, onCommitted: (committed: Committed) => void) {
+  /** @param commitMs from a proposal to its commit, at most */
+  constructor(
+    world: World,
+    number: number,
+    group: number,
+    commitMs: number,
+    onCommitted: (committed: Committed) => void,
+  ) {
     this.#world = world
     this.number = number
     this.group = group
+    this.#commitMs = commitMs
     this.#onCommitted = onCommitted
     this.#witness = new Witness(world, group)
   }
@@ -74,7 +83,7 @@ export class SimPartition {
   /** An entry of a leader that was deposed, which may not know it, is never committed. */
   proposed(by: SimReplica, { header: { index, term } }: Frame): void {
     const { random, nowMs } = this.#world
-    this.#world.after(Math.max(0, this.stalledUntilMs - nowMs) + random.between(2, 10), () => {
+    this.#world.after(Math.max(0, this.stalledUntilMs - nowMs) + random.between(2, this.#commitMs), () => {
       if (this.#term !== term || index <= this.commit) return
       for (const frame of by.uncommitted.splice(0, index - this.commit)) this.#commit(frame)
       by.catchUp()

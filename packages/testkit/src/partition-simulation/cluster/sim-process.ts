@@ -1,4 +1,4 @@
-/** A node from its start to its crash: the product's time, schedules, consumer groups and retention, wired as in a broker. */
+/** A node from its start to its crash: the product's time, schedules, consumer groups, keys and retention, wired as in a broker. */
 import type { Clock, GroupHandle, NodeEvent } from '@millrace/raft-node'
 import {
   type AppendBatch,
@@ -8,6 +8,8 @@ import {
   ClusterLevel,
   ClusterTime,
   ConsumerGroups,
+  type KeyStore,
+  NodeKeys,
   type PartitionMachine,
   PartitionReplica,
   RecordAges,
@@ -17,6 +19,7 @@ import {
   WantedReplicas,
 } from '@millrace/topics/partitions'
 import { Violation } from '../../simulation/invariants/violation.ts'
+import { SimDisk } from './sim-disk.ts'
 import type { SimReplica } from './sim-replica.ts'
 import { START_MS, type World } from './world.ts'
 
@@ -27,13 +30,16 @@ interface Host {
   readonly id: number
   readonly aheadMs: number
   readonly catalogue: CatalogueState
+  readonly keyStore: KeyStore
+  /** How long a read of its disk takes, at most. */
+  readonly diskMs: number
 }
 
 /** What a process needs of the other nodes. */
 export interface Peers {
   callLeader<T>(partition: number, run: (leader: SimReplica) => Promise<T>): Promise<T>
   /** How far the clocks of those that answer are ahead of this node's. */
-  skewsMs(node: Host): readonly number[]
+  skewsMs(node: Pick<Host, 'id' | 'aheadMs'>): readonly number[]
   /** Hears each time of day by which a partition goes. */
   noteTime(timeMs: number): void
 }
@@ -54,6 +60,7 @@ export class SimProcess {
   readonly schedules: Schedules
   readonly consumers: ConsumerGroups
   readonly retention: Retention
+  readonly disk: SimDisk
   /** Called when it crashes. */
   readonly onCrash: Set<() => void> = new Set()
   isUp = true
@@ -63,6 +70,7 @@ export class SimProcess {
   readonly #clock: Pick<Clock, 'wallMs' | 'monotonicMs' | 'setTimer'>
   readonly #time: ClusterTime
   readonly #ages: RecordAges
+  readonly #keys: NodeKeys
   readonly #replicas: PartitionReplica[] = []
 
   constructor(world: World, host: Host, peers: Peers) {
@@ -83,6 +91,8 @@ export class SimProcess {
     this.#clock = clock
     this.#time = time
     this.#ages = new RecordAges(clock, undefined, log)
+    this.disk = new SimDisk(world, host.diskMs, () => this.isUp)
+    this.#keys = new NodeKeys(this.disk.keys(host.keyStore), clock, log)
     const common = {
       clock,
       log,
@@ -101,6 +111,11 @@ export class SimProcess {
     this.retention.start()
   }
 
+  /** The setting of the topic, as far as this node knows. */
+  get hasKeys(): boolean {
+    return this.#catalogue.topic(TOPIC)!.info.config.keys === true
+  }
+
   timeMs(): number {
     const timeMs = this.#time.wallMs()
     this.#peers.noteTime(timeMs)
@@ -113,6 +128,7 @@ export class SimProcess {
       nowMs: this.#clock.monotonicMs,
       timeMs: () => this.timeMs(),
       level: this.level,
+      keys: this.#keys,
       others: {
         placesOf: topic => this.schedules.placesOfIds(topic),
         ask: (_, question) => this.#peers.callLeader(question.partition, to => to.replica.findIds(question)),
@@ -120,7 +136,14 @@ export class SimProcess {
     })
     this.#replicas.push(replica)
     this.schedules.host(replica)
+    replica.indexKeys(this.hasKeys)
     return replica
+  }
+
+  /** Must be called when the catalogue of its node has changed. */
+  followCatalogue(): void {
+    for (const replica of this.#replicas) replica.indexKeys(this.hasKeys)
+    this.consumers.follow()
   }
 
   crash(): void {

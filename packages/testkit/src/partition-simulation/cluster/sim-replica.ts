@@ -136,6 +136,8 @@ export class SimReplica implements GroupHandle {
 
   /** Takes a snapshot of another replica in place of its state and its log. Only on a follower. */
   async restoreFrom(source: SimReplica): Promise<void> {
+    // A leader that was just elected may not have any state yet.
+    if (source.machine.applied.index === 0) source.catchUp()
     const { base } = source.log
     const view = source.machine.snapshots!.view()
     this.#expire()

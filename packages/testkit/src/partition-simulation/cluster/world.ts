@@ -10,6 +10,7 @@ export const START_MS = 1_800_000_000_000
 const READINGS_MAX = 100_000
 
 export class World {
+  readonly seed: number
   readonly random: RandomStream
   /** False once faults are over. */
   hasFaults = true
@@ -25,6 +26,7 @@ export class World {
   #readings = 0
 
   constructor(seed: number, print?: (line: string) => void) {
+    this.seed = seed
     this.random = new RandomStream(seed, 'partitions')
     this.trace = print && (text => print(`${String(this.nowMs).padStart(6)} ${text}`))
   }

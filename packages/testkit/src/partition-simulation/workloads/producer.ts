@@ -44,13 +44,13 @@ export class Producer {
 
   /**
    * @param attempt appends on a node
-   * @returns undefined: it was refused, or nobody knows what became of it
+   * @returns the last error where it was refused, or nobody knows what became of it
    */
   async send(
     partition: number,
     batch: AppendBatch,
     attempt: (replica: SimReplica, batch: AppendBatch) => Promise<Appended>,
-  ): Promise<Appended | undefined> {
+  ): Promise<Appended | MillraceError> {
     const { world } = this.#cluster
     const position = this.#positions.get(partition) ?? { epoch: 0, sequence: 0 }
     this.#positions.set(partition, position)
@@ -65,9 +65,11 @@ export class Producer {
         invariant(!UNDESERVED.has(error.code), 'a producer that keeps the rules is not refused', () => error.message)
         retry ||= error.outcome === 'unknown'
         if (this.kind !== 'none' && !FINAL.has(error.code)) continue
+        // What is left of a batch with conditions on keys is sent under the same number.
+        if (error.code === 'EXPECTATION_FAILED' && batch.conditions !== undefined) return error
         position.epoch++
         position.sequence = 0
-        return undefined
+        return error
       }
     }
   }
