@@ -4,6 +4,7 @@ import { CHANGES } from './changes.ts'
 import { CONSUMERS } from './consumers.ts'
 import { ELECTION } from './election.ts'
 import { HOST } from './host.ts'
+import { KEYS } from './keys.ts'
 import { LOG_STORE } from './log-store.ts'
 import { MANY_ELECTIONS } from './many-elections.ts'
 import { MEMBERSHIP_AND_READS } from './membership-and-reads.ts'
@@ -26,6 +27,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CONSUMERS,
   ...MOVED_KEYS,
   ...SCHEDULES,
+  ...KEYS,
   ...CHANGES,
   ...MANY_ELECTIONS,
 ]
