@@ -11,6 +11,7 @@ export { birthGroup, type GroupFounding, type GroupJoining, joinGroup } from './
 export * from './group/group-handle.ts'
 export { GroupMembers, type MemberChangeOptions } from './group/group-members.ts'
 export { BIRTH_INDEX, BIRTH_TERM, birthBallot, birthRecord, type GroupBirth } from './group/initial-record.ts'
+export { encodeLostRange, isGivenUp } from './group/lost-range.ts'
 export * from './group/machine-snapshots.ts'
 export * from './group/state-machine.ts'
 export { type BootstrapOptions, FoundingError, type FoundingRefusal } from './node/group-bootstrap.ts'

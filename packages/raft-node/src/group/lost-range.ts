@@ -2,7 +2,7 @@
  * The entry by which an operator gives up entries that no replica can read or apply: its content, and how it is found. It
  * comes after them, so a replica whose apply has reached them searches ahead for it.
  */
-import { type GroupLog, LogDamaged, type LogPosition } from '@millrace/log-store'
+import { type GroupLog, type Hole, LogDamaged, type LogPosition } from '@millrace/log-store'
 import type { LogIndex } from '@millrace/raft-core'
 import { type Frame, FrameKind, framePayload } from '@millrace/record'
 
@@ -49,16 +49,33 @@ export function decodeLostRange(payload: Uint8Array): LostRange {
  *
  * @throws LogError of other kinds than damage
  */
-export async function findLostRange(
+export function findLostRange(
   log: GroupLog,
   obstacle: Obstacle,
   from: LogIndex,
   to: LogIndex,
 ): Promise<Frame | undefined> {
+  return findRange(log, from, to, range => givesUp(range, obstacle))
+}
+
+/** Whether an entry up to `to` gives up some of a hole. Damage need not end at the same entry on all replicas. */
+export async function isGivenUp(log: GroupLog, { before, last }: Hole, to: LogIndex): Promise<boolean> {
+  const overlaps = (range: LostRange): boolean => range.first <= last.index && range.last > before.index
+  return (await findRange(log, last.index + 1, to, overlaps)) !== undefined
+}
+
+async function findRange(
+  log: GroupLog,
+  from: LogIndex,
+  to: LogIndex,
+  isWanted: (range: LostRange) => boolean,
+): Promise<Frame | undefined> {
   for (let index = from; index <= to; ) {
     try {
       const frames = await log.read(index, to + 1, READ_BYTES)
-      const found = frames.find(frame => givesUp(frame, obstacle))
+      const found = frames.find(
+        frame => frame.header.kind === FrameKind.lostRange && isWanted(decodeLostRange(framePayload(frame))),
+      )
       if (found !== undefined || frames.length === 0) return found
       index = frames.at(-1)!.header.index + 1
     } catch (error) {
@@ -69,9 +86,7 @@ export async function findLostRange(
   return undefined
 }
 
-function givesUp(frame: Frame, { before, last: end }: Obstacle): boolean {
-  if (frame.header.kind !== FrameKind.lostRange) return false
-  const { first, last, nextOffset } = decodeLostRange(framePayload(frame))
+function givesUp({ first, last, nextOffset }: LostRange, { before, last: end }: Obstacle): boolean {
   // A range that ends elsewhere is about other records.
   return first <= before.index + 1 && last === end.index && nextOffset === end.nextOffset
 }

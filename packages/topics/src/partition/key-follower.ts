@@ -5,6 +5,7 @@
  * Invariant: one loop opens, closes and removes indexes, so no two of them ever use the same files.
  */
 import { type GroupLog, type Hole, LogDamaged, LogError } from '@millrace/log-store'
+import { isGivenUp } from '@millrace/raft-node'
 import { type Frame, MillraceError, nextOffsetAfter } from '@millrace/record'
 import { KeyIndex } from '../keys/key-index.ts'
 import { DamagedTable, type KeyTable } from '../keys/key-table.ts'
@@ -50,7 +51,9 @@ export class KeyFollower implements RecordFollower {
   #forgottenAt = 0
   /** Holes of the log that the index has passed over. */
   #skipped: Hole[] = []
-  /** What is applied during the step under way, which takes it in too. Else steps would stay behind a busy log for ever. */
+  /** The last entry of a hole that nobody has given up, so that the log is searched for that only once. */
+  #awaitedHole = 0
+  /** What is applied during the step under way, which takes it in too. Otherwise steps would never catch up with a busy log. */
   #arrived: { readonly frames: Frame[]; bytes: number } | undefined
   /** Grows with what has arrived during the last step, so that each one gains on the log. */
   #stepBytes = STEP_BYTES
@@ -222,6 +225,7 @@ export class KeyFollower implements RecordFollower {
     if (this.#discarded !== undefined) return
     this.#forgottenAt = forgottenAt
     this.#skipped = []
+    this.#awaitedHole = 0
     this.#index = new KeyIndex(tables, logFirst(), {
       seed: store.seed,
       youngEntriesMax,
@@ -248,13 +252,15 @@ export class KeyFollower implements RecordFollower {
     try {
       const frames = await this.#unlessInterrupted(this.#partition.framesFrom(from, this.#stepBytes))
       const step = (): void => {
+        if (index !== this.#index || this.#isClosed) return
+        // An entry of an unknown kind, which was given up, may have taken offsets.
+        if (frames[0]!.header.baseOffset > index.committed) index.skipTo(frames[0]!.header.baseOffset)
         for (const frame of [...frames, ...arrived.frames])
-          if (index === this.#index && !this.#isClosed && frame.header.baseOffset === index.committed)
-            index.commit(frame)
+          if (frame.header.baseOffset === index.committed) index.commit(frame)
       }
       await this.#unlessInterrupted(this.#node.inTurn(step))
     } catch (error) {
-      if (!(error instanceof LogDamaged && this.#mayPass(error.hole, from))) throw error
+      if (!(error instanceof LogDamaged && (await this.#mayPass(error.hole, from)))) throw error
       this.#skipped.push(error.hole)
       index.skipTo(error.hole.last.nextOffset)
     } finally {
@@ -264,10 +270,15 @@ export class KeyFollower implements RecordFollower {
   }
 
   /** Records that cannot be read count as absent only where an operator has accepted a loss, or has removed them. */
-  #mayPass({ before, last }: Hole, from: number): boolean {
-    const { machine, logStartOffset } = this.#partition
-    const isNext = before.nextOffset <= from && from < last.nextOffset
-    return isNext && (last.index < machine.forgottenAt || last.nextOffset <= logStartOffset())
+  async #mayPass(hole: Hole, from: number): Promise<boolean> {
+    const { log, machine, logStartOffset } = this.#partition
+    const { before, last } = hole
+    if (!(before.nextOffset <= from && from < last.nextOffset)) return false
+    if (last.nextOffset <= logStartOffset()) return true
+    if (last.index === this.#awaitedHole) return false
+    const isLost = await this.#unlessInterrupted(isGivenUp(log, hole, machine.forgottenAt))
+    if (!isLost) this.#awaitedHole = last.index
+    return isLost
   }
 
   #unlessInterrupted<T>(promise: Promise<T>): Promise<T> {

@@ -1,3 +1,4 @@
+import { encodeLostRange } from '@millrace/raft-node'
 import { FrameKind } from '@millrace/record'
 import { describe, expect, test, vi } from 'vitest'
 import { TOPIC_LIMITS } from '../base/topic-limits.ts'
@@ -164,8 +165,17 @@ describe('trouble', () => {
     const details = { firstOffset: 3, nextOffset: 6 }
     await at.pass(0)
     await expect(at.latest('a', 1_000)).rejects.toMatchObject({ code: 'RANGE_DAMAGED', details })
-    at.group.append({ kind: FrameKind.lostRange })
-    at.group.commitFrames(1)
+    const giveUp = (index: number) => {
+      at.group.append({
+        kind: FrameKind.lostRange,
+        payload: encodeLostRange({ first: index, last: index, nextOffset: 0 }),
+      })
+      at.group.commitFrames(1)
+    }
+    giveUp(5)
+    await at.pass(0)
+    await expect(at.latest('a', 1_000)).rejects.toMatchObject({ code: 'RANGE_DAMAGED', details })
+    giveUp(4)
     expect([await at.latest('k1'), await at.history('a')]).toEqual([undefined, ALL_OF_A.toSpliced(1, 1)])
     await at.group.log.patch([at.group.committed[2]!])
     expect(await at.latest('k1')).toBe(4)
