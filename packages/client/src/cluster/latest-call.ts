@@ -25,15 +25,19 @@ export interface LatestLimit {
 
 const BACKOFF = { backoffMinMs: 20, backoffMaxMs: 200 }
 
-/** @throws MillraceError UNSUPPORTED, UNKNOWN_TOPIC, CANCELLED, SHUTTING_DOWN; the last error when the time is over */
+/**
+ * @param startedAt when the limit began, by `runningMs`
+ * @throws MillraceError UNSUPPORTED, UNKNOWN_TOPIC, CANCELLED, SHUTTING_DOWN; the last error when the time is over
+ */
 export async function askLatest(
   directory: ClusterDirectory,
   { topic, topicId, key, partitions }: LatestQuestion,
   { name, ms, signal }: LatestLimit,
+  startedAt: number = runningMs(),
 ): Promise<LatestResponse> {
   const request = { topic, topicId: BigInt(topicId), key, partitions: [...partitions] }
   const ask: AnyCall<LatestResponse> = ({ log }, call) => log.latest(request, call)
-  const until = runningMs() + ms
+  const until = startedAt + ms
   let error: MillraceError | undefined
   for (let failures = 1; ; failures++) {
     if (signal?.aborted) throw cancelled(signal)

@@ -3,6 +3,7 @@
  * one. It is asked before the record is sent, so it is not atomic with the append.
  */
 import { MillraceError } from '@millrace/record'
+import { runningMs } from '../base/running-clock.ts'
 import type { ClusterDirectory, TopicView } from '../cluster/cluster-directory.ts'
 import { askLatest } from '../cluster/latest-call.ts'
 import { expectationError } from './key-conditions.ts'
@@ -21,10 +22,11 @@ export async function checkAbsentElsewhere(
 ): Promise<void> {
   // Later appends to the partition wait for this one, and need time of their own.
   const limit = { name: 'half of appendTimeoutMs', ms: appendTimeoutMs / 2 }
+  const startedAt = runningMs()
   const others = Array.from({ length: partitions }, (_, i) => i).filter(other => other !== partition)
-  const elsewhere = await askLatest(directory, { topic, topicId, key, partitions: others }, limit)
+  const elsewhere = await askLatest(directory, { topic, topicId, key, partitions: others }, limit, startedAt)
   if (elsewhere.record === undefined) return
-  const own = await askLatest(directory, { topic, topicId, key, partitions: [partition] }, limit)
+  const own = await askLatest(directory, { topic, topicId, key, partitions: [partition] }, limit, startedAt)
   if (own.record !== undefined) return
   const { code, message, details } = expectationError(topic, -1, Number(elsewhere.record.offset))
   throw new MillraceError(code, `${message}; it is in partition ${elsewhere.partition}`, {

@@ -224,7 +224,7 @@ const TIME_STEP_MS_MAX = 0x7fff_ffff
 
 /** A record is looked up by reading its whole batch, so batches of topics with an index by key are small. */
 export const KEYS_BATCH_BYTES = 65_536
-/** A refusal names all conditions that do not hold, and has to fit into the trailers of a call. */
+/** A refusal has room to name a few hundred conditions, and each refusal costs sending the rest again. */
 const CONDITIONS_MAX = 512
 
 /** What the records of a call take as a set of their own. @throws RECORD_TOO_LARGE, INVALID_ARGUMENT: they are no set */

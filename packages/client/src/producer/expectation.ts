@@ -1,7 +1,7 @@
 /** What a caller expects of the log, and how it becomes the route of its records. */
 import { isInRange, MillraceError, type RecordInput, splitTopicId } from '@millrace/record'
 import { keyText } from '../base/key-text.ts'
-import type { KeyCondition, Route } from './route.ts'
+import type { KeyCondition, Partitioner, Route } from './route.ts'
 
 /** Where a record lies: a record that was read, or the result of its append. */
 export interface RecordPlace {
@@ -33,18 +33,19 @@ interface ReadPlace extends RecordPlace {
 }
 
 /**
- * What cannot be written on the wire has to be refused before it is part of a batch.
- *
- * @param records all that stand under the condition
- * @param route without the condition
- * @throws INVALID_ARGUMENT
+ * @param records all that stand under the condition, where there is one
+ * @throws INVALID_ARGUMENT: what cannot be written on the wire has to be refused before it is part of a batch
  */
-export function expectedRoute(
-  topic: string,
-  records: readonly RecordInput[],
-  route: Route,
-  expect: Expectation,
+export function routeOf(
+  { topic, partitioner }: { readonly topic: string; readonly partitioner: Partitioner },
+  { partition, expect }: { readonly partition?: number | undefined; readonly expect?: Expectation | undefined },
+  records?: readonly RecordInput[],
 ): Route {
+  const route: Route = { partition, expect: undefined, partitioner }
+  return expect === undefined ? route : expectedRoute(topic, records ?? [], route, expect)
+}
+
+function expectedRoute(topic: string, records: readonly RecordInput[], route: Route, expect: Expectation): Route {
   const given: [string, unknown][] = Object.entries(expect ?? {})
   const [name, value] = given.length === 1 ? given[0]! : []
   if (name === 'partitionOffset' && isInRange('offset', value)) return { ...route, expect: { partitionOffset: value } }
