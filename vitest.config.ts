@@ -10,6 +10,7 @@ const UNIT_TESTS = [
   'packages/*/conformance/**/*.test.ts',
   'test/*.test.ts',
   'test/contracts/**/*.test.ts',
+  'test/counters/**/*.test.ts',
   'bench/src/**/*.test.ts',
   'test/deploy/**/*.test.ts',
   'test/docs/**/*.test.ts',

@@ -1,0 +1,100 @@
+/** Lets writers raise counters in a cluster of three real processes, while the leaders are killed and started again. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { type Client, json, type Topic } from '@millrace/client'
+import { startCluster, type TestCluster, waitFor } from '../../packages/testkit/src/index.ts'
+import { machineMs } from '../jobs/jobs.ts'
+import { type CountersVerdict, checkCounters } from './check-counters.ts'
+import { type Counter, counterKey, type Read, type StoredCounter, TOPIC } from './counters.ts'
+import { type WriterCounts, Writers } from './writers.ts'
+
+export interface CountersRun extends WriterCounts {
+  /** When the kills end: after a time, which begins when the writers are warm, or after a number of them. */
+  readonly until: { readonly seconds: number } | { readonly kills: number }
+  /** How long all nodes run before each kill. */
+  readonly calmMs: number
+}
+
+const PARTITIONS = 3
+const TIMEOUT_MS = 60_000
+/** Before each kill. More than the index keeps in memory, so that the counters reach its tables on disk. */
+const OTHER_RECORDS = 60_000
+const OTHER_RECORDS_PER_CALL = 5_000
+const OTHER_KEY = 'other-'
+
+export async function runCounters(run: CountersRun): Promise<CountersVerdict> {
+  await using cluster = await startCluster()
+  await using client = cluster.connect({ appendTimeoutMs: TIMEOUT_MS, connectTimeoutMs: TIMEOUT_MS })
+  await client.topics.create(TOPIC, { partitions: PARTITIONS, retentionMs: 0, keys: true })
+  await cluster.leaders(TOPIC)
+  using writers = new Writers(run, cluster.programEnv)
+  await writers.warmUp()
+
+  const { until } = run
+  const startMs = machineMs()
+  let kills = 0
+  for (; 'kills' in until ? kills < until.kills : machineMs() - startMs < until.seconds * 1_000; kills++) {
+    await sleep(run.calmMs)
+    const partition = kills % PARTITIONS
+    await appendOthers(client, partition)
+    await killLeader(cluster, partition, writers)
+  }
+  await writers.stop()
+  await assertRunning(cluster)
+
+  const topic = client.topic(TOPIC, { value: json<Counter>() })
+  const keys = Array.from({ length: run.counters }, (_, counter) => counterKey(counter))
+  const lastReads: Read[] = []
+  const byKey: StoredCounter[] = []
+  for (const key of keys) {
+    lastReads.push(await lastRead(topic, key))
+    byKey.push(...(await storedCounters(topic.read({ key, from: 'earliest' }))))
+  }
+  const log = await storedCounters(topic.read({ from: 'earliest' }))
+  return checkCounters({ calls: writers.calls, lastReads, log, byKey, kills })
+}
+
+async function appendOthers(client: Client, partition: number): Promise<void> {
+  const topic = client.topic(TOPIC, { value: json<number>() })
+  for (let first = 0; first < OTHER_RECORDS; first += OTHER_RECORDS_PER_CALL) {
+    const records = Array.from({ length: OTHER_RECORDS_PER_CALL }, (_, at) => ({
+      key: OTHER_KEY + (first + at),
+      value: 0,
+    }))
+    await topic.appendMany(records, { partition })
+  }
+}
+
+/** The node comes back only when the other two have gone on without it. */
+async function killLeader(cluster: TestCluster, partition: number, writers: Writers): Promise<void> {
+  await assertRunning(cluster)
+  const leaders = await cluster.leaders(TOPIC)
+  const leader = cluster.nodes[leaders[partition]! - 1]!
+  await leader.crash()
+  await writers.progress(PARTITIONS)
+  await leader.restart()
+  await writers.progress(PARTITIONS)
+}
+
+async function assertRunning({ nodes }: TestCluster): Promise<void> {
+  for (const node of nodes) if (!node.running) throw new Error(await node.describeEnd())
+}
+
+function lastRead(topic: Topic<Counter>, key: string): Promise<Read> {
+  const read = async (): Promise<Read> => {
+    const calledAt = machineMs()
+    const found = (await topic.latest(key))?.value ?? null
+    return { type: 'read', key, writer: 'checker', calledAt, returnedAt: machineMs(), found }
+  }
+  return waitFor(read, { what: `the newest record of ${key}`, timeoutMs: TIMEOUT_MS })
+}
+
+async function storedCounters(read: ReturnType<Topic<Counter>['read']>): Promise<StoredCounter[]> {
+  const stored: StoredCounter[] = []
+  for await (const { partition, records } of read) {
+    for (const record of records) {
+      const key = record.key ?? ''
+      if (!key.startsWith(OTHER_KEY)) stored.push({ ...record.value, key, partition, offset: record.offset })
+    }
+  }
+  return stored
+}
