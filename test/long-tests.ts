@@ -12,7 +12,12 @@ export const TURNS: readonly (readonly string[])[] = [
     'test/end-to-end/bench.test.ts',
     'test/end-to-end/disaster.test.ts',
   ],
-  ['test/end-to-end/growing-cluster.test.ts', 'test/end-to-end/dev.test.ts', 'test/end-to-end/halted-upgrade.test.ts'],
+  [
+    'test/end-to-end/growing-cluster.test.ts',
+    'test/end-to-end/key-files.test.ts',
+    'test/end-to-end/dev.test.ts',
+    'test/end-to-end/halted-upgrade.test.ts',
+  ],
   [
     'test/end-to-end/production.test.ts',
     'test/end-to-end/refusals.test.ts',
@@ -31,6 +36,7 @@ export const TURNS: readonly (readonly string[])[] = [
   [
     'test/console/scale.test.ts',
     'test/console/pages.test.ts',
+    'test/end-to-end/counters.test.ts',
     'packages/broker/src/node/found-cluster.test.ts',
     'packages/broker/src/backup/backup.test.ts',
   ],

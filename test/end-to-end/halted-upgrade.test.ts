@@ -1,9 +1,13 @@
-/** A partition that a defect of an earlier version has halted on all replicas comes back with this one. */
+/**
+ * A rolling upgrade. A partition that a defect of the earlier version has halted on all replicas comes back with this one,
+ * and calls by key are refused until the last node is new.
+ */
 // @module-tag one-mode
 // @module-tag slow
 import { connect, text } from '@millrace/client'
 import { expect, test } from 'vitest'
 import { EarlierVersion, hasCommit } from './earlier-version.ts'
+import { createOldTopic, expectKeysRefused, expectKeysWork } from './keys-in-upgrade.ts'
 import { configureCluster, temporaryFolder } from './testkit.ts'
 
 /** It halts where an id is used again after its window, while one with a longer window counts. */
@@ -26,6 +30,7 @@ test.runIf(hasCommit(DEFECTIVE))(`all records are there after an upgrade from ${
   const confirmed: string[] = []
   {
     await using client = connect(cluster.urls, { appendTimeoutMs: 10_000 })
+    await createOldTopic(client)
     await client.topics.create('reports', { partitions: 1 })
     await client.topic('reports', { value: text, idWindowMs: 86_400_000 }).append({ id: 'year', value: 'year' })
     confirmed.push('year')
@@ -42,6 +47,7 @@ test.runIf(hasCommit(DEFECTIVE))(`all records are there after an upgrade from ${
 
   // One after the other, as in any upgrade.
   for (const [at, node] of nodes.entries()) {
+    if (at > 0) await expectKeysRefused(cluster.urls)
     await node[Symbol.asyncDispose]()
     await cluster.nodes[at]!.start()
     await expect.poll(() => haltedOn(cluster.layouts[at]!.adminUrl)).toBe('0')
@@ -55,4 +61,5 @@ test.runIf(hasCommit(DEFECTIVE))(`all records are there after an upgrade from ${
     for (const { value } of records) stored.push(value)
   // The record at which it halted was committed.
   expect(stored).toEqual([...confirmed, String(confirmed.length - 1), 'after'])
+  await expectKeysWork(client)
 })
