@@ -3,6 +3,7 @@ import { setFlagsFromString } from 'node:v8'
 import { benchCatchUp } from './catch-up.ts'
 import { benchCounts } from './counts.ts'
 import { benchFailover } from './failover.ts'
+import { benchKeys } from './keys.ts'
 import { benchMembership } from './membership.ts'
 import { benchPeers } from './peers.ts'
 import { benchProfile } from './profile.ts'
@@ -66,6 +67,11 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
     what: 'a follower that lost its folder is replaced under load: 1 GiB of log (--quick)',
     options: ['--quick', '--only'],
     run: benchCatchUp,
+  },
+  keys: {
+    what: 'the index by key (5 min; --quick, --only appends|conditions|large|readers)',
+    options: ['--quick', '--only'],
+    run: benchKeys,
   },
 }
 
