@@ -1,7 +1,7 @@
 /**
- * Serves the streams that carry records, AppendStream, Read and Consume, directly on node:http2. The bytes are those of the
- * Connect protocol, but batches are not copied between layers, and frames are sent as they were stored. Handles Connect
- * with binary messages over HTTP/2 only; gRPC, gRPC-Web, JSON, HTTP/1.1, compression and timeouts are left to
+ * Serves the streams that carry records, AppendStream, Read, ReadPartitions and Consume, directly on node:http2. The bytes are
+ * those of the Connect protocol, but messages pass fewer layers, and Read and Consume send frames as they were stored. Handles
+ * Connect with binary messages over HTTP/2 only; gRPC, gRPC-Web, JSON, HTTP/1.1, compression and timeouts are left to
  * connect-es.
  */
 import { constants, type ServerHttp2Stream } from 'node:http2'
@@ -17,7 +17,13 @@ import {
   MessageReader,
   MessageWriter,
 } from '@millrace/connect-stream'
-import { AppendStreamResponseSchema, GroupService, LogService, Permission } from '@millrace/proto'
+import {
+  AppendStreamResponseSchema,
+  GroupService,
+  LogService,
+  Permission,
+  ReadPartitionsResponseSchema,
+} from '@millrace/proto'
 import { consumeResponseParts, type MessageParts } from '@millrace/proto/message-parts'
 import { FRAME_ROOM, MillraceError } from '@millrace/record'
 import type { CallAccess } from '../access/call-access.ts'
@@ -27,6 +33,7 @@ import type { BrokerContext } from '../cluster/broker-context.ts'
 import { FORWARDED_HEADER } from '../cluster/node-directory.ts'
 import { consumeStream } from '../consumers/consume-stream.ts'
 import { batchBytesMax } from '../read/read-buffer.ts'
+import { readPartitions } from '../read/read-partitions.ts'
 import { readMessageParts, readStream } from '../read/read-stream.ts'
 import { handlerError } from '../support/connect-error.ts'
 import { queueOf, STREAM_WINDOW_BYTES } from '../support/http2-limits.ts'
@@ -56,6 +63,7 @@ export function directStreams(context: BrokerContext): ConnectHandler {
   const handlers: readonly [DescMethod, Handler][] = [
     [LogService.method.appendStream, call => appends(context, call)],
     [LogService.method.read, call => reads(context, call)],
+    [LogService.method.readPartitions, call => partitionReads(context, call)],
     [GroupService.method.consume, call => consumes(context, call)],
   ]
   const methods = new Map(handlers.map(([method, handle]) => [pathOf(method), { method, handle }]))
@@ -159,6 +167,15 @@ async function* reads(context: BrokerContext, { requests, signal, access }: Dire
   const bytesMax = batchBytesMax(context.settings.limits)
   const call = { signal, held: access.held, batchBytesMax: bytesMax, sentAs: 'stored' } as const
   for await (const message of readStream(context, request, call)) yield readMessageParts(message)
+}
+
+async function* partitionReads(
+  context: BrokerContext,
+  { requests, signal, access }: DirectCall,
+): AsyncGenerator<MessageParts> {
+  const request = await onlyMessage(messages(LogService.method.readPartitions, requests, access, signal))
+  for await (const response of readPartitions(context, request, signal, access.held))
+    yield [toBinary(ReadPartitionsResponseSchema, response)]
 }
 
 /** Like connect-es, waits until the client has ended its side after exactly one message. */
