@@ -151,7 +151,7 @@ async function appendRemotely(
     topicId,
   })
   if (batch.producer !== undefined) request.producer = create(ProducerPositionSchema, batch.producer)
-  if (batch.expect?.type === 'partitionOffset') {
+  if (batch.expect !== undefined) {
     const condition = { case: 'partitionOffset', value: BigInt(batch.expect.offset) } as const
     request.expect = create(ExpectationSchema, { condition })
   }

@@ -8,7 +8,7 @@
 import type { ErrorCode } from '@millrace/record'
 import { LIMITS, MillraceError } from '@millrace/record'
 import { TOPIC_LIMITS } from '../base/topic-limits.ts'
-import type { AppendBatch, Expectation, ProducerPosition } from './partition.ts'
+import type { AppendBatch, ProducerPosition } from './partition.ts'
 import type { PendingAppend } from './pending-append.ts'
 import type { PendingAppends } from './pending-appends.ts'
 import { countsRecords, sequenceAfter } from './producer-sequence.ts'
@@ -46,7 +46,6 @@ const ACCEPT: AppendDecision = { type: 'accept' }
 
 /** @param key of the batch's producer; '' when it has none */
 export function decideAppend(state: DecisionState, batch: AppendBatch, key: string): AppendDecision {
-  if (batch.expect !== undefined && batch.expect.type !== 'partitionOffset') return unsupportedExpectation(batch.expect)
   if (batch.producer !== undefined) {
     const decision = decideProducer(state, batch, batch.producer, key)
     if (decision.type !== 'accept') return decision
@@ -138,10 +137,6 @@ function decideOffset(state: DecisionState, expected: number): AppendDecision {
   const cause = state.pending.covering(expected)
   if (cause !== undefined) return { ...refusal, cause }
   return expected > state.leaderOffset ? { ...refusal, confirm: true } : refusal
-}
-
-function unsupportedExpectation(expect: Expectation): AppendDecision {
-  return refuse('UNSUPPORTED', `the expectation ${expect.type} is not supported yet; partitionOffset is`)
 }
 
 function unknownProducer(at: ProducerPosition): AppendDecision {

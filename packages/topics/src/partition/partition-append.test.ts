@@ -275,14 +275,6 @@ describe('expectations', () => {
     at.group.commit()
     expect(at.append(conditional)).toEqual(['=0+1'])
   })
-
-  test.each([{ type: 'keyOffset', offset: 1 }, { type: 'keyAbsent' }] as const)(
-    'of $type are named as unsupported',
-    e => {
-      const error = { code: 'UNSUPPORTED', message: expect.stringContaining(e.type) }
-      expect(refusal(batch('a', { expect: e }))).toMatchObject(error)
-    },
-  )
 })
 
 test('the number of answers that wait for one batch is limited', () => {

@@ -16,10 +16,11 @@ export interface ProducerPosition {
   readonly retry?: boolean
 }
 
-export type Expectation =
-  | { readonly type: 'partitionOffset'; readonly offset: number }
-  | { readonly type: 'keyOffset'; readonly offset: number }
-  | { readonly type: 'keyAbsent' }
+/** The next offset of the partition. */
+export interface Expectation {
+  readonly type: 'partitionOffset'
+  readonly offset: number
+}
 
 /** No record of a key may be stored behind an offset. */
 export interface KeyCondition {
