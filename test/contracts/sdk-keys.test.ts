@@ -241,11 +241,11 @@ describe('conditions', () => {
     const calls: [string, () => unknown][] = [
       ['another key', () => topic.append({ key: 'j', value: 'y', expect: { after: last } })],
       [`a record of ${other.name}`, () => topic.append({ ...record, expect: { after: foreign } })],
-      ['partition says 1', () => topic.append({ ...record, partition: 1, expect: { after: last } })],
+      ['of partition 0, not of 1', () => topic.append({ ...record, partition: 1, expect: { after: last } })],
       ['an offset is keyOffset', () => topic.append({ ...record, expect: { after: 0 as never } })],
       ['after takes a record', () => topic.append({ ...record, expect: { after: null as never } })],
       ['is neither', () => topic.append({ ...record, expect: { keyOffset: undefined as never } })],
-      ['records that have a key', () => topic.append({ value: 'y', ...none })],
+      ['must have a key', () => topic.append({ value: 'y', ...none })],
       ['the same key', () => topic.appendMany([record, { key: 'j', value: 'y' }], none)],
       ['one partition', () => topic.appendMany([record, { ...record, partition: 0 }], none)],
       ['value: undefined', () => topic.appendMany([record, { key: 'k' } as never], none)],

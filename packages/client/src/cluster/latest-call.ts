@@ -62,8 +62,7 @@ export async function askLatest(
 export function noIndexError(topic: string, cause?: MillraceError): MillraceError {
   return new MillraceError(
     'UNSUPPORTED',
-    `${topic} has no index by key: run \`millrace topics alter ${topic} --keys\`. During an upgrade all nodes have to be ` +
-      'upgraded first: `millrace cluster status` says which ones are not',
+    `${topic} has no index by key: run \`millrace topics alter ${topic} --keys\`. During an upgrade all nodes have to be upgraded first`,
     { details: { topic }, ...(cause && { cause }) },
   )
 }

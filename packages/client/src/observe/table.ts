@@ -34,7 +34,7 @@ export interface TableChange<T, K = string> {
 }
 
 /** Keys are compared by their bytes, so arrays and objects work as keys, too. */
-export interface Table<T, K = string> extends ReadonlyMap<K, Exclude<T, null>>, Disposable, AsyncDisposable {
+export interface Table<T, K = string> extends ReadonlyMap<K, Exclude<T, null>>, Disposable {
   /**
    * The changes from the moment of subscribing on, each when the table has it. Completes when the table or the client is
    * closed. Fails when the table does.
@@ -112,10 +112,6 @@ class FollowingMap<T, K, V = Exclude<T, null>> extends Map<K, V> {
     this.close()
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    this.close()
-  }
-
   async #applyAll(): Promise<void> {
     const { read, undecodable } = this.#source
     for await (const { records } of read) {
@@ -152,7 +148,7 @@ class FollowingMap<T, K, V = Exclude<T, null>> extends Map<K, V> {
     const key = row === undefined ? decodeCopy(codecs.key, keyBytes, () => record.key!) : row.key
     const value = decodeCopy(codecs.value, valueBytes, () => record.value) as unknown as V
     if (row === undefined && this.#rows.size >= keysMax) {
-      const message = `the table of ${topic} would have more than keysMax (${keysMax}) keys: raise it, or ask for single keys with latest(key)`
+      const message = `the table of ${topic} has more keys than keysMax (${keysMax})`
       throw new MillraceError('BUFFER_FULL', message, { retryable: false, details: { keysMax } })
     }
     this.#rows.set(text, { key, partition, timestamp })

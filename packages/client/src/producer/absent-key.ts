@@ -2,7 +2,6 @@
  * The part of `expect: { after: undefined }` that the leader of one partition cannot decide: whether the key lies in another
  * one. It is asked before the record is sent, so it is not atomic with the append.
  */
-import { MillraceError } from '@millrace/record'
 import { runningMs } from '../base/running-clock.ts'
 import type { ClusterDirectory, TopicView } from '../cluster/cluster-directory.ts'
 import { askLatest } from '../cluster/latest-call.ts'
@@ -28,8 +27,5 @@ export async function checkAbsentElsewhere(
   if (elsewhere.record === undefined) return
   const own = await askLatest(directory, { topic, topicId, key, partitions: [partition] }, limit, startedAt)
   if (own.record !== undefined) return
-  const { code, message, details } = expectationError(topic, -1, Number(elsewhere.record.offset))
-  throw new MillraceError(code, `${message}; it is in partition ${elsewhere.partition}`, {
-    details: { ...details, partition: elsewhere.partition },
-  })
+  throw expectationError(topic, -1, Number(elsewhere.record.offset), { partition: elsewhere.partition })
 }

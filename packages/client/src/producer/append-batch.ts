@@ -234,11 +234,11 @@ function callBytes(records: readonly RecordInput[]): number {
     if (set.add(record)) continue
     const what = `records under one condition are stored as one batch, and record ${i} of ${records.length}`
     if (Math.abs(record.createTime - records[i - 1]!.createTime) > TIME_STEP_MS_MAX) {
-      throw new MillraceError('INVALID_ARGUMENT', `${what} has a createTime over 24 days from that of the one before`)
+      throw new MillraceError('INVALID_ARGUMENT', `${what} has a createTime over 24 days from the last`)
     }
-    const { recordSetBytesMax, recordsPerSetMax } = LIMITS
-    const message = `${what} does not fit into its ${recordSetBytesMax} bytes and ${recordsPerSetMax} records`
-    throw new MillraceError('RECORD_TOO_LARGE', message, { details: { recordSetBytesMax, recordsPerSetMax } })
+    throw new MillraceError('RECORD_TOO_LARGE', `${what} does not fit into it`, {
+      details: { limit: i < LIMITS.recordsPerSetMax ? 'recordSetBytesMax' : 'recordsPerSetMax' },
+    })
   }
   return set.byteLength
 }

@@ -113,8 +113,5 @@ function producerWithRoom<T, K>(target: AppendTarget<T, K>, records: readonly Re
 }
 
 function misplacedCondition(): MillraceError {
-  return new MillraceError(
-    'INVALID_ARGUMENT',
-    'expect: appendMany() takes one condition for all records, in its options',
-  )
+  return new MillraceError('INVALID_ARGUMENT', 'expect: appendMany() takes one for all records, in its options')
 }

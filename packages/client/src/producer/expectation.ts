@@ -66,8 +66,8 @@ function expectedRoute(topic: string, records: readonly RecordInput[], route: Ro
 
 function commonKey(records: readonly RecordInput[]): string {
   const keys = new Set(records.map(({ key }) => (key == null ? undefined : keyText(key))))
-  if (keys.has(undefined)) throw invalid('a condition on a key needs records that have a key')
-  if (keys.size > 1) throw invalid('all records under one condition must have the same key')
+  if (keys.has(undefined)) throw invalid('records under this condition must have a key')
+  if (keys.size > 1) throw invalid('records under this condition must have the same key')
   return [...keys][0] ?? ''
 }
 
@@ -84,7 +84,7 @@ function behind(topic: string, given: unknown, route: Route, condition: KeyCondi
     throw invalid('after is a record of another key')
   }
   if (route.partition !== undefined && route.partition !== partition) {
-    throw invalid(`after lies in partition ${partition}, but the option partition says ${route.partition}`)
+    throw invalid(`after is a record of partition ${partition}, not of ${route.partition}`)
   }
   const topicId = typeof position === 'string' ? splitTopicId(position).topicId : 0
   return { ...route, partition, condition: { ...condition, after: offset, topicId } }

@@ -38,7 +38,7 @@ export function refusalsOf(
   const partlyKnown = new Set(numbers(failure, 'partlyKnown'))
   return conditionsOf(routes).flatMap(({ record, count, after }) => {
     const error = obstacles.has(record)
-      ? expectationError(where, after, obstacles.get(record), partlyKnown.has(record))
+      ? expectationError(where, after, obstacles.get(record), partlyKnown.has(record) ? { partlyKnown: true } : {})
       : undefined
     return new Array<MillraceError | undefined>(count).fill(error)
   })
@@ -46,20 +46,20 @@ export function refusalsOf(
 
 /**
  * @param actual offset of a record of the key that stands in the way
- * @param isPartlyKnown some of the records are known by their ids, and others are not
+ * @param more `partition`: where that record is, if not in the one of the append
  */
 export function expectationError(
   where: string,
   after: KeyCondition['after'],
   actual: number | undefined,
-  isPartlyKnown = false,
+  more: { readonly partlyKnown?: true; readonly partition?: number },
 ): MillraceError {
   const expected = after < 0 ? 'none' : after
-  const why = isPartlyKnown
-    ? 'some of the records were stored before under their ids, and others were not, so the call is neither new nor a repeat'
-    : `the key has a record at offset ${actual}, but none was expected${after < 0 ? '' : ` behind ${after}`}`
+  const why = more.partlyKnown
+    ? 'only some of the records are known by their ids: the call is neither new nor a repeat'
+    : `the key has a record at offset ${actual}${more.partition === undefined ? '' : ` of partition ${more.partition}`}, but none was expected${after < 0 ? '' : ` behind ${after}`}`
   return new MillraceError('EXPECTATION_FAILED', `append to ${where}: ${why}`, {
-    details: { expected, ...(actual !== undefined && { actual }), ...(isPartlyKnown && { partlyKnown: true }) },
+    details: { expected, ...(actual !== undefined && { actual }), ...more },
   })
 }
 
