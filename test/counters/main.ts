@@ -9,7 +9,7 @@ import { runCounters } from './run-counters.ts'
 const LOAD = { processes: 10, writersPerProcess: 50, counters: 100, calmMs: 2_000 }
 const VIOLATIONS_SHOWN_MAX = 20
 
-const { values } = parseArgs({ args: scriptArguments, options: { seconds: { type: 'string', default: '90' } } })
+const { values } = parseArgs({ args: scriptArguments, options: { seconds: { type: 'string', default: '120' } } })
 const seconds = Number(values.seconds)
 if (!(seconds > 0 && Number.isFinite(seconds)))
   throw new RangeError(`--seconds ${values.seconds}: a number above 0 is needed`)

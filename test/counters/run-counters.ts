@@ -10,7 +10,7 @@ import { type WriterCounts, Writers } from './writers.ts'
 export interface CountersRun extends WriterCounts {
   /** When the kills end: after a time, which begins when the writers are warm, or after a number of them. */
   readonly until: { readonly seconds: number } | { readonly kills: number }
-  /** How long all nodes run before each kill. */
+  /** How long all nodes run at least before each kill. */
   readonly calmMs: number
 }
 
@@ -18,7 +18,6 @@ const PARTITIONS = 3
 const TIMEOUT_MS = 60_000
 /** Before each kill. More than the index keeps in memory, so that the counters reach its tables on disk. */
 const OTHER_RECORDS = 60_000
-const OTHER_RECORDS_PER_CALL = 5_000
 const OTHER_KEY = 'other-'
 
 export async function runCounters(run: CountersRun): Promise<CountersVerdict> {
@@ -33,9 +32,8 @@ export async function runCounters(run: CountersRun): Promise<CountersVerdict> {
   const startMs = machineMs()
   let kills = 0
   for (; 'kills' in until ? kills < until.kills : machineMs() - startMs < until.seconds * 1_000; kills++) {
-    await sleep(run.calmMs)
     const partition = kills % PARTITIONS
-    await appendOthers(client, partition)
+    await Promise.all([sleep(run.calmMs), appendOthers(client, partition)])
     await killLeader(cluster, partition, writers)
   }
   await writers.stop()
@@ -54,14 +52,8 @@ export async function runCounters(run: CountersRun): Promise<CountersVerdict> {
 }
 
 async function appendOthers(client: Client, partition: number): Promise<void> {
-  const topic = client.topic(TOPIC, { value: json<number>() })
-  for (let first = 0; first < OTHER_RECORDS; first += OTHER_RECORDS_PER_CALL) {
-    const records = Array.from({ length: OTHER_RECORDS_PER_CALL }, (_, at) => ({
-      key: OTHER_KEY + (first + at),
-      value: 0,
-    }))
-    await topic.appendMany(records, { partition })
-  }
+  const records = Array.from({ length: OTHER_RECORDS }, (_, at) => ({ key: OTHER_KEY + at, value: 0 }))
+  await client.topic(TOPIC, { value: json<number>() }).appendMany(records, { partition })
 }
 
 /** The node comes back only when the other two have gone on without it. */
