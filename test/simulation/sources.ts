@@ -80,9 +80,11 @@ export async function loadSmall(
   }
 }
 
+type History = Parameters<typeof checkLinearizable>[0]
+
 const RUNS_DIFFER = { invariant: 'a seed decides everything', message: 'two runs of it differ' }
 
-function violationIn(history: partitions.PartitionRun['history']): SmallRun['failure'] {
+function violationIn(history: History): SmallRun['failure'] {
   const verdict = checkLinearizable(history)
   return verdict.type === 'linearizable'
     ? undefined

@@ -1,2 +1,2 @@
 export { FOCUSES, type Focus } from './plan.ts'
-export { type PartitionRun, simulatePartitions } from './simulate-partitions.ts'
+export { simulatePartitions } from './simulate-partitions.ts'

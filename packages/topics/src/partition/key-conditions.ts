@@ -187,7 +187,7 @@ export class KeyConditions {
     return set
   }
 
-  #refuse({ producer }: AppendBatch, checks: readonly Check[]): Refusal {
+  #refuse({ producer, notes }: AppendBatch, checks: readonly Check[]): Refusal {
     const { after, obstacle } = checks[0]!
     const expected = after < 0 ? 'none was expected' : `none was expected behind offset ${after}`
     const others = checks.length > 1 ? `; so it is for ${checks.length - 1} more of the batch` : ''
@@ -200,7 +200,8 @@ export class KeyConditions {
     }
     const error = new MillraceError('EXPECTATION_FAILED', message, { details })
     // A newer leader may have removed the record by retention, and then stored the earlier attempt.
-    return { type: 'refuse', error, ...(producer?.retry === true && { confirm: true }) }
+    const mayBeRepeated = producer?.retry === true || notes?.ids !== undefined
+    return { type: 'refuse', error, ...(mayBeRepeated && { confirm: true }) }
   }
 
   #refusePartlyKnown(checks: readonly Check[], knownOf: (check: Check) => readonly IdPlace[]): Refusal {
