@@ -3,7 +3,7 @@ import { type Broker, startBroker } from '@millrace/broker'
 import * as sdk from '@millrace/client'
 import * as web from '@millrace/client/web'
 import { firstValueFrom } from 'rxjs'
-import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { afterAll, afterEach, beforeAll, describe, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
 
 type Texts = sdk.Topic<string | null>
 type Received = sdk.ReceivedRecord<string | null>
@@ -25,13 +25,13 @@ async function newTopic(client: sdk.Client, partitions = 1, keys = true): Promis
   return client.topic(name, { value })
 }
 
-async function all(topic: Texts, options: Partial<sdk.ReadOptions> = {}): Promise<Received[]> {
+async function all(topic: Texts, options: Partial<sdk.ReadOptions<string>> = {}): Promise<Received[]> {
   const found: Received[] = []
   for await (const { records } of topic.read({ from: 'earliest', ...options })) found.push(...records)
   return found
 }
 
-const valuesOf = async (topic: Texts, options?: Partial<sdk.ReadOptions>) =>
+const valuesOf = async (topic: Texts, options?: Partial<sdk.ReadOptions<string>>) =>
   (await all(topic, options)).map(record => record.value)
 
 /** For each call its offset, or the details of its error. */
@@ -143,6 +143,11 @@ describe.for([
     await Promise.all(Array.from({ length: 15 }, (_, i) => raise(`k${i % 5}`)))
     for (let i = 0; i < 5; i++) expect(await valuesOf(topic, { key: `k${i}` })).toEqual(['1', '2', '3'])
   })
+})
+
+test('options that name no type of keys fit a topic with any keys', () => {
+  expectTypeOf<sdk.ReadOptions>().toExtend<sdk.ReadOptions<Uint8Array>>()
+  expectTypeOf<sdk.ObserveOptions>().toExtend<sdk.ObserveOptions<Uint8Array>>()
 })
 
 describe('conditions', () => {
