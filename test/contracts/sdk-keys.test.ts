@@ -292,6 +292,17 @@ describe('conditions', () => {
       await expect(append(after)).rejects.toMatchObject({ code: 'TOPIC_REPLACED', outcome: 'not_stored' })
     expect(await append(undefined)).toMatchObject({ offset: 0 })
   })
+
+  test('what latest says of a topic that was made again is a condition for that one', async () => {
+    const topic = await newTopic(client)
+    await topic.append({ key: 'k', value: 'a' })
+    await using other = sdk.connect(broker)
+    await other.topics.delete(topic.name)
+    await other.topics.create(topic.name, { partitions: 3, keys: true })
+    await other.topic(topic.name, { value }).append({ key: 'k', value: 'b', partition: 2 })
+    const after = await topic.latest('k')
+    expect(await topic.append({ key: 'k', value: 'c', expect: { after } })).toMatchObject({ partition: 2, offset: 1 })
+  })
 })
 
 describe('on a way that fails', () => {

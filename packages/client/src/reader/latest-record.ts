@@ -15,6 +15,9 @@ export async function latestRecord<T, K>(
   const question = { topic: source.topic, topicId: 0, key, partitions: [] }
   const limit = { name: 'connectTimeoutMs', ms: connectTimeoutMs, signal }
   const { record, partition, topicId } = await askLatest(directory, question, limit)
+  // An append under a condition follows, and has to go to the topic that has answered.
+  const known = directory.known(source.topic)
+  if (known !== undefined && known.id < topicId) directory.forgetReplaced(source.topic, known.id)
   if (record === undefined) return undefined
   const positionAfter = (offset: number): string =>
     positionToken([[partition, { at: 'offset', offset: offset + 1 }]], 0, Number(topicId))
