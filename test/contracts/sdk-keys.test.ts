@@ -352,6 +352,21 @@ describe('on a way that fails', () => {
     },
   )
 
+  test('of many appends with after: undefined, a bounded number asks the other partitions at a time', async () => {
+    const topic = await newTopic(webClient(), 2)
+    const { fetch: real } = globalThis
+    let open = 0
+    let most = 0
+    vi.spyOn(globalThis, 'fetch').mockImplementation((url, init) => {
+      if (!String(url).endsWith('/Latest')) return real(url, init)
+      most = Math.max(most, ++open)
+      return real(url, init).finally(() => open--)
+    })
+    const keys = Array.from({ length: 40 }, (_, i) => `k${i}`)
+    await Promise.all(keys.map(key => topic.append({ key, value: key, expect: { after: undefined } })))
+    expect(most).toBe(32)
+  })
+
   test('latest asks again', async () => {
     const topic = await newTopic(webClient())
     await topic.append({ key: 'k', value: 'a' })
