@@ -352,19 +352,21 @@ describe('on a way that fails', () => {
     },
   )
 
-  test('of many appends with after: undefined, a bounded number asks the other partitions at a time', async () => {
-    const topic = await newTopic(webClient(), 2)
-    const { fetch: real } = globalThis
-    let open = 0
-    let most = 0
-    vi.spyOn(globalThis, 'fetch').mockImplementation((url, init) => {
-      if (!String(url).endsWith('/Latest')) return real(url, init)
-      most = Math.max(most, ++open)
-      return real(url, init).finally(() => open--)
-    })
-    const keys = Array.from({ length: 40 }, (_, i) => `k${i}`)
-    await Promise.all(keys.map(key => topic.append({ key, value: key, expect: { after: undefined } })))
-    expect(most).toBe(32)
+  test('many look-ups at once share a few calls, and each gets its own answer', async () => {
+    const topic = await newTopic(webClient(), 3)
+    const calls = vi.spyOn(globalThis, 'fetch')
+    const keys = Array.from({ length: 400 }, (_, i) => `k${i}`)
+    // No answer has room for all of the large ones.
+    const stored = keys.map((key, i) => (i % 2 === 1 ? undefined : key.repeat(i % 50 === 0 ? 30_000 : 1)))
+    await Promise.all(
+      keys.flatMap((key, i) =>
+        i % 2 === 1 ? [] : topic.append({ key, value: stored[i]!, expect: { after: undefined } }),
+      ),
+    )
+    const found = keys.map(key => topic.latest(key))
+    await expect(topic.latest('x'.repeat(70_000))).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
+    expect((await Promise.all(found)).map(record => record?.value)).toEqual(stored)
+    expect(calls.mock.calls.filter(([url]) => String(url).endsWith('/Latest')).length).toBeLessThan(60)
   })
 
   test('latest asks again', async () => {

@@ -13,6 +13,7 @@ export const LIST_LIMITS: Readonly<Record<string, number | keyof typeof LIMITS>>
   'AppendRequest.keyConditions': LIMITS.recordsPerSetMax,
   'AppendStreamRequest.keyConditions': LIMITS.recordsPerSetMax,
   'LatestRequest.partitions': PARTITIONS,
+  'LatestRequest.moreKeys': LIMITS.keysPerLookUpMax - 1,
   'ReadPartitionsRequest.partitions': PARTITIONS,
   'ListOffsetsRequest.partitions': PARTITIONS,
   'FindIdsRequest.hashes': LIMITS.recordsPerSetMax,

@@ -130,7 +130,7 @@ async function readRecords(
 }
 
 /** A copy. Otherwise a reader that stalls would keep the whole batch of each record in memory, which nothing counts. */
-function detached({ offset, timestamp, data }: KeyRecord, key: Uint8Array): KeyRecord {
+export function detached({ offset, timestamp, data }: KeyRecord, key: Uint8Array): KeyRecord {
   const { value, headers } = data
   const copy: RecordData = {
     ...data,

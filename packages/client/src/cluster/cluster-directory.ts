@@ -12,6 +12,7 @@ import type { Connection, ConnectionPool } from '../transport/connection.ts'
 import { NotProcessedError } from '../transport/not-processed-error.ts'
 import { isRefusal, rpcError, type Sent } from '../transport/rpc-error.ts'
 import { CallQueues } from './call-queues.ts'
+import { LatestBatches } from './latest-batches.ts'
 import { NodeAddresses, type NodeRoute } from './node-addresses.ts'
 
 /** How calls find their node: leaders directly, or any given URL (behind a load balancer), where nodes pass calls on. */
@@ -46,6 +47,11 @@ export interface DirectoryOptions {
 }
 
 export class ClusterDirectory {
+  readonly lookUps: LatestBatches = new LatestBatches(({ topic, topicId, key, partitions }, moreKeys) =>
+    this.call(({ log }, call) =>
+      log.latest({ topic, topicId: BigInt(topicId), key, moreKeys, partitions: [...partitions] }, call),
+    ),
+  )
   readonly #pool: ConnectionPool
   readonly #options: DirectoryOptions
   readonly #addresses: NodeAddresses

@@ -2,19 +2,11 @@
 import type { LatestResponse } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { backoffMs } from '../base/backoff.ts'
-import { cancelled, sleep } from '../base/cancellation.ts'
+import { cancelled, sleep, untilAborted } from '../base/cancellation.ts'
 import { runningMs, within } from '../base/running-clock.ts'
 import { isTransient, rpcError } from '../transport/rpc-error.ts'
-import type { AnyCall, ClusterDirectory } from './cluster-directory.ts'
-
-export interface LatestQuestion {
-  readonly topic: string
-  /** 0: whichever topic has the name. */
-  readonly topicId: number
-  readonly key: Uint8Array
-  /** Empty: all. */
-  readonly partitions: readonly number[]
-}
+import type { ClusterDirectory } from './cluster-directory.ts'
+import type { LatestQuestion } from './latest-batches.ts'
 
 export interface LatestLimit {
   /** What the caller knows the limit as. */
@@ -31,27 +23,31 @@ const BACKOFF = { backoffMinMs: 20, backoffMaxMs: 200 }
  */
 export async function askLatest(
   directory: ClusterDirectory,
-  { topic, topicId, key, partitions }: LatestQuestion,
+  question: LatestQuestion,
   { name, ms, signal }: LatestLimit,
   startedAt: number = runningMs(),
 ): Promise<LatestResponse> {
-  const request = { topic, topicId: BigInt(topicId), key, partitions: [...partitions] }
-  const ask: AnyCall<LatestResponse> = ({ log }, call) => log.latest(request, call)
   const until = startedAt + ms
   let error: MillraceError | undefined
   for (let failures = 1; ; failures++) {
     if (signal?.aborted) throw cancelled(signal)
+    let isOver = false
     try {
       return await within(
         until - runningMs(),
-        directory.call(ask, signal),
+        untilAborted(
+          directory.lookUps.ask(question, () => isOver),
+          signal,
+        ),
         () => error ?? directory.unanswered(name, ms),
       )
     } catch (reason) {
+      isOver = true
       error = rpcError(reason, 'not-sent')
       // A node that knows the call names the topic that lacks an index, or the nodes to upgrade.
       const { code, details } = error
-      if (code === 'UNSUPPORTED' && (details.topic ?? details.nodes) === undefined) throw noIndexError(topic, error)
+      if (code === 'UNSUPPORTED' && (details.topic ?? details.nodes) === undefined)
+        throw noIndexError(question.topic, error)
       if (!isTransient(error) || directory.isClosed || runningMs() >= until) throw error
     }
     await sleep(backoffMs(failures, Math.random(), BACKOFF), signal)

@@ -1,4 +1,5 @@
 /** The newest record of a key, as a reader gets it. */
+import { toCaller } from '../base/caller-error.ts'
 import { askLatest } from '../cluster/latest-call.ts'
 import { DecodedColumns } from './read-message.ts'
 import { positionToken } from './read-position.ts'
@@ -14,7 +15,7 @@ export async function latestRecord<T, K>(
 ): Promise<ReceivedRecord<T, K> | undefined> {
   const question = { topic: source.topic, topicId: 0, key, partitions: [] }
   const limit = { name: 'connectTimeoutMs', ms: connectTimeoutMs, signal }
-  const { record, partition, topicId } = await askLatest(directory, question, limit)
+  const { record, partition, topicId } = await askLatest(directory, question, limit).catch(toCaller)
   // An append under a condition follows, and has to go to the topic that has answered.
   const known = directory.known(source.topic)
   if (known !== undefined && known.id < topicId) directory.forgetReplaced(source.topic, known.id)

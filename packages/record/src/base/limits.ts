@@ -8,6 +8,8 @@ export const LIMITS = {
   recordSetBytesMax: 2_097_152,
   recordsPerSetMax: 65_536,
   keyBytesMax: 65_536,
+  /** Keys in one call of `Latest`. */
+  keysPerLookUpMax: 128,
   headersPerRecordMax: 64,
   headerNameBytesMax: 256,
   contentTypeBytesMax: 128,
