@@ -80,6 +80,25 @@ test('room comes back that was used for records which retention removed before t
   expect(await unusedRoom()).toBe(1)
 })
 
+test('room that comes together with a request to give some back is used', async () => {
+  say({ grant: 1, withdraw: 1 })
+  expect((await hear(({ withdrawn }) => withdrawn !== undefined)).withdrawn).toBe(0)
+  await hearEvent('handedOut')
+})
+
+test('a member hears again that records wait, if its room went to another partition of the node', async () => {
+  const { topics, cluster, url } = nodes[0]!
+  const topic = await topics.alter('jobs', { partitions: 2 })
+  await until(() => nodes.every(node => node.topics.describe('jobs').partitions.length === 2))
+  await cluster.opened(topic)
+  await cluster.lead('jobs', 1, 1)
+  await fetch(`${url}/v1/topics/jobs/records?partition=1`, { method: 'POST', body: 'b' })
+  say({ joins: [{ partition: 1 }] })
+  await hear(({ waiting }) => waiting)
+  say({ grant: 1 })
+  await hear(({ waiting }) => waiting)
+})
+
 test('a member that does not read the answers to its settlements is not listened to until it does', async () => {
   const { topics } = nodes[0]!
   const settlement = { fence: 7n, offsets: { runs: [16_384] }, outcome: SettledAs.DONE }

@@ -285,15 +285,19 @@ class MemberStream {
     }
     if (this.#unsent > UNSENT_MAX) await this.#pause()
     if (request.urgent) for (const link of this.#links.values()) link.host.commitNow(group)
-    this.credit.left += request.grant
-    this.#expected += request.grant
+    // Before the grant: a member with little room asks for it back in the same message if another node has records, too.
     if (request.withdraw > 0) {
       const given = Math.min(request.withdraw, this.credit.left)
       this.credit.left -= given
       this.#expected = Math.max(0, this.#expected - given)
       this.#withdrawn.push(given)
     }
-    if (request.grant > 0) for (const link of this.#links.values()) link.host.wake(group)
+    if (request.grant > 0) {
+      this.credit.left += request.grant
+      this.credit.grants = (this.credit.grants ?? 0) + 1
+      this.#expected += request.grant
+      for (const link of this.#links.values()) link.host.wake(group)
+    }
     if (request.ping !== 0n) this.#pong = request.ping
     if (request.leave) {
       this.#hasLeft = true

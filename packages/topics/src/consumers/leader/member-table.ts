@@ -38,6 +38,8 @@ export type MemberMessage =
 export interface Credit {
   /** Records that it can take, whatever partition they are from. */
   left: number
+  /** How often it has given room. Each time it assumes that no record waits any more, until it hears so again. */
+  grants?: number
   /**
    * How many the member handles at a time. One that says this also says which records it begins, before it does. Undefined:
    * each record that it holds may have begun.
@@ -62,8 +64,8 @@ export interface Member {
   done: number
   /** `awaited`: it holds records since before this leader, and may come back. */
   connection: 'awaited' | 'open' | 'closed' | 'left'
-  /** Whether it knows that records wait for room. */
-  knowsWaiting: boolean
+  /** `credit.grants` when it was told that records wait for room; undefined: it was not. */
+  toldAtGrants: number | undefined
 }
 
 /** A member as operators see it. */
@@ -183,12 +185,16 @@ export class MemberTable {
     if (this.#members.get(member)?.connection === 'open') this.#messages.push({ member, message })
   }
 
-  /** Tells members without room once that records wait: their room may be with another node, which has nothing for them. */
+  /**
+   * Tells members without room that records wait: their room may be with another node, which has nothing for them. Once for each
+   * grant, since another partition may have used it, or the member may have taken it back.
+   */
   tellOfWaiting(isWaiting: boolean): void {
     for (const [member, known] of this.#members) {
-      if (known.credit.left > 0 || !isWaiting) known.knowsWaiting = false
-      else if (!known.knowsWaiting) {
-        known.knowsWaiting = true
+      const { left, grants = 0 } = known.credit
+      if (left > 0 || !isWaiting) known.toldAtGrants = undefined
+      else if (known.toldAtGrants !== grants) {
+        known.toldAtGrants = grants
         this.tell(member, { type: 'waiting' })
       }
     }
@@ -279,6 +285,6 @@ function newMember(leaseMs: number, credit: Credit, connection: Member['connecti
     servedMs: undefined,
     done: 0,
     connection,
-    knowsWaiting: false,
+    toldAtGrants: undefined,
   }
 }
