@@ -116,7 +116,10 @@ export class KeyTables {
     const { store, group } = this.#options
     const parts = encodeTable(table, tableTag(store.seed, group, table), runs)
     const bytes = await store.write(group, tableName(table), parts)
-    return await KeyTable.open({ store, group, first: table.first, end: table.end }, bytes)
+    return await KeyTable.open({ store, group, first: table.first, end: table.end }, bytes).catch((cause: Error) => {
+      // Not as damage: the index is whole without it, and building that again would end here again.
+      throw new Error(`${cause.message}, just after it was written`, { cause })
+    })
   }
 
   async #replace(old: readonly KeyTable[], added: readonly KeyTable[]): Promise<void> {

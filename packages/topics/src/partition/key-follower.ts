@@ -18,6 +18,7 @@ const STEP_BYTES = 262_144
 /** Of frames that are applied during a step: so much is kept for it, and so much more may the next one read. */
 const ARRIVED_BYTES_MAX = 4 * 1_048_576
 const RETRY_MS = 1_000
+const PROGRESS_MS = 10_000
 /** How long a call waits for an index that is not complete. */
 const READY_MS = 1_000
 
@@ -184,12 +185,17 @@ export class KeyFollower implements RecordFollower {
   }
 
   async #work(): Promise<void> {
+    const { clock } = this.#node
+    let progressAtMs = clock.monotonicMs() + PROGRESS_MS
     for (;;) {
       const isDue = (this.isWanted && this.current === undefined) || this.#discarded !== undefined
       if (this.#isClosed || !isDue) break
       try {
         await this.#step()
         this.#problem = undefined
+        if (clock.monotonicMs() < progressAtMs) continue
+        progressAtMs = clock.monotonicMs() + PROGRESS_MS
+        if (this.isWanted) this.#node.log({ level: 'info', group: this.#group, message: this.#progress })
       } catch (error) {
         if (error instanceof Interrupted) continue
         if (this.#problem === undefined && !isPassing(error)) this.#report(error)
@@ -314,8 +320,17 @@ export class KeyFollower implements RecordFollower {
     if (isDamaged) this.#discard()
   }
 
+  get #indexed(): number {
+    return this.#index?.committed ?? this.#partition.log.base.nextOffset
+  }
+
+  get #progress(): string {
+    const { name, machine } = this.#partition
+    return `the index by key of ${name} is being built, and has reached offset ${this.#indexed} of ${machine.nextOffset}`
+  }
+
   #notReady(): MillraceError {
-    const { name, machine, log } = this.#partition
+    const { name, machine } = this.#partition
     const problem = this.#problem
     if (problem instanceof LogDamaged) {
       const { before, last } = problem.hole
@@ -323,10 +338,10 @@ export class KeyFollower implements RecordFollower {
       const details = { firstOffset: before.nextOffset, nextOffset: last.nextOffset }
       return new MillraceError('RANGE_DAMAGED', message, { cause: problem, details })
     }
-    const indexed = this.#index?.committed ?? log.base.nextOffset
-    const reason = problem instanceof Error ? ` (${problem.message})` : ''
-    const message = `the index by key of ${name} is being built, and has reached offset ${indexed} of ${machine.nextOffset}${reason}; try again`
-    return new MillraceError('REPLICA_BEHIND', message, { details: { indexed, highWatermark: machine.nextOffset } })
+    const message = `${this.#progress}${problem instanceof Error ? ` (${problem.message})` : ''}; try again`
+    return new MillraceError('REPLICA_BEHIND', message, {
+      details: { indexed: this.#indexed, highWatermark: machine.nextOffset },
+    })
   }
 }
 

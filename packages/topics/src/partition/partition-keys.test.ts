@@ -157,6 +157,25 @@ describe('trouble', () => {
     expect([await at.latest('a', 1_000), at.warnings]).toEqual([1, []])
   })
 
+  test('a table that cannot be read after it was written costs no rebuild', async () => {
+    useSmallKeyTables()
+    const at = await KeyedPartition.create()
+    vi.spyOn(at.store, 'read').mockRejectedValueOnce(new Error('bad sector'))
+    await at.stored('a b c d')
+    expect([await at.latest('a'), at.warnings]).toEqual([0, [expect.stringMatching(/bad sector.*trying again$/)]])
+  })
+
+  test('a build that takes long says how far it is', async () => {
+    const at = await withTenBatches()
+    const listed = Promise.withResolvers<Map<string, number>>()
+    vi.spyOn(at.store, 'list').mockReturnValueOnce(listed.promise)
+    await at.restart(false)
+    const message = expect.stringContaining('is being built, and has reached offset 0 of 30')
+    await expect(at.latest('a', 10_000)).rejects.toMatchObject({ code: 'REPLICA_BEHIND', message })
+    listed.resolve(new Map())
+    expect([await at.latest('a'), at.warnings]).toEqual([27, [message]])
+  })
+
   test('damaged records stop the building, until their loss is accepted', async () => {
     const at = await withTenBatches()
     at.replica.indexKeys(false)
