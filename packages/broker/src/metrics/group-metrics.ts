@@ -14,7 +14,7 @@ const METRICS: readonly LabelledMetric<GroupTotals>[] = [
   {
     name: 'millrace_group_parked_records',
     type: 'gauge',
-    help: 'Those of them that are parked after failures.',
+    help: 'Records that are parked after failures.',
     read: ({ parked }) => parked,
   },
   {
@@ -32,7 +32,7 @@ const METRICS: readonly LabelledMetric<GroupTotals>[] = [
   {
     name: 'millrace_group_unbegun_records',
     type: 'gauge',
-    help: 'Those of them in partitions where the group has no position yet. A Kafka consumer that began at the end has skipped them.',
+    help: 'Records in partitions where the group has no position yet. A Kafka consumer that began at the end has skipped them.',
     read: ({ unbegun }) => unbegun,
   },
   {
