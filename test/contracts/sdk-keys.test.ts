@@ -369,6 +369,25 @@ describe('on a way that fails', () => {
     expect(calls.mock.calls.filter(([url]) => String(url).endsWith('/Latest')).length).toBeLessThan(60)
   })
 
+  test('calls whose callers have all given up end, and do not hold up later look-ups', async () => {
+    const topic = await newTopic(webClient())
+    const signals: AbortSignal[] = []
+    const silent = vi.spyOn(globalThis, 'fetch').mockImplementation((_, init) => {
+      const signal = init!.signal!
+      signals.push(signal)
+      return new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)))
+    })
+    const abort = new AbortController()
+    const given = Promise.allSettled([...'abcd'].map(key => topic.latest(key, { signal: abort.signal })))
+    await vi.waitFor(() => expect(signals).toHaveLength(4))
+    silent.mockRestore()
+    const later = topic.latest('e')
+    abort.abort()
+    await given
+    expect(signals.map(({ aborted }) => aborted)).toEqual([true, true, true, true])
+    expect(await later).toBeUndefined()
+  })
+
   test('latest asks again', async () => {
     const topic = await newTopic(webClient())
     await topic.append({ key: 'k', value: 'a' })

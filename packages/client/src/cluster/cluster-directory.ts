@@ -47,9 +47,11 @@ export interface DirectoryOptions {
 }
 
 export class ClusterDirectory {
-  readonly lookUps: LatestBatches = new LatestBatches(({ topic, topicId, key, partitions }, moreKeys) =>
-    this.call(({ log }, call) =>
-      log.latest({ topic, topicId: BigInt(topicId), key, moreKeys, partitions: [...partitions] }, call),
+  readonly lookUps: LatestBatches = new LatestBatches(({ topic, topicId, key, partitions }, moreKeys, signal) =>
+    this.call(
+      ({ log }, call) =>
+        log.latest({ topic, topicId: BigInt(topicId), key, moreKeys, partitions: [...partitions] }, call),
+      signal,
     ),
   )
   readonly #pool: ConnectionPool

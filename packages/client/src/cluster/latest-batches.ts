@@ -28,6 +28,7 @@ interface LookUp extends PromiseWithResolvers<LatestResponse> {
   readonly question: LatestQuestion
   /** Whether its caller has left. */
   readonly isOver: () => boolean
+  readonly signal: AbortSignal | undefined
 }
 
 interface Queue {
@@ -35,7 +36,7 @@ interface Queue {
   calls: number
 }
 
-type Send = (first: LatestQuestion, moreKeys: Uint8Array[]) => Promise<LatestResponse>
+type Send = (first: LatestQuestion, moreKeys: Uint8Array[], signal: AbortSignal) => Promise<LatestResponse>
 
 export class LatestBatches {
   readonly #send: Send
@@ -45,11 +46,11 @@ export class LatestBatches {
     this.#send = send
   }
 
-  /** One attempt. It never ends if `isOver` holds before it is sent. */
-  ask(question: LatestQuestion, isOver: () => boolean): Promise<LatestResponse> {
+  /** One attempt. It never ends if `isOver` holds before it is sent. A call ends when the signals of all in it have fired. */
+  ask(question: LatestQuestion, isOver: () => boolean, signal?: AbortSignal): Promise<LatestResponse> {
     const kind = `${question.topicId} ${question.partitions.join()} ${question.topic}`
     const queue = this.#queues.get(kind) ?? { waiting: new Fifo<LookUp>(), calls: 0 }
-    const lookUp = { question, isOver, ...Promise.withResolvers<LatestResponse>() }
+    const lookUp = { question, isOver, signal, ...Promise.withResolvers<LatestResponse>() }
     this.#queues.set(kind, queue)
     queue.waiting.push(lookUp)
     if (queue.calls < CALLS_MAX) void this.#workOff(kind, queue)
@@ -69,7 +70,7 @@ export class LatestBatches {
     if (first === undefined) return
     try {
       const moreKeys = others.map(({ key }) => key)
-      const response = await this.#send(first, moreKeys)
+      const response = await untilAllAborted(open, signal => this.#send(first, moreKeys, signal))
       const answers = [response, ...response.more]
       for (const [at, answer] of answers.entries()) open[at]?.resolve(answer)
       // Large records do not all fit into one answer.
@@ -81,6 +82,21 @@ export class LatestBatches {
         for (const { reject } of open) reject(reason)
       }
     }
+  }
+}
+
+async function untilAllAborted<T>(lookUps: readonly LookUp[], call: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const signals = [...new Set(lookUps.map(({ signal }) => signal))]
+  const all = new AbortController()
+  const check = (): void => {
+    if (signals.every(signal => signal?.aborted)) all.abort()
+  }
+  for (const signal of signals) signal?.addEventListener('abort', check)
+  check()
+  try {
+    return await call(all.signal)
+  } finally {
+    for (const signal of signals) signal?.removeEventListener('abort', check)
   }
 }
 

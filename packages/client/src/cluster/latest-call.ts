@@ -36,7 +36,7 @@ export async function askLatest(
       return await within(
         until - runningMs(),
         untilAborted(
-          directory.lookUps.ask(question, () => isOver),
+          directory.lookUps.ask(question, () => isOver, signal),
           signal,
         ),
         () => error ?? directory.unanswered(name, ms),
