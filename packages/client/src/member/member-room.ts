@@ -52,6 +52,9 @@ export class MemberRoom {
   /** Whether room was given in this turn of the program, and whether there may be more of it since. */
   #hasGiven = false
   #hasMore = false
+  /** When each node last got room, counted in grants. */
+  readonly #turns = new WeakMap<NodeLink, number>()
+  #grants = 0
   /** Looks again whether the handlers have become slower. */
   #review: ReturnType<typeof setTimeout> | undefined
 
@@ -102,11 +105,14 @@ export class MemberRoom {
     const waiting = links.filter(({ isWaiting }) => isWaiting)
     // Room in small pieces brings records in small pieces, which costs the nodes and this program more.
     if (waiting.length === 0 && !isBlocked && free <= ahead * AHEAD_STEP) return
+    // In turns, or a node that always has records would get all of a small room.
+    waiting.sort((a, b) => (this.#turns.get(a) ?? 0) - (this.#turns.get(b) ?? 0))
     const receivers = (waiting.length > 0 ? waiting : links).toSorted((a, b) => a.granted - b.granted)
     for (const [at, link] of receivers.entries()) {
       const share = Math.ceil(free / (receivers.length - at))
       if (share <= 0) break
       link.grant(share)
+      this.#turns.set(link, ++this.#grants)
       free -= share
     }
     if (free > 0 || !links.some(({ isWaiting }) => isWaiting)) return
