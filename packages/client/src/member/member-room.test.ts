@@ -21,7 +21,11 @@ async function settled(): Promise<void> {
 function node(changed: () => void) {
   const state = { records: 0, room: 0, handedOut: 0 }
   let answers: ReadableStreamDefaultController<ConsumeResponse>
-  const stream = new ReadableStream<ConsumeResponse>({ start: controller => void (answers = controller) })
+  const stream = new ReadableStream<ConsumeResponse>({
+    start(controller) {
+      answers = controller
+    },
+  })
   const say = (answer: Answer): void => answers.enqueue(create(ConsumeResponseSchema, answer))
   async function listen(requests: AsyncIterable<ConsumeRequest>): Promise<void> {
     for await (const { grant, withdraw } of requests) {
@@ -71,4 +75,16 @@ test('nodes with records take turns at the room of one handler', async () => {
   }
   await settled()
   expect(nodes.map(({ state }) => state.handedOut)).toEqual([3, 3])
+})
+
+test('room comes back from a node whose waiting records another member has got', async () => {
+  const [first, second] = member().nodes
+  await settled()
+  expect(first.state.room).toBe(1)
+  // It has said so before the room arrived.
+  first.say({ waiting: true })
+  second.state.records = 1
+  second.say({ waiting: true })
+  await settled()
+  expect(second.state.handedOut).toBe(1)
 })

@@ -116,7 +116,9 @@ export class MemberRoom {
       free -= share
     }
     if (free > 0 || !links.some(({ isWaiting }) => isWaiting)) return
-    const unused = links.filter(({ isWaiting, granted }) => !isWaiting && granted > 0)
+    // The records of a node that waits and has room may have gone to another member.
+    const isStarved = links.some(({ isWaiting, granted }) => isWaiting && granted <= 0)
+    const unused = links.filter(link => link.granted > 0 && (!link.isWaiting || (isStarved && !link.isWaitingChecked)))
     const [richest] = unused.sort((a, b) => b.granted - a.granted)
     richest?.withdraw(Math.ceil(richest.granted / 2))
   }

@@ -57,6 +57,8 @@ export class NodeLink {
   granted = 0
   /** Whether the node has records and no room for them. */
   isWaiting = false
+  /** Whether it was asked for room back since it has said so. It may have said it before the last grant arrived. */
+  isWaitingChecked = false
   /** Whether it has sent all records for which it had room. */
   isUsedUp = false
   readonly #lease: ReadLease
@@ -133,6 +135,7 @@ export class NodeLink {
   grant(records: number): void {
     this.granted += records
     this.isWaiting = false
+    this.isWaitingChecked = false
     this.isUsedUp = false
     this.#next.grant += records
     this.#sendSoon()
@@ -142,6 +145,7 @@ export class NodeLink {
   withdraw(records: number): void {
     if (this.#withdrawing > 0 || records <= 0) return
     this.#withdrawing = records
+    this.isWaitingChecked = this.isWaiting
     this.#next.withdraw = records
     this.#sendSoon()
   }
