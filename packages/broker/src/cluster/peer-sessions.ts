@@ -8,7 +8,7 @@ import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
 
 /**
  * All calls wait for a connection that is being opened. The system dials for two minutes, with pauses of up to one, and
- * waits for the handshake of TLS for ever. Long enough for a name whose first server does not answer.
+ * waits for the handshake of TLS indefinitely. Long enough for a name whose first server does not answer.
  */
 const OPENING_MS = 10_000
 
