@@ -69,6 +69,10 @@ export class CallAccess implements CallRights {
     this.#require(need, topic === '' ? NO_TARGET : { topic, group })
   }
 
+  requireStream(need: Permission, topic: string, _stream: string): void {
+    this.require(need, topic)
+  }
+
   #require(need: Permission, target: Target): void {
     try {
       this.#control.check(this.caller, need, target)

@@ -24,6 +24,12 @@ export interface CallRights {
    * @throws MillraceError UNAUTHENTICATED, PERMISSION_DENIED, THROTTLED; NO_LEADER while this node cannot know
    */
   require(need: Permission, topic?: string, group?: string): void
+  /**
+   * As `require`, for one stream.
+   *
+   * @param need READ; APPEND for everything that changes a stream
+   */
+  requireStream(need: Permission, topic: string, stream: string): void
   may(need: Permission, topic?: string, group?: string): boolean
   /** Whether the caller still may do what it was allowed to do last. @throws as `require` */
   recheck(): void

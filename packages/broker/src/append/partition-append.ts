@@ -116,6 +116,8 @@ function recordSetParts(parts: BatchParts): Pick<AppendBatch, 'codec' | 'count' 
   checkIndex(index, parts)
   const { codec, count, hasNotes, wasScheduled } = index
   if (wasScheduled && forwarded !== true) throw new MillraceError('CORRUPT_BATCH', 'due_times: only nodes may set them')
+  if (index.hasStreams)
+    throw new MillraceError('CORRUPT_BATCH', 'stream_states: only the leader of a partition may set them')
   return hasNotes ? { codec, count, notes: checkedNotes(recordSetNotes(payload)!) } : { codec, count }
 }
 

@@ -34,6 +34,10 @@ export type ErrorCode =
   | 'GROUP_DELETED'
   | 'GROUP_BEHIND'
   | 'RECORD_TAKEN_BACK'
+  | 'UNKNOWN_STREAM'
+  | 'STREAM_GONE'
+  | 'STREAM_CLOSED'
+  | 'STREAM_CONFLICT'
   | 'OFFSET_OUT_OF_RANGE'
   | 'NOT_LEADER'
   | 'NO_LEADER'
@@ -157,6 +161,34 @@ export const ERRORS: Readonly<Record<ErrorCode, ErrorRow>> = {
     connect: 'failed_precondition',
   },
   RECORD_TAKEN_BACK: {
+    outcome: 'not_stored',
+    retryable: false,
+    otherNodeMayHelp: false,
+    status: 409,
+    connect: 'failed_precondition',
+  },
+  UNKNOWN_STREAM: {
+    outcome: 'not_stored',
+    retryable: false,
+    otherNodeMayHelp: false,
+    status: 404,
+    connect: 'not_found',
+  },
+  STREAM_GONE: {
+    outcome: 'not_stored',
+    retryable: false,
+    otherNodeMayHelp: false,
+    status: 410,
+    connect: 'failed_precondition',
+  },
+  STREAM_CLOSED: {
+    outcome: 'not_stored',
+    retryable: false,
+    otherNodeMayHelp: false,
+    status: 409,
+    connect: 'failed_precondition',
+  },
+  STREAM_CONFLICT: {
     outcome: 'not_stored',
     retryable: false,
     otherNodeMayHelp: false,

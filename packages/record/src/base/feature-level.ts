@@ -9,9 +9,10 @@
  * records that come later, and ids of records. 7: what Kafka's clients append and commit. 8: parts of a partition that
  * end where an entry contradicts them, and ids that are found after partitions were added. 9: the
  * compression with which a batch of a Kafka client came, consumer groups without a position, and waits for another
- * attempt that are ended early. 10: the settings `keys` and `cleanupPolicy` of topics, and calls by key.
+ * attempt that are ended early. 10: the settings `keys` and `cleanupPolicy` of topics, and calls by key. 11: streams, and
+ * identities that may use them or sign tokens for them.
  */
-export const FEATURE_LEVEL = 10
+export const FEATURE_LEVEL = 11
 
 /** The level of the first release: every version reads what it allows. */
 export const FIRST_FEATURE_LEVEL = 1

@@ -25,6 +25,16 @@ export const LIMITS = {
   /** Names of consumer groups. */
   groupNameBytesMax: 249,
   partitionsPerTopicMax: 1_024,
+  /** Names of streams, as UTF-8. */
+  streamNameBytesMax: 512,
+  /** The body of one append to a stream. With the state of the stream it has to fit into one record set. */
+  streamAppendBytesMax: 1_572_864,
+  /** Ids of the producers of a stream, and values of `Stream-Seq`, as UTF-8. */
+  streamTokenBytesMax: 256,
+  /** Producers that a stream remembers; the one that has been silent longest is forgotten first. */
+  streamProducersMax: 1_000,
+  /** Streams from which one fork inherits. */
+  streamSourcesMax: 256,
   /** Batches of one producer that may be in flight to one partition. */
   producerInflightBatchesMax: 5,
   /** Batches remembered for each producer and partition, so that a retry is recognized. */

@@ -25,6 +25,8 @@ export interface RecordData {
   readonly createTime: number
   /** When a record that was scheduled was due, milliseconds since 1970; undefined: it was appended at once. */
   readonly scheduledFor?: number
+  /** A tombstone that says what has happened to a stream. Readers of the topic leave it out unless they are asked for it. */
+  readonly isControl?: true
 }
 
 /** A record to encode. Its bytes are copied, so the caller may reuse its arrays immediately. */

@@ -56,6 +56,7 @@ export class RecordSetBuilder {
   #idWindowMs = 0
   /** Numbers of the waiting records that this set releases, one for each record. */
   readonly #released = new ByteSink()
+  readonly #streamStates = new ByteSink()
   #count = 0
   #byteLength = FIXED_BYTES_MAX
   #firstTime = 0
@@ -84,6 +85,7 @@ export class RecordSetBuilder {
     this.#ids,
     this.#dueTimes,
     this.#released,
+    this.#streamStates,
     this.#valueLengths,
     this.#headerCounts,
     this.#headers,
@@ -155,6 +157,19 @@ export class RecordSetBuilder {
   }
 
   /**
+   * Adds a record of a stream. A set has only such records, or none. The caller has to make sure that it fits.
+   *
+   * @param state an encoded `StreamState`
+   * @throws RECORD_TOO_LARGE, INVALID_ARGUMENT
+   */
+  addToStream(record: RecordInput, state: Uint8Array): void {
+    if (!this.add(record)) throw fullSetError(this)
+    this.#streamStates.varint(state.length)
+    this.#streamStates.append(state)
+    this.#byteLength = this.#measure()
+  }
+
+  /**
    * Finishes the set and empties the builder.
    *
    * @throws INVALID_ARGUMENT if there are no records, since a set needs at least one
@@ -172,6 +187,7 @@ export class RecordSetBuilder {
       bytes.set(packed, at)
       at += packed.length
     }
+    at = writeBytes(bytes, at, 17, this.#streamStates.view())
     this.clear()
     return { bytes: bytes.subarray(0, at), count, codec: packed === null ? FrameCodec.none : FrameCodec.zstd }
   }
@@ -381,8 +397,7 @@ function fieldBytes(length: number): number {
 }
 
 function writeTag(bytes: Uint8Array, at: number, field: number, length: number): number {
-  bytes[at] = (field << 3) | WireType.bytes
-  return writeVarint(bytes, at + 1, length)
+  return writeVarint(bytes, writeVarint(bytes, at, (field << 3) | WireType.bytes), length)
 }
 
 function writeScalar(bytes: Uint8Array, at: number, field: number, value: number): number {

@@ -26,6 +26,7 @@ const FIELDS: Readonly<Record<number, { readonly name: string; readonly wire: nu
   10: { name: 'keys', wire: WireType.bytes },
   14: { name: 'due_times', wire: WireType.bytes },
   15: { name: 'block', wire: WireType.bytes },
+  17: { name: 'stream_states', wire: WireType.bytes },
 }
 
 const EMPTY = new Uint8Array(0)
@@ -50,6 +51,7 @@ export class RecordSetIndex {
   readonly #createTimes: Float64Array | null
   readonly #createTime: number
   readonly #dueTimes: readonly number[] | null
+  readonly #streamStates: readonly Uint8Array[] | null
   /** Whether the set says more to the partition that stores it: see `recordSetNotes`. */
   readonly hasNotes: boolean
 
@@ -69,6 +71,7 @@ export class RecordSetIndex {
     this.#createTimes = readCreateTimes(fields)
     this.hasNotes = fields.hasNotes
     this.#dueTimes = fields.dueTimes.length === 0 ? null : readVarints(fields.dueTimes, count, 'due_times')
+    this.#streamStates = readStreamStates(fields.streamStates, count)
   }
 
   hasKey(i: number): boolean {
@@ -106,6 +109,21 @@ export class RecordSetIndex {
   scheduledFor(i: number): number | undefined {
     return this.#dueTimes?.[i] || undefined
   }
+
+  /** Whether the records belong to streams. Then all of them do. */
+  get hasStreams(): boolean {
+    return this.#streamStates !== null
+  }
+
+  /** The encoded `StreamState` of a record, as a view; undefined: it belongs to no stream. */
+  streamState(i: number): Uint8Array | undefined {
+    return this.#streamStates?.[i]
+  }
+
+  /** Whether a record says what has happened to a stream, and has none of its data. */
+  isControl(i: number): boolean {
+    return this.#streamStates !== null && this.isTombstone(i)
+  }
 }
 
 /**
@@ -133,6 +151,7 @@ interface RawFields {
   keyLengths: Uint8Array
   keys: Uint8Array
   dueTimes: Uint8Array
+  streamStates: Uint8Array
   hasNotes: boolean
   block: Uint8Array
 }
@@ -177,6 +196,7 @@ function readFields(bytes: Uint8Array): RawFields {
     keyLengths: slices[9] ?? EMPTY,
     keys: slices[10] ?? EMPTY,
     dueTimes: slices[14] ?? EMPTY,
+    streamStates: slices[17] ?? EMPTY,
     hasNotes,
     block: slices[15] ?? EMPTY,
   })
@@ -234,6 +254,14 @@ function readKeyStarts(fields: RawFields, flags: Uint32Array | null): Uint32Arra
   }
   if (at !== keys.length) throw corruptBatch('keys', `${keys.length} bytes, the lengths add up to ${at}`)
   return starts
+}
+
+function readStreamStates(bytes: Uint8Array, count: number): readonly Uint8Array[] | null {
+  if (bytes.length === 0) return null
+  const reader = new WireReader(bytes)
+  const states = Array.from({ length: count }, () => reader.lengthDelimited('stream_states'))
+  if (reader.at !== reader.end) throw corruptBatch('stream_states', `has more than ${count} items`)
+  return states
 }
 
 function readCreateTimes(fields: RawFields): Float64Array | null {

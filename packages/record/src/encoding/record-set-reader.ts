@@ -74,6 +74,7 @@ export class RecordSetReader implements Iterable<RecordData> {
       contentType: this.contentType(i),
       createTime: this.createTime(i),
       ...(scheduledFor !== undefined && { scheduledFor }),
+      ...(this.index.isControl(i) && { isControl: true }),
     }
   }
 

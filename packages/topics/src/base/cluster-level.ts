@@ -35,6 +35,7 @@ const USER_NAMES: Readonly<Record<string, string>> = {
   'Identity.expire_time': 'identities with an end',
   'PartitionCommand.schedule': 'scheduled records and records with ids',
   'RecordSet.append_ids': 'scheduled records and records with ids',
+  'RecordSet.stream_states': 'streams',
   'ReleasedRecords.waiting': 'early retries',
   'TopicConfig.cleanup_policy': 'topics with the cleanup policy compact',
   'TopicConfig.keys': 'topics with an index by key',

@@ -10,7 +10,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/record.proto.
  */
 export const file_millrace_v1alpha1_record: GenFile = /*@__PURE__*/
-  fileDesc("Ch5taWxscmFjZS92MWFscGhhMS9yZWNvcmQucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIt8CCglSZWNvcmRTZXQSDQoFY291bnQYASABKA0SJwoFY29kZWMYAiABKA4yGC5taWxscmFjZS52MWFscGhhMS5Db2RlYxIUCgxibG9ja19sZW5ndGgYAyABKA0SFAoMY29udGVudF90eXBlGAQgASgJEhMKC2NyZWF0ZV90aW1lGAUgASgDEhoKEmNyZWF0ZV90aW1lX2RlbHRhcxgGIAMoEhINCgVmbGFncxgHIAMoDRISCgprZXlfaGFzaGVzGAggAygHEhMKC2tleV9sZW5ndGhzGAkgAygNEgwKBGtleXMYCiABKAwSEgoKYXBwZW5kX2lkcxgLIAEoDBIUCgxpZF93aW5kb3dfbXMYDCABKA0SEAoIcmVsZWFzZWQYDSADKAQSEQoJZHVlX3RpbWVzGA4gAygDEg0KBWJsb2NrGA8gASgMEhkKEWthZmthX2NvbXByZXNzaW9uGBAgASgNIqsBCgpWYWx1ZUJsb2NrEhUKDXZhbHVlX2xlbmd0aHMYASADKA0SFQoNaGVhZGVyX2NvdW50cxgCIAMoDRIqCgdoZWFkZXJzGAMgAygLMhkubWlsbHJhY2UudjFhbHBoYTEuSGVhZGVyEhwKFGNvbnRlbnRfdHlwZV9pbmRleGVzGAQgAygNEhUKDWNvbnRlbnRfdHlwZXMYBSADKAkSDgoGdmFsdWVzGA8gASgMIjYKBkhlYWRlchIMCgRuYW1lGAEgASgJEg0KBXZhbHVlGAIgASgMEg8KB2lzX251bGwYAyABKAgqLgoFQ29kZWMSFQoRQ09ERUNfVU5TUEVDSUZJRUQQABIOCgpDT0RFQ19aU1REEAFiBnByb3RvMw");
+  fileDesc("Ch5taWxscmFjZS92MWFscGhhMS9yZWNvcmQucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIvYCCglSZWNvcmRTZXQSDQoFY291bnQYASABKA0SJwoFY29kZWMYAiABKA4yGC5taWxscmFjZS52MWFscGhhMS5Db2RlYxIUCgxibG9ja19sZW5ndGgYAyABKA0SFAoMY29udGVudF90eXBlGAQgASgJEhMKC2NyZWF0ZV90aW1lGAUgASgDEhoKEmNyZWF0ZV90aW1lX2RlbHRhcxgGIAMoEhINCgVmbGFncxgHIAMoDRISCgprZXlfaGFzaGVzGAggAygHEhMKC2tleV9sZW5ndGhzGAkgAygNEgwKBGtleXMYCiABKAwSEgoKYXBwZW5kX2lkcxgLIAEoDBIUCgxpZF93aW5kb3dfbXMYDCABKA0SEAoIcmVsZWFzZWQYDSADKAQSEQoJZHVlX3RpbWVzGA4gAygDEg0KBWJsb2NrGA8gASgMEhkKEWthZmthX2NvbXByZXNzaW9uGBAgASgNEhUKDXN0cmVhbV9zdGF0ZXMYESABKAwiqwEKClZhbHVlQmxvY2sSFQoNdmFsdWVfbGVuZ3RocxgBIAMoDRIVCg1oZWFkZXJfY291bnRzGAIgAygNEioKB2hlYWRlcnMYAyADKAsyGS5taWxscmFjZS52MWFscGhhMS5IZWFkZXISHAoUY29udGVudF90eXBlX2luZGV4ZXMYBCADKA0SFQoNY29udGVudF90eXBlcxgFIAMoCRIOCgZ2YWx1ZXMYDyABKAwiNgoGSGVhZGVyEgwKBG5hbWUYASABKAkSDQoFdmFsdWUYAiABKAwSDwoHaXNfbnVsbBgDIAEoCCouCgVDb2RlYxIVChFDT0RFQ19VTlNQRUNJRklFRBAAEg4KCkNPREVDX1pTVEQQAWIGcHJvdG8z");
 
 /**
  * A batch of records as a producer builds it: the payload of a frame. Brokers store and forward it unopened; they read
@@ -130,6 +130,14 @@ export type RecordSet = Message<"millrace.v1alpha1.RecordSet"> & {
    * @generated from field: uint32 kafka_compression = 16;
    */
   kafkaCompression: number;
+
+  /**
+   * For each record its length as a varint, and a StreamState (stream_state.proto). Empty: no record belongs to a stream.
+   * A tombstone of such a set is a control record. Written by leaders only.
+   *
+   * @generated from field: bytes stream_states = 17;
+   */
+  streamStates: Uint8Array;
 };
 
 /**
