@@ -163,7 +163,7 @@ const routes = [
 ]
 
 it.each(routes)('$method $path answers large requests', async route => {
-  const names = { topic: 'routes', group: LARGE.group, id: 'one' }
+  const names = { topic: 'routes', group: LARGE.group, id: 'one', stream: 'one' }
   const calls = await largeRouteCalls(node.cluster, route, names)
   for (const sent of ofToday(calls, routes.indexOf(route))) await expectAnswer(sent)
 })

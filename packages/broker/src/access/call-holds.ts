@@ -14,6 +14,8 @@ export class CallHolds implements Allowance {
   /** Both only grow: while the client sends, and while it takes answers. */
   receivedSteps = 0
   sentSteps = 0
+  /** Set where the body has a time limit. Called when that is over, with the limit. */
+  onBodyOverdue: ((ms: number) => void) | undefined
   readonly #share: Allowance
   readonly #holds = new Set<Hold>()
   #received: Hold | undefined

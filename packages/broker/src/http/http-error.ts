@@ -32,15 +32,19 @@ function errorAnswer(reason: unknown): { status: number; headers: Record<string,
     return { status: reason.status, headers, body: errorBody(error) }
   }
   const error = toMillraceError(reason)
-  const headers: Record<string, string> = {}
   const status = ERRORS[error.code].status
+  const headers = statusHeaders(status)
   const { logStartOffset, highWatermark } = error.details
   if (status === 416 && logStartOffset !== undefined) {
     headers['content-range'] = `offsets ${logStartOffset}-${highWatermark}/*`
   }
-  if (status === 429 || status === 503) headers['retry-after'] = '1'
-  if (status === 401) headers['www-authenticate'] = 'Bearer realm="millrace"'
   return { status, headers, body: errorBody(error) }
+}
+
+/** Headers that belong to the status of an error. */
+export function statusHeaders(status: number): Record<string, string> {
+  if (status === 429 || status === 503) return { 'retry-after': '1' }
+  return status === 401 ? { 'www-authenticate': 'Bearer realm="millrace"' } : {}
 }
 
 /** Answers with JSON and ends the response. */

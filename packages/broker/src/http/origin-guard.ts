@@ -12,6 +12,7 @@
  */
 import { isIP } from 'node:net'
 import { isLoopbackHost } from '../config/address.ts'
+import { STREAM_ANSWER_HEADERS, STREAM_REQUEST_HEADERS } from './streams/stream-headers.ts'
 
 export interface OriginRules {
   /** The listener's own address is a loopback address. */
@@ -110,15 +111,13 @@ export const REFUSED_ORIGIN_HEADERS: Readonly<Record<string, string>> = {
 export function corsHeaders(origin: string): Record<string, string> {
   return {
     'access-control-allow-origin': origin,
-    'access-control-expose-headers':
-      'grpc-status, grpc-message, grpc-status-details-bin, content-range, retry-after, connect-content-encoding',
+    'access-control-expose-headers': `grpc-status, grpc-message, grpc-status-details-bin, content-range, retry-after, connect-content-encoding, ${STREAM_ANSWER_HEADERS}`,
     vary: 'origin',
   }
 }
 
 /** Headers of answers to preflights, in addition to {@link corsHeaders}. */
 export const PREFLIGHT_HEADERS: Readonly<Record<string, string>> = {
-  'access-control-allow-headers':
-    'authorization, content-type, accept, last-event-id, connect-protocol-version, connect-timeout-ms, grpc-timeout, x-grpc-web, x-user-agent',
+  'access-control-allow-headers': `authorization, content-type, accept, last-event-id, connect-protocol-version, connect-timeout-ms, grpc-timeout, x-grpc-web, x-user-agent, ${STREAM_REQUEST_HEADERS}`,
   'access-control-max-age': '7200',
 }

@@ -10,12 +10,12 @@ export function splitUrl(url: string): { readonly path: string; readonly query: 
   return mark < 0 ? { path: url, query: '' } : { path: url.slice(0, mark), query: url.slice(mark + 1) }
 }
 
-/** Decodes one segment of a path. @throws MillraceError INVALID_NAME */
-export function decodeSegment(segment: string): string {
+/** Decodes a name in a path. @throws MillraceError INVALID_NAME */
+export function decodeSegment(segment: string, kind: 'topic' | 'stream' = 'topic'): string {
   try {
     return decodeURIComponent(segment)
   } catch (error) {
-    throw new MillraceError('INVALID_NAME', `topic name ${segment}: is not percent-encoded UTF-8`, { cause: error })
+    throw new MillraceError('INVALID_NAME', `${kind} name ${segment}: is not percent-encoded UTF-8`, { cause: error })
   }
 }
 

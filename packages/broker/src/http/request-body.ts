@@ -5,7 +5,7 @@
  */
 import { type LIMITS, MillraceError } from '@millrace/record'
 import { IncomingBody } from '../services/incoming-body.ts'
-import type { NodeRequest } from '../support/node-http.ts'
+import { header, type NodeRequest } from '../support/node-http.ts'
 
 /** Bytes above the limit that are read and discarded at most. */
 const DISCARD_BYTES_MAX = 16 * 1_048_576
@@ -32,6 +32,13 @@ export async function readBody(
   }
   if (bytes > bytesMax) throw tooLong(bytes, bytesMax, limit)
   return chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks)
+}
+
+/** Bodies are stored as they are, so readers would get compressed bytes. @throws MillraceError INVALID_ARGUMENT */
+export function checkEncoding(request: NodeRequest): void {
+  const encoding = header(request, 'content-encoding')
+  if (encoding === undefined || encoding.toLowerCase() === 'identity') return
+  throw new MillraceError('INVALID_ARGUMENT', `content-encoding ${encoding}: send the bytes as they are`)
 }
 
 function tooLong(size: number, max: number, limit: string): MillraceError {

@@ -14,6 +14,8 @@ import { breakOff, type NodeRequest, type NodeResponse, unsentBytes } from '../s
 
 /** Checks in a row without progress, after which a call has stalled. */
 const STALLED_CHECKS = 3
+/** Intervals between checks that a body with a time limit may take. By default it ends before the limit of HTTP/1.1 does. */
+const BODY_CHECKS = 10
 /** What a read asks for before it knows its batch. */
 const WANTED_BYTES = 2 * LIMITS.recordSetBytesMax
 /** A caller may have one open call for so many bytes of its share. */
@@ -25,6 +27,7 @@ interface OpenCall {
   readonly request: NodeRequest
   readonly response: NodeResponse
   readonly holds: CallHolds
+  checks: number
   /** Undefined until the call is checked for the first time. */
   progress?: Progress
 }
@@ -53,7 +56,7 @@ export class OpenCalls {
       access.refuse(new MillraceError('THROTTLED', message, { details: { limit: 'openCallsMax', max } }))
       return false
     }
-    const call = { request, response, holds }
+    const call = { request, response, holds, checks: 0 }
     this.#calls.add(call)
     this.#count(caller, 1)
     response.once('close', () => {
@@ -81,6 +84,7 @@ export class OpenCalls {
     this.#isCheckDue = false
     for (const call of this.#calls) {
       const { request, response, holds } = call
+      if (call.checks++ === BODY_CHECKS) holds.onBodyOverdue?.(BODY_CHECKS * this.#checkMs)
       call.progress ??= new Progress(response, holds)
       if (!call.progress.checkStalled()) continue
       if (!holds.hasRoom('answer', WANTED_BYTES) || !holds.hasRoom('request', WANTED_BYTES)) breakOff(request)

@@ -20,6 +20,8 @@ export interface BodyForm {
   readonly isEnveloped?: boolean
   /** Whether the handler takes over each message. Otherwise the body counts until the call ends. */
   readonly isStream?: boolean
+  /** Whether a body that takes too long is refused, also while there is room for it. */
+  readonly isTimed?: boolean
 }
 
 interface Chunk {
@@ -60,6 +62,7 @@ export class IncomingBody implements AsyncIterable<Uint8Array> {
     // A stream of HTTP/2 that is reset emits `end`, too.
     request.once('end', () => (request.aborted ? this.#breakOff() : this.#end()))
     request.once('close', () => this.#breakOff())
+    if (form.isTimed) holds.onBodyOverdue = ms => this.#timeOut(ms)
     this.#count()
   }
 
@@ -155,6 +158,13 @@ export class IncomingBody implements AsyncIterable<Uint8Array> {
     if (this.#isEnded) return
     const message = 'the request ended before its body was complete'
     this.#fail(new MillraceError('CANCELLED', message, { outcome: 'not_stored' }))
+  }
+
+  #timeOut(ms: number): void {
+    if (this.#isEnded) return
+    const message = `the body has not ended within ${ms} ms: send what there is, and the rest in further requests`
+    const details = { limit: 'bodyMsMax', max: ms }
+    this.#fail(new MillraceError('CANCELLED', message, { outcome: 'not_stored', details }))
   }
 
   #fail(error: MillraceError): void {

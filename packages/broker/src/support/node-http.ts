@@ -39,6 +39,13 @@ export function breakOff(request: NodeRequest): void {
   else request.socket.destroy()
 }
 
+/** Stops a sender whose body has not ended, once it has the answer. Must be called before the answer is written. */
+export function endAfterAnswer(request: NodeRequest, response: NodeResponse): void {
+  if (request.complete) return
+  if ('stream' in request) request.stream.once('finish', () => setImmediate(() => request.stream.close()))
+  else response.setHeader('connection', 'close')
+}
+
 /** Fires when the response is sent completely, or its connection is lost. */
 export function closedSignal(response: NodeResponse): AbortSignal {
   if (isClosed(response)) return AbortSignal.abort()
@@ -78,8 +85,9 @@ export async function writeAll(response: NodeResponse, chunk: string | Uint8Arra
   return true
 }
 
-async function writePiece(response: NodeResponse, chunk: Uint8Array): Promise<boolean> {
-  if (response.writableEnded || response.destroyed) return false
+/** As {@link writeAll}, for at most `PIECE_BYTES`. */
+export async function writePiece(response: NodeResponse, chunk: string | Uint8Array): Promise<boolean> {
+  if (response.writableEnded || isClosed(response)) return false
   if (response.write(chunk)) return true
   return new Promise(resolve => {
     const end = (open: boolean) => {

@@ -23,6 +23,8 @@ export function frontPage({ context, request, response }: RouteCall): void {
   POST   /v1/topics/{topic}/groups/{group}/take    take records to work on; ?max= &waitMs= &leaseMs=
   POST   /v1/topics/{topic}/groups/{group}/settle  {"ack":[receipt],"nack":[receipt]}
   GET    /v1/topics/{topic}/groups     list consumer groups
+  PUT    /v1/streams/{topic}/{stream}  create a stream (Durable Streams); POST appends, HEAD describes, DELETE deletes
+  GET    /v1/streams/{topic}/{stream}  read one; ?offset=-1|now|<offset> ?live=sse|long-poll
   GET    /v1/cluster                   nodes, and the replicas on this one
   GET    /livez, /readyz               health
 

@@ -14,7 +14,7 @@ import { numberParameter, parseQuery } from '../query.ts'
 import { expectedOffset } from '../records/expected-offset.ts'
 import { recordsAtMost, requestRecords } from '../records/request-records.ts'
 import { ID_PARAMETERS, identified, SCHEDULE_PARAMETERS, scheduled } from '../records/scheduled-append.ts'
-import { readBody } from '../request-body.ts'
+import { checkEncoding, readBody } from '../request-body.ts'
 import type { RouteCall } from './route-table.ts'
 
 export async function appendRoute({
@@ -29,7 +29,7 @@ export async function appendRoute({
   const parameters = parseQuery(query, ['partition', 'key', 'expect', ...ID_PARAMETERS, ...SCHEDULE_PARAMETERS])
   const partition = numberParameter(parameters, 'partition')
   const after = expectedOffset(parameters)
-  checkEncoding(header(request, 'content-encoding'))
+  checkEncoding(request)
   const topic = await findTopic(context, topicName, 0n, partition)
   if (partition !== undefined) checkPartition(topic, partition)
   const body = await readBody(request, LIMITS.recordSetBytesMax, 'recordSetBytesMax')
@@ -70,10 +70,4 @@ async function sendAnswer<T>(
   if (!many) return sendJson(response, 200, shown(results[0]!))
   const items = await inPieces(mapped(results, result => JSON.stringify(shown(result))))
   sendJsonText(response, 200, `{"records":[${items.join(',')}]}`)
-}
-
-/** Bodies are stored as they are, so readers would get compressed bytes. */
-function checkEncoding(encoding: string | undefined): void {
-  if (encoding === undefined || encoding.toLowerCase() === 'identity') return
-  throw new MillraceError('INVALID_ARGUMENT', `content-encoding ${encoding}: send the bytes as they are`)
 }

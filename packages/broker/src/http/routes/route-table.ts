@@ -8,6 +8,9 @@ import type { AnswerOf } from '../../cluster/node-call.ts'
 import type { NodeRequest, NodeResponse } from '../../support/node-http.ts'
 import { consoleFile, consolePage } from '../pages/console-page.ts'
 import { frontPage } from '../pages/front-page.ts'
+import { appendToStreamRoute, createStreamRoute, deleteStreamRoute } from '../streams/change-routes.ts'
+import { describeStreamRoute, readStreamRoute } from '../streams/read-routes.ts'
+import { STREAMS_PREFIX } from '../streams/stream-path.ts'
 import { appendRoute } from './append-route.ts'
 import { clusterRoute } from './cluster-route.ts'
 import {
@@ -41,7 +44,7 @@ export interface RouteCall {
   /** From the path; '' where there is none. */
   readonly topic: string
   readonly group: string
-  /** Of a scheduled record; the name of a file. */
+  /** Of a scheduled record; the name of a file, or of a stream. */
   readonly id: string
   readonly query: string
   readonly request: NodeRequest
@@ -51,7 +54,7 @@ export interface RouteCall {
 }
 
 export interface Route {
-  readonly method: 'GET' | 'POST' | 'PATCH' | 'DELETE'
+  readonly method: 'GET' | 'HEAD' | 'PUT' | 'POST' | 'PATCH' | 'DELETE' | 'OPTIONS'
   readonly path: string
   /** Only for requests that accept this media type, which others of the same path need not. */
   readonly accepts?: string
@@ -68,6 +71,26 @@ const { APPEND, READ, CONSUME, MANAGE, MONITOR, KNOWN, KNOW_TOPIC } = Permission
 
 const TOPIC = '/v1/topics/{topic}'
 const GROUP = `${TOPIC}/groups/{group}`
+
+const STREAM = `${STREAMS_PREFIX}{topic}/{stream}`
+
+/** The Durable Streams protocol. The name of a stream is the whole rest of the path, and permissions are for that stream. */
+export const STREAM_ROUTES: readonly Route[] = [
+  { method: 'GET', path: STREAM, needs: READ, handle: readStreamRoute },
+  { method: 'HEAD', path: STREAM, needs: READ, handle: describeStreamRoute },
+  { method: 'PUT', path: STREAM, needs: APPEND, handle: createStreamRoute },
+  { method: 'POST', path: STREAM, needs: APPEND, handle: appendToStreamRoute },
+  { method: 'DELETE', path: STREAM, needs: APPEND, handle: deleteStreamRoute },
+  { method: 'OPTIONS', path: STREAM, needs: undefined, handle: streamOptionsRoute },
+]
+
+export const STREAM_METHODS: readonly string[] = STREAM_ROUTES.map(({ method }) => method)
+
+/** Preflights of allowed origins are answered before they get here. */
+function streamOptionsRoute({ response }: RouteCall): void {
+  response.writeHead(204, { allow: STREAM_METHODS.join(', ') })
+  response.end()
+}
 
 export const ROUTES: readonly Route[] = [
   { method: 'GET', path: '/', accepts: 'text/html', needs: undefined, handle: consolePage },
@@ -103,4 +126,5 @@ export const ROUTES: readonly Route[] = [
   { method: 'POST', path: `${GROUP}/drop`, needs: MANAGE, handle: dropRoute },
   { method: 'POST', path: `${GROUP}/take-back`, needs: MANAGE, handle: takeBackRoute },
   { method: 'POST', path: `${GROUP}/release`, needs: MANAGE, handle: call => releaseRoute(call) },
+  ...STREAM_ROUTES,
 ]

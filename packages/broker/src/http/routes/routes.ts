@@ -1,6 +1,6 @@
 /** Finds the plain route of a request, checks what it needs, and answers its errors. */
 import { Permission } from '@millrace/proto'
-import { LIMITS } from '@millrace/record'
+import { LIMITS, MillraceError } from '@millrace/record'
 import type { CallAccess } from '../../access/call-access.ts'
 import type { RoundRobin } from '../../append/plain-append.ts'
 import type { BrokerContext } from '../../cluster/broker-context.ts'
@@ -15,21 +15,24 @@ import {
   unsentBytes,
   whenLost,
 } from '../../support/node-http.ts'
-import { RouteError } from '../http-error.ts'
+import { RouteError, sendError } from '../http-error.ts'
 import { decodeSegment, splitUrl } from '../query.ts'
 import { accepts, answerError } from '../records/event-stream.ts'
-import { ROUTES, type Route, type RouteCall } from './route-table.ts'
+import { answerStreamError } from '../streams/stream-error.ts'
+import { isSubscriptionPath, parseStreamPath, STREAMS_PREFIX } from '../streams/stream-path.ts'
+import { ROUTES, type Route, type RouteCall, STREAM_METHODS, STREAM_ROUTES } from './route-table.ts'
 
 export type RouteHandler = (request: NodeRequest, response: NodeResponse, access: CallAccess) => Promise<void>
 
 /** Answers every request, with an error if its route fails. Never rejects. */
 export function routeHandler(context: BrokerContext, roundRobin: RoundRobin): RouteHandler {
   return async (request, response, access) => {
-    const body = bodyOf(request, access)
+    const { path, query } = splitUrl(request.url ?? '/')
+    const isOfStream = path.startsWith(STREAMS_PREFIX)
+    const body = bodyOf(request, access, isOfStream)
     let isPublic = false
     try {
-      const { path, query } = splitUrl(request.url ?? '/')
-      const { route, topic = '', group = '', id = '' } = findRoute(request, path)
+      const { route, topic = '', group = '', id = '' } = (isOfStream ? findStreamRoute : findRoute)(request, path)
       isPublic = route.needs === undefined
       const run: RouteCall['call'] = async (method, message) => {
         const answer = await context.call(method, message, {
@@ -41,10 +44,11 @@ export function routeHandler(context: BrokerContext, roundRobin: RoundRobin): Ro
         return checkedAnswer(access, method, answer, route.method === 'GET')
       }
       const call = { context, roundRobin, access, topic, group, id, query, request, response, call: run }
-      await runRoute(route, call)
+      await (isOfStream ? runStreamRoute(route, call) : runRoute(route, call))
     } catch (error) {
       logDefect(context, error)
-      answerError(request, response, error)
+      if (isOfStream) answerStreamError(request, response, error)
+      else answerError(request, response, error)
     }
     body?.discard()
     // All calls for a file of the console share its bytes.
@@ -53,9 +57,9 @@ export function routeHandler(context: BrokerContext, roundRobin: RoundRobin): Ro
 }
 
 /** Undefined for methods whose routes read none. */
-function bodyOf(request: NodeRequest, access: CallAccess): IncomingBody | undefined {
+function bodyOf(request: NodeRequest, access: CallAccess, isTimed: boolean): IncomingBody | undefined {
   const isRead = request.method !== 'GET' && request.method !== 'HEAD'
-  if (isRead) return new IncomingBody(request, access.holds, { bytesMax: LIMITS.recordSetBytesMax })
+  if (isRead) return new IncomingBody(request, access.holds, { bytesMax: LIMITS.recordSetBytesMax, isTimed })
   if (announcedBytes(request) !== 0) request.resume()
   return undefined
 }
@@ -68,6 +72,17 @@ async function runRoute(route: Route, call: RouteCall): Promise<void> {
   access.require(isNameInBody ? known : needs, topic, group)
   if (isCountedByMethod !== true) access.countRequest()
   await access.audited(needs, `${method} ${path}`, group === '' ? {} : { group }, async () => handle(call))
+}
+
+/** No act on a stream is an administrative one, so none is audited. */
+function runStreamRoute({ needs, handle }: Route, call: RouteCall): void | Promise<void> {
+  const { access, topic, id: name, response } = call
+  if (needs === undefined) return handle(call)
+  access.requireStream(needs, topic, name)
+  access.countRequest()
+  if (!isSubscriptionPath(name)) return handle(call)
+  const message = `subscriptions (__ds) are not supported: a consumer group of topic ${topic} gets the data of all its streams`
+  sendError(response, new MillraceError('UNSUPPORTED', message))
 }
 
 interface FoundRoute {
@@ -104,6 +119,16 @@ function findRoute(request: NodeRequest, path: string): FoundRoute {
     return at === -1 ? '' : decodeSegment(given[at]!)
   }
   return { route: found.route, topic: parameter('{topic}'), group: parameter('{group}'), id: parameter('{id}') }
+}
+
+/** @throws as {@link findRoute} */
+function findStreamRoute({ method }: NodeRequest, path: string): FoundRoute {
+  const route = STREAM_ROUTES.find(route => route.method === method)
+  if (route === undefined) {
+    throw new RouteError(405, `${method} ${path}: this route takes ${STREAM_METHODS.join(', ')}`, STREAM_METHODS)
+  }
+  const { topic, name } = parseStreamPath(path)
+  return { route, topic, id: name }
 }
 
 function matches(segments: readonly string[], given: readonly string[]): boolean {

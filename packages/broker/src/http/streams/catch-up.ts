@@ -1,0 +1,76 @@
+/**
+ * A read that is not live. Its answer has all that the stream has, since the protocol's client with `live: false` takes
+ * the first answer for everything. A long stream is sent page by page, as the client takes it.
+ */
+import { MillraceError } from '@millrace/record'
+import type { Hold } from '../../access/allowance.ts'
+import { streamsOf } from '../../streams/node-streams.ts'
+import type { StreamPage } from '../../streams/streams.ts'
+import { closedSignal } from '../../support/node-http.ts'
+import { type AnswerEnd, beginAnswer, type StreamRead, sendBytes } from './page-answer.ts'
+import { isJsonType, joinMessages, pageBody } from './page-body.ts'
+
+const PAGE_BYTES = 262_144
+
+export async function answerCatchUp(read: StreamRead): Promise<void> {
+  const { call } = read
+  const pages = new Pages(read)
+  const page = await pages.read(read.from)
+  const isJson = isJsonType(page.contentType)
+  if (page.isUpToDate) {
+    const body = pageBody(page.chunks, isJson)
+    if (!beginAnswer(read, page, { 'content-length': String(body.length) })) return
+    await sendBytes(call, body)
+  } else {
+    const end = await endOf(read, page)
+    if (!beginAnswer(read, end, {})) return
+    await sendUpTo(read, pages, page, end.offset)
+  }
+  call.response.end()
+}
+
+/** The head has to name the end before the pages are read. */
+async function endOf({ call, stream }: StreamRead, first: StreamPage): Promise<AnswerEnd> {
+  const info = await streamsOf(call.context).describe(stream)
+  if (info.id !== first.id) throw new MillraceError('UNKNOWN_STREAM', `stream ${stream.name} was deleted meanwhile`)
+  return { ...info, isUpToDate: true }
+}
+
+async function sendUpTo({ call }: StreamRead, pages: Pages, first: StreamPage, end: string): Promise<void> {
+  const isJson = isJsonType(first.contentType)
+  for (let page = first; ; page = await pages.read(page.offset)) {
+    // The protocol orders offsets as texts.
+    const chunks = page.chunks.filter(({ offset }) => offset <= end)
+    const isLast = page.isUpToDate || page.offset >= end
+    const before = page === first ? '[' : chunks.length > 0 ? ',' : ''
+    const bytes = isJson ? joinMessages(before, chunks, isLast ? ']' : '') : pageBody(chunks, false)
+    if (!(await sendBytes(call, bytes)) || isLast) return
+    await call.access.pace(0)
+  }
+}
+
+/** Reads pages when the caller has room for one. Each counts until the next is asked for, or the call ends. */
+class Pages {
+  readonly #read: StreamRead
+  #hold: Hold | undefined
+  #gone: AbortSignal | undefined
+
+  constructor(read: StreamRead) {
+    this.#read = read
+  }
+
+  async read(from: string): Promise<StreamPage> {
+    const { call, stream } = this.#read
+    const { held } = call.access
+    this.#hold?.release()
+    if (held.hasRoom('answer', PAGE_BYTES)) this.#hold = held.count('answer', PAGE_BYTES)
+    else {
+      this.#gone ??= closedSignal(call.response)
+      this.#hold = await held.waitToHold('answer', PAGE_BYTES, { signal: this.#gone })
+    }
+    const page = await streamsOf(call.context).read(stream, from, PAGE_BYTES)
+    this.#hold.resize(page.chunks.reduce((sum, { data }) => sum + data.length, 0))
+    call.access.recheck()
+    return page
+  }
+}

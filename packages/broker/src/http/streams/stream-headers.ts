@@ -1,0 +1,35 @@
+/** Headers of answers about streams. */
+
+export type AnswerHeaders = Record<string, string>
+
+/** What pages of other origins may send. */
+export const STREAM_REQUEST_HEADERS: string =
+  'if-none-match, stream-seq, stream-ttl, stream-expires-at, stream-closed, stream-forked-from, stream-fork-offset, ' +
+  'stream-fork-sub-offset, producer-id, producer-epoch, producer-seq'
+
+/** What they may read. */
+export const STREAM_ANSWER_HEADERS: string =
+  'etag, location, stream-next-offset, stream-cursor, stream-up-to-date, stream-closed, stream-ttl, stream-expires-at, ' +
+  'stream-sse-data-encoding, producer-epoch, producer-seq, producer-expected-seq, producer-received-seq'
+
+/** What every answer about a stream has. */
+export function positionHeaders({ offset, isClosed }: { offset: string; isClosed: boolean }): AnswerHeaders {
+  const headers: AnswerHeaders = { 'stream-next-offset': offset, 'x-content-type-options': 'nosniff' }
+  if (isClosed) headers['stream-closed'] = 'true'
+  return headers
+}
+
+/** Writers choose the content type, and the console has the same origin: a stream of HTML must not run as a page. */
+export function contentHeaders(contentType: string): AnswerHeaders {
+  return {
+    'content-type': contentType,
+    'content-security-policy': "sandbox; default-src 'none'",
+    'cross-origin-resource-policy': 'same-origin',
+  }
+}
+
+/** Whether `If-None-Match` names an entity tag. Proxies that compress an answer make its tag weak. */
+export function matchesTag(ifNoneMatch: string | undefined, tag: string): boolean {
+  if (ifNoneMatch === undefined) return false
+  return ifNoneMatch === '*' || ifNoneMatch.split(',').some(given => given.trim().replace(/^W\//, '') === tag)
+}

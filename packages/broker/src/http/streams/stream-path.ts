@@ -1,0 +1,42 @@
+/** Addresses of streams: /v1/streams/TOPIC/STREAM, where the name of the stream may have slashes. */
+import { MillraceError } from '@millrace/record'
+import { decodeSegment, splitUrl } from '../query.ts'
+
+export const STREAMS_PREFIX = '/v1/streams/'
+
+export interface StreamPath {
+  readonly topic: string
+  readonly name: string
+}
+
+/** @param path begins with {@link STREAMS_PREFIX} @throws MillraceError INVALID_NAME */
+export function parseStreamPath(path: string): StreamPath {
+  const slash = path.indexOf('/', STREAMS_PREFIX.length)
+  if (slash <= STREAMS_PREFIX.length) {
+    throw new MillraceError('INVALID_NAME', `the address of a stream is ${STREAMS_PREFIX}TOPIC/STREAM`)
+  }
+  return {
+    topic: decodeSegment(path.slice(STREAMS_PREFIX.length, slash)),
+    name: decodeSegment(path.slice(slash + 1), 'stream'),
+  }
+}
+
+/**
+ * The stream that `Stream-Forked-From` names: by its whole path or URL, or by a path below the topic.
+ *
+ * @throws MillraceError INVALID_NAME; INVALID_ARGUMENT for a stream of another topic
+ */
+export function sourceName(topic: string, source: string): string {
+  // The query may have a token.
+  const { path } = splitUrl(source.replace(/^https?:\/\/[^/?]*/, ''))
+  if (!path.startsWith(STREAMS_PREFIX)) return decodeSegment(path.replace(/^\//, ''), 'stream')
+  const found = parseStreamPath(path)
+  if (found.topic === topic) return found.name
+  const message = `Stream-Forked-From: the source is in topic ${found.topic}; create the fork there, not in ${topic}`
+  throw new MillraceError('INVALID_ARGUMENT', message)
+}
+
+/** The protocol reserves `__ds` below the root of streams, and clients may take any path for that root. */
+export function isSubscriptionPath(name: string): boolean {
+  return /(^|\/)__ds(\/|$)/.test(name)
+}
