@@ -61,5 +61,16 @@ export type { ReadFrom } from './reader/read-position.ts'
 export type { ReceivedRecord } from './reader/received-record.ts'
 export type { RecordList } from './reader/record-list.ts'
 export type { ReadBatch } from './reader/topic-read.ts'
+export type { Stream } from './streams/stream.ts'
+export type { StreamItem } from './streams/stream-items.ts'
+export type {
+  CreateStreamOptions,
+  ForkStreamOptions,
+  StreamDescription,
+  StreamEnd,
+  StreamFrom,
+  StreamObserveOptions,
+  StreamReadOptions,
+} from './streams/stream-options.ts'
 export type { ObserveOptions, ReadOptions, Topic, TopicOptions } from './topic.ts'
 export type { Dial, Wire } from './transport/connection.ts'

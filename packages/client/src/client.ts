@@ -22,6 +22,8 @@ import { AppendBuffer } from './producer/append-buffer.ts'
 import type { AppenderContext } from './producer/partition-appender.ts'
 import { TopicProducer } from './producer/topic-producer.ts'
 import type { ReaderContext } from './reader/reader-context.ts'
+import { StreamCalls } from './streams/stream-calls.ts'
+import { StreamWriters } from './streams/stream-writers.ts'
 import { Topic, type TopicContext, type TopicOptions } from './topic.ts'
 import type { TokenSource } from './transport/authorized-transport.ts'
 import { ConnectionPool, type Dial } from './transport/connection.ts'
@@ -70,6 +72,8 @@ export class Client {
   readonly #producers = new Map<string, TopicProducer>()
   readonly #appends: AppenderContext
   readonly #reads: ReaderContext
+  readonly #streamCalls: StreamCalls
+  readonly #streamWriters: StreamWriters
   readonly #admin: ClusterAdmin
   readonly #closed = new AbortController()
   #closing: Promise<void> | null = null
@@ -122,6 +126,8 @@ export class Client {
       closed: this.#closed.signal,
       now: runningMs,
     }
+    this.#streamCalls = new StreamCalls(this.#reads, attemptTimeoutMs)
+    this.#streamWriters = new StreamWriters(this.#streamCalls, this.#buffer, options.appendTimeoutMs)
     this.#consumers = {
       reader: this.#reads,
       closeTimeoutMs: options.closeTimeoutMs,
@@ -146,7 +152,13 @@ export class Client {
     validateTopicName(name)
     const report = { status: this.#status, stallMs: this.#options.stallMs }
     const context = { reader: this.#reads, report, consumers: this.#consumers, consume: this.#platform.consumeTopic }
-    return new Topic<T, K>({ ...context, producer: () => this.#producer(name) }, name, options)
+    const streams = {
+      reader: this.#reads,
+      calls: this.#streamCalls,
+      writers: this.#streamWriters,
+      tracing: this.#platform.tracing,
+    }
+    return new Topic<T, K>({ ...context, streams, producer: () => this.#producer(name) }, name, options)
   }
 
   /**
@@ -181,7 +193,8 @@ export class Client {
   /** Resolves when every append so far has its result, good or bad. @throws APPEND_TIMEOUT */
   async flush(options: { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
     checkOptions('flush()', options, ['timeoutMs'])
-    await Promise.all([...this.#producers.values()].map(producer => producer.flush(options.timeoutMs))).catch(toCaller)
+    const writers = [...this.#producers.values(), this.#streamWriters]
+    await Promise.all(writers.map(writer => writer.flush(options.timeoutMs))).catch(toCaller)
   }
 
   /**
@@ -220,6 +233,7 @@ export class Client {
 
   async #close(): Promise<void> {
     const error = closed()
+    this.#streamWriters.refuse(error)
     await this.#stopWorkers()
     this.#closed.abort(error)
     try {
@@ -230,6 +244,7 @@ export class Client {
     }
     await Promise.all(this.#consumers.leaving)
     for (const producer of this.#producers.values()) producer.close(error)
+    this.#streamWriters.close(error)
     this.#directory.close(error)
     this.#links.close()
     this.#connections.close(error)

@@ -3,15 +3,17 @@ import { type DescMethod, type Message, toBinary } from '@bufbuild/protobuf'
 import { LogService, Permission } from '@millrace/proto'
 import type { CallRights } from './call-rights.ts'
 import { checkFields } from './check-fields.ts'
-import { groupIn, needOf, showsState, topicIn } from './needs.ts'
+import { groupIn, needOf, showsState, streamIn, topicIn } from './needs.ts'
 
 /** @throws MillraceError, as `CallRights.require` and {@link checkFields} */
 export function checkRequest(access: CallRights, method: DescMethod, message: Message): void {
   checkFields(method.input, message)
   // An AppendStream checks each batch, and answers it: one topic that is refused does not end the stream.
   const topic = method === LogService.method.appendStream ? undefined : topicIn(method, message)
-  // Later messages of a stream leave the topic out.
+  const stream = streamIn(method, message)
   if (topic === undefined) access.require(Permission.KNOWN)
+  else if (stream !== undefined) access.requireStream(needOf(method), topic, stream)
+  // Later messages of a stream leave the topic out.
   else if (topic === '' && access.topic !== '' && method.methodKind === 'bidi_streaming') access.recheck()
   else {
     const need = needOf(method)

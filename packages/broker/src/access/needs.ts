@@ -1,6 +1,6 @@
 /** What the calls of the services need, as declared beside each of them in proto/. */
 import { type DescMethod, getOption, hasOption, type Message } from '@bufbuild/protobuf'
-import { ClusterService, ConsoleService, needs, Permission } from '@millrace/proto'
+import { ClusterService, ConsoleService, needs, Permission, StreamService } from '@millrace/proto'
 
 /** @throws Error for a method that declares nothing: it must not be served */
 export function needOf(method: DescMethod): Permission {
@@ -32,6 +32,11 @@ export function topicIn(method: DescMethod, request: Message): string {
 export function groupIn(method: DescMethod, request: Message): string {
   const field = method.parent.name === 'GroupService' ? method.input.field.group : undefined
   return field === undefined ? '' : String((request as unknown as Readonly<Record<string, unknown>>)[field.localName])
+}
+
+/** The stream that a request names; undefined for methods that are not about one stream. */
+export function streamIn(method: DescMethod, request: Message): string | undefined {
+  return method.parent === StreamService ? (request as { readonly stream?: string }).stream : undefined
 }
 
 const NAMED = ['topic', 'name', 'group', 'partition', 'node', 'toNode'] as const

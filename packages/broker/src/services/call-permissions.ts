@@ -1,7 +1,7 @@
 /** Checks what calls need: each request, each message of a stream, and each answer of a long one. */
 import { create, type DescMethod, type Message } from '@bufbuild/protobuf'
 import { type ContextKey, createContextKey, type HandlerContext, type Interceptor } from '@connectrpc/connect'
-import { GroupService, LogService, Permission } from '@millrace/proto'
+import { GroupService, LogService, Permission, StreamService } from '@millrace/proto'
 import type { CallAccess } from '../access/call-access.ts'
 import { checkRequest, sizeOf } from '../access/check-request.ts'
 import { showsState } from '../access/needs.ts'
@@ -9,7 +9,12 @@ import { CALLS } from '../calls/call-table.ts'
 import { toConnectError } from '../support/connect-error.ts'
 import { within } from '../support/timing.ts'
 
-/** How often a member that is slowed down hears from the node. */
+/** Their callers give up a silent node. A member then loses the records that its handlers are working on. */
+const NEED_SIGNS_OF_LIFE: ReadonlySet<DescMethod> = new Set([
+  GroupService.method.consume,
+  StreamService.method.readStream,
+])
+/** How often such a caller hears from the node while it is slowed down. */
 const SIGN_OF_LIFE_MS = 1_000
 
 /** Set for every call. */
@@ -75,8 +80,7 @@ export function whileAllowed<T>(
 ): AsyncIterable<T> {
   // Nothing of this costs anything without authentication.
   if (access.caller.type === 'anyone' || method === LogService.method.appendStream) return answers
-  // A member gives up a silent node, and then loses the records that its handlers are working on.
-  const needsSigns = method === GroupService.method.consume && access.isLimited
+  const needsSigns = NEED_SIGNS_OF_LIFE.has(method) && access.isLimited
   return checkedAnswers(access, answers, size, needsSigns ? empty : undefined)
 }
 

@@ -6,8 +6,11 @@
 import { Semaphore } from '@millrace/record'
 import { untilAborted } from '../base/cancellation.ts'
 
-const PARTITION_CALLS_MAX = 16
-const NODE_CALLS_MAX = 64
+/** How many calls may be under way. */
+export interface CallsMax {
+  readonly partition: number
+  readonly node: number
+}
 
 export interface CallPlace {
   readonly topic: string
@@ -19,11 +22,16 @@ export interface CallPlace {
 export class CallQueues {
   /** Only those that are in use. */
   readonly #queues = new Map<string | number, Semaphore>()
+  readonly #callsMax: CallsMax
+
+  constructor(callsMax: CallsMax = { partition: 16, node: 64 }) {
+    this.#callsMax = callsMax
+  }
 
   /** @throws what `call` throws; CANCELLED where the signal fires before it was made */
   run<T>({ topic, partition, node }: CallPlace, call: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-    const atNode = (): Promise<T> => this.#inTurn(node, NODE_CALLS_MAX, call, signal)
-    return this.#inTurn(`${topic}/${partition}`, PARTITION_CALLS_MAX, atNode, signal)
+    const atNode = (): Promise<T> => this.#inTurn(node, this.#callsMax.node, call, signal)
+    return this.#inTurn(`${topic}/${partition}`, this.#callsMax.partition, atNode, signal)
   }
 
   async #inTurn<T>(name: string | number, max: number, call: () => Promise<T>, signal?: AbortSignal): Promise<T> {

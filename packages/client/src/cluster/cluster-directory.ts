@@ -130,6 +130,15 @@ export class ClusterDirectory {
     return this.#addresses.routeTo(url)
   }
 
+  /**
+   * For calls that any node takes, without asking: the way to the leader where that is known, or else any node. After a
+   * failure, `forgetLeader` makes it another one.
+   */
+  likelyRoute(topic: string, partition: number): NodeRoute {
+    const leader = this.#options.routing === 'leader' ? this.knownLeader(topic, partition) : undefined
+    return leader === undefined ? { url: this.#urls[0]!, isForwarded: true } : this.#addresses.routeTo(leader)
+  }
+
   /** The URL of {@link route}. */
   async leaderUrl(topic: string, partition: number, signal?: AbortSignal): Promise<string> {
     return (await this.route(topic, partition, signal)).url

@@ -112,7 +112,8 @@ function tombstone(value: unknown): null {
   throw new MillraceError('INVALID_ARGUMENT', 'value: undefined (a tombstone is null)')
 }
 
-function encode<T>(codec: Codec<T>, value: T & {}, what: string): Uint8Array | string {
+/** @throws INVALID_ARGUMENT with the codec's error as its cause */
+export function encode<T>(codec: Codec<T>, value: T & {}, what: string): Uint8Array | string {
   let encoded: unknown
   try {
     encoded = codec.encode(value)

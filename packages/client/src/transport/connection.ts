@@ -5,7 +5,7 @@
  * business (HTTP/2 of Node, fetch of browsers, a router in the same process); everything above sees Connect clients.
  */
 import { type Client, createClient, type Transport } from '@connectrpc/connect'
-import { ClusterService, GroupService, LogService, TopicService } from '@millrace/proto'
+import { ClusterService, GroupService, LogService, StreamService, TopicService } from '@millrace/proto'
 import { authorizedTransport, type TokenSource } from './authorized-transport.ts'
 import { limitedTransport } from './limited-transport.ts'
 
@@ -34,6 +34,7 @@ export interface Connection {
   readonly topics: Client<typeof TopicService>
   readonly cluster: Client<typeof ClusterService>
   readonly groups: Client<typeof GroupService>
+  readonly streams: Client<typeof StreamService>
   readonly reset: (reason: Error) => void
   readonly isOneWay: () => boolean
 }
@@ -111,6 +112,7 @@ export class ConnectionPool {
       topics: createClient(TopicService, transport),
       cluster: createClient(ClusterService, transport),
       groups: createClient(GroupService, transport),
+      streams: createClient(StreamService, transport),
       reset,
       isOneWay,
     }

@@ -11,7 +11,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/streams.proto.
  */
 export const file_millrace_v1alpha1_streams: GenFile = /*@__PURE__*/
-  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9zdHJlYW1zLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSLkAQoKU3RyZWFtSW5mbxIMCgRuYW1lGAEgASgJEhQKDGNvbnRlbnRfdHlwZRgCIAEoCRIOCgZvZmZzZXQYAyABKAkSEQoJaXNfY2xvc2VkGAQgASgIEhgKC3R0bF9zZWNvbmRzGAUgASgESACIAQESGAoLZXhwaXJlX3RpbWUYBiABKANIAYgBARITCgtjcmVhdGVfdGltZRgHIAEoAxITCgt1cGRhdGVfdGltZRgIIAEoAxIRCglwYXJ0aXRpb24YCSABKA1CDgoMX3R0bF9zZWNvbmRzQg4KDF9leHBpcmVfdGltZSLrAQoTQ3JlYXRlU3RyZWFtUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIOCgZzdHJlYW0YAiABKAkSFAoMY29udGVudF90eXBlGAMgASgJEhgKC3R0bF9zZWNvbmRzGAQgASgESACIAQESGAoLZXhwaXJlX3RpbWUYBSABKANIAYgBARIRCglpc19jbG9zZWQYBiABKAgSDAoEYm9keRgHIAEoDBIqCgRmb3JrGAggASgLMhwubWlsbHJhY2UudjFhbHBoYTEuRm9ya1BvaW50Qg4KDF90dGxfc2Vjb25kc0IOCgxfZXhwaXJlX3RpbWUiPwoJRm9ya1BvaW50Eg4KBnNvdXJjZRgBIAEoCRIOCgZvZmZzZXQYAiABKAkSEgoKc3ViX29mZnNldBgDIAEoDSJXChRDcmVhdGVTdHJlYW1SZXNwb25zZRIrCgRpbmZvGAEgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtSW5mbxISCgppc19jcmVhdGVkGAIgASgIIrIBChVBcHBlbmRUb1N0cmVhbVJlcXVlc3QSDQoFdG9waWMYASABKAkSDgoGc3RyZWFtGAIgASgJEhQKDGNvbnRlbnRfdHlwZRgDIAEoCRIMCgRib2R5GAQgASgMEg4KBmNsb3NlcxgFIAEoCBITCgtwcm9kdWNlcl9pZBgGIAEoCRIWCg5wcm9kdWNlcl9lcG9jaBgHIAEoBBIZChFwcm9kdWNlcl9zZXF1ZW5jZRgIIAEoBCJRChZBcHBlbmRUb1N0cmVhbVJlc3BvbnNlEg4KBm9mZnNldBgBIAEoCRIRCglpc19jbG9zZWQYAiABKAgSFAoMaXNfZHVwbGljYXRlGAMgASgIIjQKE0RlbGV0ZVN0cmVhbVJlcXVlc3QSDQoFdG9waWMYASABKAkSDgoGc3RyZWFtGAIgASgJIhYKFERlbGV0ZVN0cmVhbVJlc3BvbnNlIjYKFURlc2NyaWJlU3RyZWFtUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIOCgZzdHJlYW0YAiABKAkiRQoWRGVzY3JpYmVTdHJlYW1SZXNwb25zZRIrCgRpbmZvGAEgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtSW5mbyJOChFSZWFkU3RyZWFtUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIOCgZzdHJlYW0YAiABKAkSDAoEZnJvbRgDIAEoCRIMCgRsaXZlGAQgASgIIpQBChJSZWFkU3RyZWFtUmVzcG9uc2USLgoGY2h1bmtzGAEgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtQ2h1bmsSDgoGb2Zmc2V0GAIgASgJEhUKDWlzX3VwX3RvX2RhdGUYAyABKAgSEQoJaXNfY2xvc2VkGAQgASgIEhQKDGNvbnRlbnRfdHlwZRgFIAEoCSJRCgtTdHJlYW1DaHVuaxIMCgRkYXRhGAEgASgMEg4KBm9mZnNldBgCIAEoCRIRCgl0aW1lc3RhbXAYAyABKAMSEQoJaXNfcGFja2VkGAQgASgIMpoECg1TdHJlYW1TZXJ2aWNlEmUKDENyZWF0ZVN0cmVhbRImLm1pbGxyYWNlLnYxYWxwaGExLkNyZWF0ZVN0cmVhbVJlcXVlc3QaJy5taWxscmFjZS52MWFscGhhMS5DcmVhdGVTdHJlYW1SZXNwb25zZSIE4OAYZRJrCg5BcHBlbmRUb1N0cmVhbRIoLm1pbGxyYWNlLnYxYWxwaGExLkFwcGVuZFRvU3RyZWFtUmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLkFwcGVuZFRvU3RyZWFtUmVzcG9uc2UiBODgGGUSZQoMRGVsZXRlU3RyZWFtEiYubWlsbHJhY2UudjFhbHBoYTEuRGVsZXRlU3RyZWFtUmVxdWVzdBonLm1pbGxyYWNlLnYxYWxwaGExLkRlbGV0ZVN0cmVhbVJlc3BvbnNlIgTg4BhlEmsKDkRlc2NyaWJlU3RyZWFtEigubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVTdHJlYW1SZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVTdHJlYW1SZXNwb25zZSIE4OAYZRJhCgpSZWFkU3RyZWFtEiQubWlsbHJhY2UudjFhbHBoYTEuUmVhZFN0cmVhbVJlcXVlc3QaJS5taWxscmFjZS52MWFscGhhMS5SZWFkU3RyZWFtUmVzcG9uc2UiBODgGGUwAWIGcHJvdG8z", [file_millrace_v1alpha1_access]);
+  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9zdHJlYW1zLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSLkAQoKU3RyZWFtSW5mbxIMCgRuYW1lGAEgASgJEhQKDGNvbnRlbnRfdHlwZRgCIAEoCRIOCgZvZmZzZXQYAyABKAkSEQoJaXNfY2xvc2VkGAQgASgIEhgKC3R0bF9zZWNvbmRzGAUgASgESACIAQESGAoLZXhwaXJlX3RpbWUYBiABKANIAYgBARITCgtjcmVhdGVfdGltZRgHIAEoAxITCgt1cGRhdGVfdGltZRgIIAEoAxIRCglwYXJ0aXRpb24YCSABKA1CDgoMX3R0bF9zZWNvbmRzQg4KDF9leHBpcmVfdGltZSLrAQoTQ3JlYXRlU3RyZWFtUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIOCgZzdHJlYW0YAiABKAkSFAoMY29udGVudF90eXBlGAMgASgJEhgKC3R0bF9zZWNvbmRzGAQgASgESACIAQESGAoLZXhwaXJlX3RpbWUYBSABKANIAYgBARIRCglpc19jbG9zZWQYBiABKAgSDAoEYm9keRgHIAEoDBIqCgRmb3JrGAggASgLMhwubWlsbHJhY2UudjFhbHBoYTEuRm9ya1BvaW50Qg4KDF90dGxfc2Vjb25kc0IOCgxfZXhwaXJlX3RpbWUiPwoJRm9ya1BvaW50Eg4KBnNvdXJjZRgBIAEoCRIOCgZvZmZzZXQYAiABKAkSEgoKc3ViX29mZnNldBgDIAEoDSJXChRDcmVhdGVTdHJlYW1SZXNwb25zZRIrCgRpbmZvGAEgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtSW5mbxISCgppc19jcmVhdGVkGAIgASgIIsMBChVBcHBlbmRUb1N0cmVhbVJlcXVlc3QSDQoFdG9waWMYASABKAkSDgoGc3RyZWFtGAIgASgJEhQKDGNvbnRlbnRfdHlwZRgDIAEoCRIMCgRib2R5GAQgASgMEg4KBmNsb3NlcxgFIAEoCBITCgtwcm9kdWNlcl9pZBgGIAEoCRIWCg5wcm9kdWNlcl9lcG9jaBgHIAEoBBIZChFwcm9kdWNlcl9zZXF1ZW5jZRgIIAEoBBIPCgdjcmVhdGVzGAkgASgIIncKFkFwcGVuZFRvU3RyZWFtUmVzcG9uc2USDgoGb2Zmc2V0GAEgASgJEhEKCWlzX2Nsb3NlZBgCIAEoCBIUCgxpc19kdXBsaWNhdGUYAyABKAgSFgoJaXNfbGVhZGVyGAQgASgISACIAQFCDAoKX2lzX2xlYWRlciI0ChNEZWxldGVTdHJlYW1SZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg4KBnN0cmVhbRgCIAEoCSIWChREZWxldGVTdHJlYW1SZXNwb25zZSI2ChVEZXNjcmliZVN0cmVhbVJlcXVlc3QSDQoFdG9waWMYASABKAkSDgoGc3RyZWFtGAIgASgJIkUKFkRlc2NyaWJlU3RyZWFtUmVzcG9uc2USKwoEaW5mbxgBIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLlN0cmVhbUluZm8iTgoRUmVhZFN0cmVhbVJlcXVlc3QSDQoFdG9waWMYASABKAkSDgoGc3RyZWFtGAIgASgJEgwKBGZyb20YAyABKAkSDAoEbGl2ZRgEIAEoCCLLAQoSUmVhZFN0cmVhbVJlc3BvbnNlEi4KBmNodW5rcxgBIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLlN0cmVhbUNodW5rEg4KBm9mZnNldBgCIAEoCRIVCg1pc191cF90b19kYXRlGAMgASgIEhEKCWlzX2Nsb3NlZBgEIAEoCBIUCgxjb250ZW50X3R5cGUYBSABKAkSDwoHaWRsZV9tcxgGIAEoDRIWCglpc19sZWFkZXIYByABKAhIAIgBAUIMCgpfaXNfbGVhZGVyIlEKC1N0cmVhbUNodW5rEgwKBGRhdGEYASABKAwSDgoGb2Zmc2V0GAIgASgJEhEKCXRpbWVzdGFtcBgDIAEoAxIRCglpc19wYWNrZWQYBCABKAgymgQKDVN0cmVhbVNlcnZpY2USZQoMQ3JlYXRlU3RyZWFtEiYubWlsbHJhY2UudjFhbHBoYTEuQ3JlYXRlU3RyZWFtUmVxdWVzdBonLm1pbGxyYWNlLnYxYWxwaGExLkNyZWF0ZVN0cmVhbVJlc3BvbnNlIgTg4BgBEmsKDkFwcGVuZFRvU3RyZWFtEigubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kVG9TdHJlYW1SZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kVG9TdHJlYW1SZXNwb25zZSIE4OAYARJlCgxEZWxldGVTdHJlYW0SJi5taWxscmFjZS52MWFscGhhMS5EZWxldGVTdHJlYW1SZXF1ZXN0GicubWlsbHJhY2UudjFhbHBoYTEuRGVsZXRlU3RyZWFtUmVzcG9uc2UiBODgGAESawoORGVzY3JpYmVTdHJlYW0SKC5taWxscmFjZS52MWFscGhhMS5EZXNjcmliZVN0cmVhbVJlcXVlc3QaKS5taWxscmFjZS52MWFscGhhMS5EZXNjcmliZVN0cmVhbVJlc3BvbnNlIgTg4BgCEmEKClJlYWRTdHJlYW0SJC5taWxscmFjZS52MWFscGhhMS5SZWFkU3RyZWFtUmVxdWVzdBolLm1pbGxyYWNlLnYxYWxwaGExLlJlYWRTdHJlYW1SZXNwb25zZSIE4OAYAjABYgZwcm90bzM", [file_millrace_v1alpha1_access]);
 
 /**
  * @generated from message millrace.v1alpha1.StreamInfo
@@ -236,6 +236,13 @@ export type AppendToStreamRequest = Message<"millrace.v1alpha1.AppendToStreamReq
    * @generated from field: uint64 producer_sequence = 8;
    */
   producerSequence: bigint;
+
+  /**
+   * A stream that does not exist is created first, with this content type.
+   *
+   * @generated from field: bool creates = 9;
+   */
+  creates: boolean;
 };
 
 /**
@@ -267,6 +274,13 @@ export type AppendToStreamResponse = Message<"millrace.v1alpha1.AppendToStreamRe
    * @generated from field: bool is_duplicate = 3;
    */
   isDuplicate: boolean;
+
+  /**
+   * Whether the node that answers leads the partition of the stream. Absent for callers that may not describe the topic.
+   *
+   * @generated from field: optional bool is_leader = 4;
+   */
+  isLeader?: boolean | undefined;
 };
 
 /**
@@ -415,11 +429,25 @@ export type ReadStreamResponse = Message<"millrace.v1alpha1.ReadStreamResponse">
   isClosed: boolean;
 
   /**
-   * Only in the first message.
+   * This and the following fields are only in the first message.
    *
    * @generated from field: string content_type = 5;
    */
   contentType: string;
+
+  /**
+   * The longest silence of a live read.
+   *
+   * @generated from field: uint32 idle_ms = 6;
+   */
+  idleMs: number;
+
+  /**
+   * As in AppendToStreamResponse.
+   *
+   * @generated from field: optional bool is_leader = 7;
+   */
+  isLeader?: boolean | undefined;
 };
 
 /**
@@ -468,8 +496,9 @@ export const StreamChunkSchema: GenMessage<StreamChunk> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_streams, 12);
 
 /**
- * Streams: one for each key of a topic with `keys` (docs/concepts/streams.md). Any node takes these calls. Each of them checks
- * the permission for the stream that it names. Offsets are those of the Durable Streams protocol.
+ * Streams: one for each key of a topic with `keys` (docs/concepts/streams.md). Any node takes these calls. Each of them needs
+ * its permission for the topic, or for the stream that it names; a fork also needs to read its source. Offsets are those of the
+ * Durable Streams protocol.
  *
  * @generated from service millrace.v1alpha1.StreamService
  */
@@ -485,7 +514,7 @@ export const StreamService: GenService<{
     output: typeof CreateStreamResponseSchema;
   },
   /**
-   * Appends data, closes the stream, or both.
+   * Appends data, closes the stream, or both. With neither, it only answers where the stream ends.
    *
    * @generated from rpc millrace.v1alpha1.StreamService.AppendToStream
    */
@@ -513,7 +542,8 @@ export const StreamService: GenService<{
     output: typeof DescribeStreamResponseSchema;
   },
   /**
-   * The first message comes at once, also without data. So do those that keep a quiet read alive.
+   * The first message comes at once, also without data. So do those that keep a quiet read alive. A message without
+   * `offset` says only that the node is there.
    *
    * @generated from rpc millrace.v1alpha1.StreamService.ReadStream
    */

@@ -1,0 +1,163 @@
+/**
+ * Calls about streams: chooses their node, and repeats them until they are answered. Any node takes them, so none waits for a
+ * look-up, which a token for streams alone could not make. Answers say when it is worth looking for the leader.
+ */
+import { ERRORS, MillraceError, type Outcome } from '@millrace/record'
+import { type BackoffConfig, backoffMs } from '../base/backoff.ts'
+import { cancelled, sleep } from '../base/cancellation.ts'
+import { timeLimit } from '../base/running-clock.ts'
+import { CallQueues } from '../cluster/call-queues.ts'
+import { defaultPartitioner } from '../producer/route.ts'
+import type { ReaderContext } from '../reader/reader-context.ts'
+import type { Connection } from '../transport/connection.ts'
+import { isFromBroker, isTransient, rpcError } from '../transport/rpc-error.ts'
+
+/** As requests name a stream. */
+export interface StreamName {
+  readonly topic: string
+  readonly stream: string
+}
+
+/** Where one attempt goes. */
+export interface StreamRoute {
+  readonly topic: string
+  /** A guess; 0 while the topic is not known. */
+  readonly partition: number
+  readonly url: string
+}
+
+export interface StreamCall<R> {
+  /** One attempt. It must do no harm to make it again. @param isInDoubt an earlier one may have had its effect */
+  send(
+    streams: Connection['streams'],
+    limits: { readonly signal: AbortSignal; readonly timeoutMs: number },
+    isInDoubt: boolean,
+  ): Promise<R>
+  readonly signal: AbortSignal
+  /** By `runningMs`. */
+  readonly deadline: number
+  /** The error at the deadline. @param last why the last attempt failed, if one did */
+  late(last: MillraceError | undefined): MillraceError
+}
+
+const BACKOFF: BackoffConfig = { backoffMinMs: 20, backoffMaxMs: 200 }
+/** Enough for a leader to decide on many streams in one entry, and well below the calls that a connection takes. */
+const CALLS_MAX = { partition: 128, node: 256 }
+/** The shortest time between two look-ups of a topic. */
+const LOOK_UP_MS = 1_000
+
+const utf8 = new TextEncoder()
+
+export class StreamCalls {
+  readonly attemptTimeoutMs: number
+  readonly #context: ReaderContext
+  readonly #queues = new CallQueues(CALLS_MAX)
+  /** By topic. */
+  readonly #lookedUpAt = new Map<string, number>()
+
+  constructor(context: ReaderContext, attemptTimeoutMs: number) {
+    this.#context = context
+    this.attemptTimeoutMs = attemptTimeoutMs
+  }
+
+  /** @throws MillraceError, whose outcome is that of all attempts together */
+  async make<R>(name: StreamName, call: StreamCall<R>): Promise<R> {
+    const { connections, status, now } = this.#context
+    let last: MillraceError | undefined
+    let outcome: Outcome = 'not_stored'
+    const late = new AbortController()
+    const limit = timeLimit(call.deadline - now(), () => late.abort(call.late(last)))
+    const signal = AbortSignal.any([call.signal, late.signal])
+    const attempt = async (): Promise<{ readonly answer: R } | undefined> => {
+      const route = this.route(name)
+      try {
+        const limits = { signal, timeoutMs: this.attemptTimeoutMs }
+        const answer = await call.send(connections.get(route.url).streams, limits, outcome === 'unknown')
+        this.answered(route, (answer as { readonly isLeader?: boolean }).isLeader)
+        return { answer }
+      } catch (reason) {
+        last = streamError(reason, route)
+        if (signal.aborted || last.outcome === 'unknown') outcome = 'unknown'
+        if (signal.aborted) throw cancelled(signal)
+        if (!isTransient(last)) throw last
+        this.failed(route, reason)
+        status.report(call, { state: 'reconnecting', what: described(name), reason: last.message })
+        return undefined
+      }
+    }
+    try {
+      for (let failures = 1; ; failures++) {
+        const result = await this.#inTurn(name, attempt, signal)
+        if (result !== undefined) {
+          status.clear(call)
+          return result.answer
+        }
+        await sleep(backoffMs(failures, Math.random(), BACKOFF), signal)
+      }
+    } catch (reason) {
+      throw withOutcome(rpcError(reason, 'not-sent'), outcome)
+    } finally {
+      limit.cancel()
+      status.remove(call)
+    }
+  }
+
+  route(name: StreamName): StreamRoute {
+    const { topic } = name
+    const partition = this.#partition(name)
+    return { topic, partition, url: this.#context.directory.likelyRoute(topic, partition).url }
+  }
+
+  /** @param isLeader what the node says of itself; undefined: nothing, or this client may not look for the leader */
+  answered({ topic, partition, url }: StreamRoute, isLeader: boolean | undefined): void {
+    const { directory, now } = this.#context
+    directory.noteAnswer(url)
+    if (isLeader === undefined || directory.routing === 'any') return
+    // The first look-up also finds the other nodes, which are needed when this one fails.
+    if (isLeader && directory.known(topic) !== undefined) return
+    if (directory.isForwarding(topic, partition, url)) return
+    if (now() < (this.#lookedUpAt.get(topic) ?? Number.NEGATIVE_INFINITY) + LOOK_UP_MS) return
+    this.#lookedUpAt.set(topic, now())
+    // If it fails, calls are still forwarded, and a later answer leads here again.
+    directory.refresh(topic).catch(() => {})
+  }
+
+  /** The next attempt goes to another node, if that may help. */
+  failed(route: StreamRoute, reason: unknown): void {
+    const { directory } = this.#context
+    const error = streamError(reason, route)
+    if (!isFromBroker(reason)) directory.noteFailure(route.url, error.message)
+    if (ERRORS[error.code].otherNodeMayHelp) directory.forgetLeader(route.topic, route.partition, route.url)
+  }
+
+  #inTurn<R>(name: StreamName, attempt: () => Promise<R>, signal: AbortSignal): Promise<R> {
+    const { topic } = name
+    const partition = this.#partition(name)
+    const node = this.#context.directory.known(topic)?.leaderNodes[partition] ?? 0
+    return this.#queues.run({ topic, partition, node }, attempt, signal)
+  }
+
+  #partition({ topic, stream }: StreamName): number {
+    const partitions = this.#context.directory.known(topic)?.partitions ?? 1
+    return partitions > 1 ? defaultPartitioner(utf8.encode(stream), partitions) : 0
+  }
+}
+
+/** For messages. */
+export function described({ topic, stream }: StreamName): string {
+  return `stream ${stream} of ${topic}`
+}
+
+/** Any error of a call about a stream. */
+export function streamError(reason: unknown, { url }: StreamRoute): MillraceError {
+  const error = rpcError(reason, 'sent')
+  if (error.code !== 'UNSUPPORTED' || isFromBroker(reason)) return error
+  const message = `${url} does not know streams: upgrade all nodes of the cluster, or check that this is the URL of a node`
+  return new MillraceError('UNSUPPORTED', message, { cause: reason })
+}
+
+export function withOutcome(error: MillraceError, outcome: Outcome): MillraceError {
+  if (error.outcome === outcome) return error
+  const { code, message, details, retryable } = error
+  return new MillraceError(code, message, { outcome, details, retryable, cause: error })
+}

@@ -1,0 +1,53 @@
+/** What waits in the queue of a stream, and which of it shares a call. Pure. */
+import type { StreamCall } from './stream-calls.ts'
+import type { StreamFormat } from './stream-values.ts'
+
+/** What the writer needs of a handle. */
+export interface StreamHandle extends StreamFormat {
+  /** The handle has seen its stream, so a missing one was deleted, and its appends must not create it. */
+  hasExisted: boolean
+}
+
+export interface AppendChange {
+  readonly type: 'append'
+  readonly handle: StreamHandle
+  /** Undefined: it only closes. */
+  readonly data: Uint8Array | undefined
+  readonly closes: boolean
+}
+
+/** Has a call of its own. */
+export interface OtherChange {
+  readonly type: 'create' | 'delete' | 'fork'
+  readonly send: StreamCall<unknown>['send']
+}
+
+export type StreamChange = AppendChange | OtherChange
+
+/** Far enough below the limit of a record that a node neither cuts the body nor packs its messages. */
+const CALL_BYTES_MAX = 524_288
+
+/**
+ * How many changes at the front of a queue go into the next call: one at least.
+ *
+ * @param queue with the size of each as a record
+ */
+export function sharedCount(queue: Iterable<{ readonly change: StreamChange; readonly bytes: number }>): number {
+  let count = 0
+  let sum = 0
+  let previous: StreamChange | undefined
+  for (const { change, bytes } of queue) {
+    sum += bytes
+    if (previous !== undefined && (sum > CALL_BYTES_MAX || !mayFollow(previous, change))) break
+    previous = change
+    count++
+  }
+  return count
+}
+
+function mayFollow(previous: StreamChange, next: StreamChange): boolean {
+  if (previous.type !== 'append' || next.type !== 'append' || previous.closes) return false
+  const { framing, contentType } = previous.handle
+  if (framing !== next.handle.framing || contentType !== next.handle.contentType) return false
+  return framing !== 'whole' || next.data === undefined
+}
