@@ -20,5 +20,9 @@ test('a benchmark that is asked for help, or for what it does not have, measures
     status: 2,
     text: expect.stringContaining('unknown option --fast'),
   })
+  expect(bench('streams', '--systems', 'kafka')).toMatchObject({
+    status: 2,
+    text: expect.stringContaining('there is no kafka, only millrace'),
+  })
   expect(bench('none')).toMatchObject({ status: 2, text: expect.stringContaining('no benchmark none') })
 })

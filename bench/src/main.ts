@@ -9,6 +9,7 @@ import { benchPeers } from './peers.ts'
 import { benchProfile } from './profile.ts'
 import { benchResources } from './resources.ts'
 import { benchSoak } from './soak.ts'
+import { benchStreams } from './streams.ts'
 
 interface Part {
   readonly what: string
@@ -72,6 +73,10 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
     what: 'the index by key (5 min; --quick, --only appends|conditions|large|readers)',
     options: ['--quick', '--only'],
     run: benchKeys,
+  },
+  streams: {
+    what: 'streams beside their peers, and their memory (12 min; --quick, --only latency|sessions|readers, --systems, --seconds, --partitions, --profile FOLDER, --dir FOLDER)',
+    run: benchStreams,
   },
 }
 

@@ -53,15 +53,20 @@ export function peerOptions(args: readonly string[], env: NodeJS.ProcessEnv = pr
     turns,
     peers: {
       scripts: resolve(values.peers ?? join(CHECKOUT, '../shared/peers')),
-      home: env.PEERS_HOME ?? join(homedir(), '.peers'),
+      home: peersHome(env),
     },
     dir: resolve(values.dir ?? tmpdir()),
     json: values.json,
   }
 }
 
-/** In the order of `known`. */
-function chosen<T extends string>(option: string, text: string | undefined, known: readonly T[]): readonly T[] {
+/** The folder into which the scripts install the peers. */
+export function peersHome(env: NodeJS.ProcessEnv): string {
+  return env.PEERS_HOME ?? join(homedir(), '.peers')
+}
+
+/** The names of a list with commas, in the order of `known`; all of them without a list. */
+export function chosen<T extends string>(option: string, text: string | undefined, known: readonly T[]): readonly T[] {
   const names = text?.split(',') ?? known
   const stranger = names.find(name => !known.some(one => one === name))
   if (stranger !== undefined) throw new RangeError(`${option}: there is no ${stranger}, only ${known.join(', ')}`)

@@ -14,8 +14,21 @@ export type Question =
   | { readonly type: 'count' }
   /** Ends that and says what was counted. */
   | { readonly type: 'counted' }
+  /** Collects all garbage and says what memory is left. */
+  | { readonly type: 'memory' }
 
-export type Answer = { readonly ok: true; readonly counts?: Counts } | { readonly ok: false; readonly message: string }
+/** What each question is answered with. */
+export interface Results {
+  readonly start: undefined
+  readonly stop: undefined
+  readonly count: undefined
+  readonly counted: Counts | undefined
+  readonly memory: NodeJS.MemoryUsage
+}
+
+export type Result = Results[Question['type']]
+
+export type Answer = { readonly ok: true; readonly result: Result } | { readonly ok: false; readonly message: string }
 
 export function socketOf(folder: string, pid: number): string {
   return join(folder, `${pid}.sock`)

@@ -8,7 +8,7 @@ import { createServer, type Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { isMainThread } from 'node:worker_threads'
 import { awaitStreams, type Counts, startCounting } from './counters.ts'
-import { type Answer, PROBES_FOLDER, type Question, socketOf } from './probe-questions.ts'
+import { type Answer, PROBES_FOLDER, type Question, type Result, socketOf } from './probe-questions.ts'
 
 const folder = process.env[PROBES_FOLDER]
 if (isMainThread && folder !== undefined) {
@@ -25,7 +25,7 @@ if (isMainThread && folder !== undefined) {
 let session: Session | undefined
 let stopCounting: (() => Counts) | undefined
 
-async function answer(question: Question): Promise<Counts | undefined> {
+async function answer(question: Question): Promise<Result> {
   switch (question.type) {
     case 'start':
       session = new Session()
@@ -50,7 +50,18 @@ async function answer(question: Question): Promise<Counts | undefined> {
       stopCounting = undefined
       return counts
     }
+    case 'memory':
+      await collectGarbage()
+      return process.memoryUsage()
   }
+}
+
+/** As when memory is short: V8 also gives the pages back that it has emptied. */
+async function collectGarbage(): Promise<void> {
+  const collecting = new Session()
+  collecting.connect()
+  await collecting.post('HeapProfiler.collectGarbage')
+  collecting.disconnect()
 }
 
 function answerAll(socket: Socket): void {
@@ -62,7 +73,7 @@ function answerAll(socket: Socket): void {
       socket.write(`${JSON.stringify(said)}\n`)
     }
     answer(JSON.parse(line) as Question).then(
-      counts => say(counts === undefined ? { ok: true } : { ok: true, counts }),
+      result => say({ ok: true, result }),
       error => say({ ok: false, message: String(error) }),
     )
   })

@@ -2,8 +2,7 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { createInterface } from 'node:readline'
-import type { Counts } from './counters.ts'
-import { type Answer, PROBES_FOLDER, type Question, socketOf } from './probe-questions.ts'
+import { type Answer, PROBES_FOLDER, type Question, type Results, socketOf } from './probe-questions.ts'
 
 export class Probes {
   readonly #folder: string
@@ -31,7 +30,7 @@ export class Probes {
   }
 
   /** @throws Error where the process has no probe, ends, or cannot do it */
-  async ask(pid: number, question: Question): Promise<Counts | undefined> {
+  async ask<Q extends Question>(pid: number, question: Q): Promise<Results[Q['type']]> {
     const socket = connect(socketOf(this.#folder, pid))
     try {
       await once(socket, 'connect')
@@ -44,7 +43,7 @@ export class Probes {
       const [line] = await Promise.race([answered, ended])
       const answer = JSON.parse(line) as Answer
       if (!answer.ok) throw new Error(`process ${pid} could not ${question.type}: ${answer.message}`)
-      return answer.counts
+      return answer.result as Results[Q['type']]
     } finally {
       socket.destroy()
     }

@@ -50,7 +50,8 @@ function handlesOf(cluster: TestCluster): Omit<Cluster, 'version' | 'client'> {
   }
 }
 
-function commit(): string {
+/** Of this checkout. */
+export function commit(): string {
   const git = (...args: string[]): string =>
     execFileSync('git', args, {
       cwd: import.meta.dirname,
