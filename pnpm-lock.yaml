@@ -66,6 +66,9 @@ catalogs:
     fast-check:
       specifier: 4.10.2
       version: 4.10.2
+    jose:
+      specifier: 6.3.1
+      version: 6.3.1
     kafkajs:
       specifier: 2.2.4
       version: 2.2.4
@@ -162,6 +165,9 @@ importers:
       croner:
         specifier: 11.2.0
         version: 11.2.0
+      jose:
+        specifier: 6.3.1
+        version: 6.3.1
       preact:
         specifier: 11.3.0
         version: 11.3.0
@@ -355,6 +361,9 @@ importers:
       '@millrace/topics':
         specifier: workspace:*
         version: link:../topics
+      jose:
+        specifier: 'catalog:'
+        version: 6.3.1
       pino:
         specifier: 'catalog:'
         version: 10.4.0
@@ -545,10 +554,16 @@ importers:
       '@millrace/record':
         specifier: workspace:*
         version: link:../record
+      jose:
+        specifier: 'catalog:'
+        version: 6.3.1
     devDependencies:
       '@types/node':
         specifier: 'catalog:'
         version: 24.19.2
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.0(@opentelemetry/api@1.9.1)(@types/node@24.19.2)(@vitest/coverage-v8@5.1.0)(vite@8.3.8(@types/node@24.19.2)(jiti@2.7.0)(yaml@2.9.1))
 
   packages/kafka:
     devDependencies:
@@ -2080,6 +2095,9 @@ packages:
   jiti@2.7.0:
     resolution: {integrity: sha512-AC/7JofJvZGrrneWNaEnJeOLUx+JlGt7tNa0wZiRPT4MY1wmfKjt2+6O2p2uz2+skll8OZZmJMNqeke7kKbNgQ==}
     hasBin: true
+
+  jose@6.3.1:
+    resolution: {integrity: sha512-mk93iX+xGxYGLrE4ClUZQ7ejfBIr6BO8ZZJ0/sFHlMAA1lJJRkVTN1eOOf+OWHvX6d0yEAixxyPOE7P6oZhOEg==}
 
   js-tokens@10.0.0:
     resolution: {integrity: sha512-lM/UBzQmfJRo9ABXbPWemivdCW8V2G8FHaHdypQaIy523snUjog0W71ayWXTjiR+ixeMyVHN2XcpnTd/liPg/Q==}
@@ -3680,6 +3698,8 @@ snapshots:
   iterare@1.2.1: {}
 
   jiti@2.7.0: {}
+
+  jose@6.3.1: {}
 
   js-tokens@10.0.0: {}
 

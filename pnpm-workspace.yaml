@@ -29,6 +29,7 @@ catalog:
   commander: 15.1.0
   croner: 11.2.0
   fast-check: 4.10.2
+  jose: 6.3.1
   kafkajs: 2.2.4
   knip: 6.44.2
   lmdb: 3.5.6

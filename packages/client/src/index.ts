@@ -15,6 +15,7 @@ import { AppendStream } from './links/append-stream.ts'
 import { nodeCredentials } from './transport/node-credentials.ts'
 import { nodeDial } from './transport/node-dial.ts'
 
+export { type StreamTokenOptions, signStreamToken } from '@millrace/credentials/sign-stream-token'
 export * from './api.ts'
 
 /**

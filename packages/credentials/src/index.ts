@@ -10,6 +10,14 @@ export {
 export { Credentials, type CredentialsOptions, type DialOptions } from './credentials.ts'
 export { type Presented, presentedBy } from './presented-certificate.ts'
 export { mayBeSecret, plainToken, plainWord, tokenProblem, withoutTokens } from './secret-text.ts'
+export { signerKeyBytes, signerKeyFrom, signerPublicKey } from './signer-key.ts'
+export {
+  checkedScope,
+  isWithinPrefix,
+  STREAM_TOKEN_HEADER,
+  STREAM_TOKEN_TTL_MS_MAX,
+  type StreamScope,
+} from './stream-token.ts'
 export { detectTls, TlsAcceptor, type TlsAcceptorOptions } from './tls-acceptor.ts'
 export { TlsFiles, type TlsFilesOptions } from './tls-files.ts'
 export { certificatesIn, readMaterial, type TlsMaterial } from './tls-material.ts'

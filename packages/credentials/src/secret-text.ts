@@ -32,7 +32,8 @@ export function tokenProblem(token: string): string | undefined {
   return 'contains spaces, line breaks or other characters that no token has'
 }
 
-const TOKEN = /millrace_[\w-]{32,}/g
+/** That of an identity, or a JWT, whose first two parts are JSON objects in base64url. */
+const TOKEN = /millrace_[\w-]{32,}|eyJ[\w-]{8,512}\.eyJ[\w.-]+/g
 /** Letters and digits in such a number come from a key. Names are shorter, and most paths have dots or hyphens. */
 const KEY = /BEGIN |PRIVATE KEY|[A-Za-z0-9+/]{40}/
 

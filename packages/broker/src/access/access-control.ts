@@ -16,13 +16,24 @@ import { connectionOf, presentedOn, remoteAddressOf } from '../support/connectio
 import { header, type NodeRequest } from '../support/node-http.ts'
 import type { Allowance } from './allowance.ts'
 import { CallAccess } from './call-access.ts'
-import { type Caller, callerOf } from './caller.ts'
+import { type Caller, callerOf, type SignedCaller, tokenInUrl } from './caller.ts'
 import type { CatalogueContact } from './catalogue-contact.ts'
 import { FailedLogins, networkOf } from './failed-logins.ts'
 import { HeldBytes } from './held-bytes.ts'
 import { IdentityUse } from './identity-use.ts'
 import { LastUses, type NoteUses } from './last-uses.ts'
-import { ANY, described, isGranted, NO_TARGET, nameOf, type Target } from './permissions.ts'
+import { isGranted, isInScope, NO_TARGET, type Target } from './permissions.ts'
+import {
+  denied,
+  ended,
+  invalidSignedToken,
+  NO_IDENTITIES,
+  outOfScope,
+  signedTokenEnded,
+  unknownIdentity,
+} from './refusals.ts'
+import { claimsOf, type SignedClaims } from './signed-token.ts'
+import { SignedTokens } from './signed-tokens.ts'
 
 export interface AccessOptions {
   /** `auth.enabled`. Otherwise everybody may do everything. */
@@ -47,6 +58,8 @@ export interface Sender {
   readonly presented: Presented
   /** As the header of HTTP has it. */
   readonly authorization: string | undefined
+  /** A token that came in the URL. */
+  readonly urlToken?: string | undefined
   /** Emits `close`. */
   readonly connection: NodeJS.EventEmitter
   readonly onWrong?: (() => void) | undefined
@@ -64,6 +77,7 @@ export class AccessControl {
   readonly #logins = new FailedLogins(() => performance.now())
   readonly #uses = new Map<number, IdentityUse>()
   readonly #lastUses: LastUses
+  readonly #signed: SignedTokens
   #delayed = 0
   #nextRefresh: Promise<unknown> | undefined
   #refreshedMs = Number.NEGATIVE_INFINITY
@@ -73,6 +87,7 @@ export class AccessControl {
     this.held = new HeldBytes(options.heldBytesMax)
     this.log = new CallerLog(options.log)
     this.#lastUses = new LastUses(options.noteUses)
+    this.#signed = new SignedTokens(options.identities)
   }
 
   get isEnabled(): boolean {
@@ -102,8 +117,8 @@ export class AccessControl {
   }
 
   /**
-   * What the sender of a request may do. Takes time only where nobody is known by what it presents. Never throws or rejects:
-   * the call fails when it needs something.
+   * What the sender of a request may do. Takes time only where nobody is known by what it presents, or a signed
+   * token is new. Never throws or rejects: the call fails when it needs something.
    *
    * @param onWrong is called when what it presents has turned out to be wrong, before the delay for that
    */
@@ -113,19 +128,61 @@ export class AccessControl {
       address: remoteAddressOf(request),
       presented: presentedOn(request),
       authorization: header(request, 'authorization'),
+      urlToken: this.isEnabled ? tokenInUrl(request.url ?? '') : undefined,
       connection: connectionOf(request),
     })
   }
 
   /** As {@link of}, for requests that are none of HTTP. */
-  ofSender({ address, presented, authorization, connection, onWrong }: Sender): CallAccess | Promise<CallAccess> {
+  ofSender({
+    address,
+    presented,
+    authorization,
+    urlToken,
+    connection,
+    onWrong,
+  }: Sender): CallAccess | Promise<CallAccess> {
     if (!this.isEnabled) {
       const isNode = presented.type === 'node' && presented.owner.clusterId === this.#options.clusterId
       return new CallAccess(this, { type: 'anyone', isNode }, address)
     }
-    const caller = callerOf(this.#options.clusterId, presented, authorization)
-    const access = (): CallAccess => new CallAccess(this, caller, address, connection)
-    return this.#isWrong(caller) ? this.#doubt(caller, address, onWrong).then(access) : access()
+    const claimed = callerOf(this.#options.clusterId, presented, authorization, urlToken)
+    const caller =
+      claimed.type === 'jwt' ? this.#bearerOf(claimed.token, address, onWrong) : this.#lookUp(claimed, address, onWrong)
+    const access = (found: Caller): CallAccess => new CallAccess(this, found, address, connection)
+    return caller instanceof Promise ? caller.then(access) : access(caller)
+  }
+
+  #lookUp(caller: Caller, address: string, onWrong: Sender['onWrong']): Caller | Promise<Caller> {
+    return this.#isWrong(caller) ? this.#doubt(caller, address, onWrong).then(() => caller) : caller
+  }
+
+  #bearerOf(token: string, address: string, onWrong: Sender['onWrong']): Caller | Promise<Caller> {
+    const known = this.#signed.known(token)
+    if (known !== undefined && this.#identityOf(known) !== undefined) return known
+    const nowMs = wallMs()
+    const claims = claimsOf(token, nowMs)
+    if (typeof claims === 'string')
+      return this.#lookUp({ type: 'unknown', reason: invalidSignedToken(claims), isAttempt: true }, address, onWrong)
+    // Every token ends, so this is no attempt to guess one. The answer only repeats what the token says.
+    if (claims.endMs <= nowMs) return { type: 'unknown', reason: signedTokenEnded(claims.endMs), isAttempt: false }
+    return this.#verify(token, claims, address, onWrong)
+  }
+
+  /** Asks the leader of the catalogue only if the signature does not fit: the signer may be new, or have a new key. */
+  async #verify(token: string, claims: SignedClaims, address: string, onWrong: Sender['onWrong']): Promise<Caller> {
+    const { contact, identities } = this.#options
+    const signer = identities.named(claims.signer)
+    let caller = await this.#signed.verify(token, claims, signer)
+    if (caller === undefined && contact.isCurrent) {
+      await this.#refresh()
+      const newer = identities.named(claims.signer)
+      if (newer?.signerKey !== signer?.signerKey) caller = await this.#signed.verify(token, claims, newer)
+    }
+    if (caller !== undefined) return caller
+    await this.#slowDown(address, onWrong)
+    // No identity has this key, so it is refused as the token of a revoked signer is.
+    return { type: 'signed', ...claims, signerKey: '' }
   }
 
   #isWrong(caller: Caller): boolean {
@@ -136,12 +193,15 @@ export class AccessControl {
 
   /** An identity may have been created on another node just now. Wrong tokens and certificates are slowed down. */
   async #doubt(caller: Caller, address: string, onWrong: Sender['onWrong']): Promise<void> {
-    const { contact, identities } = this.#options
+    const { contact } = this.#options
     // Always awaited, so that `onWrong` is not called before `of` has returned.
     await (caller.type !== 'unknown' && contact.isCurrent ? this.#refresh() : undefined)
-    if (!this.#isWrong(caller)) return
+    if (this.#isWrong(caller)) await this.#slowDown(address, onWrong)
+  }
+
+  async #slowDown(address: string, onWrong: Sender['onWrong']): Promise<void> {
     onWrong?.()
-    if (identities.isEmpty() || this.#delayed >= DELAYED_MAX) return
+    if (this.#options.identities.isEmpty() || this.#delayed >= DELAYED_MAX) return
     this.#delayed++
     await sleep(this.#logins.note(address))
     this.#delayed--
@@ -163,6 +223,7 @@ export class AccessControl {
     if (caller.type === 'anyone' || caller.type === 'node') return true
     const identity = this.#identityOf(caller)
     if (identity === undefined || wallMs() >= (identity.expireTimeMs ?? Infinity)) return false
+    if (caller.type === 'signed' && wallMs() >= caller.endMs) return false
     return this.#options.contact.isCurrent || isGranted(identity.grants, Permission.MONITOR, NO_TARGET)
   }
 
@@ -181,6 +242,7 @@ export class AccessControl {
     if (identity === undefined) throw new MillraceError('UNAUTHENTICATED', unknownIdentity(caller, identities))
     const nowMs = wallMs()
     if (identity.expireTimeMs !== undefined && identity.expireTimeMs <= nowMs) throw ended(identity)
+    if (caller.type === 'signed') checkSigned(caller, need, target, nowMs)
     this.#lastUses.note(identity, nowMs)
     if (!isGranted(identity.grants, need, target)) throw denied(identity.name, need, target)
   }
@@ -213,6 +275,7 @@ export class AccessControl {
   #identityOf(caller: Caller): IdentityInfo | undefined {
     const { identities } = this.#options
     if (caller.type === 'token') return identities.withToken(caller.hash)
+    if (caller.type === 'signed') return this.#signed.signerOf(caller)
     return caller.type === 'certificate' ? identities.withCertificate(caller.name) : undefined
   }
 
@@ -224,41 +287,7 @@ export class AccessControl {
   }
 }
 
-/** A new cluster gets its first administrator when all of its nodes run. */
-const NO_IDENTITIES =
-  'the cluster has no identities yet: a new one has its first administrator within seconds. If there is none, make one with the certificate of a node: millrace tokens create NAME --admin'
-
-function unknownIdentity(caller: Caller, identities: Identities): string {
-  if (caller.type === 'token' && caller.lacksPrefix === true)
-    return 'the token is not valid: tokens begin with millrace_, and this does not. If it is the name of a file, give the text in that file; the command takes --token @FILE'
-  if (caller.type !== 'certificate')
-    return 'the token is not valid: it is mistyped, was revoked, or belongs to another cluster. An administrator makes a new one with millrace tokens create'
-  const { name } = caller
-  if (identities.named(name) !== undefined)
-    return `identity ${name} has a token: a client certificate does not count for it`
-  return `the client certificate is that of ${JSON.stringify(name)}, which is no identity of this cluster: add it with millrace tokens create ${name} --certificate`
-}
-
-function ended({ name, usesCertificate, expireTimeMs = 0 }: IdentityInfo): MillraceError {
-  const what = usesCertificate ? `identity ${name}` : `the token of ${name}`
-  const end = new Date(expireTimeMs).toISOString()
-  const message = `${what} ended at ${end}: an administrator makes a new one with millrace tokens create`
-  return new MillraceError('UNAUTHENTICATED', message, { details: { identity: name, expireTime: expireTimeMs } })
-}
-
-function denied(who: string, need: Permission, target: Target): MillraceError {
-  const permission = nameOf(need)
-  const { topic, group } = target
-  // The other permissions are for all groups.
-  const ofGroup = need === Permission.CONSUME && group !== '' && group !== ANY
-  const names = ofGroup ? `${topic === ANY ? 'TOPIC' : topic}/${group}` : topic
-  const example = group === '' ? `read:${topic}` : `consume:${topic}/${group}`
-  const other = need === Permission.KNOW_TOPIC ? `: it needs any permission for it, such as ${example}` : ''
-  const grant = permission === '' ? other : `: it needs ${permission}${names === '' ? '' : `:${names}`}`
-  const details = {
-    ...(permission !== '' && { permission }),
-    ...(topic !== '' && topic !== ANY && { topic }),
-    ...(group !== '' && group !== ANY && { group }),
-  }
-  return new MillraceError('PERMISSION_DENIED', `${who} may not ${described(need, target)}${grant}`, { details })
+function checkSigned(caller: SignedCaller, need: Permission, target: Target, nowMs: number): void {
+  if (caller.endMs <= nowMs) throw new MillraceError('UNAUTHENTICATED', signedTokenEnded(caller.endMs))
+  if (!isInScope(caller, need, target)) throw outOfScope(caller, need, target)
 }

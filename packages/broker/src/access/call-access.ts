@@ -69,8 +69,8 @@ export class CallAccess implements CallRights {
     this.#require(need, topic === '' ? NO_TARGET : { topic, group })
   }
 
-  requireStream(need: Permission, topic: string, _stream: string): void {
-    this.require(need, topic)
+  requireStream(need: Permission, topic: string, stream: string): void {
+    this.#require(need, { topic, group: '', stream })
   }
 
   #require(need: Permission, target: Target): void {

@@ -1,6 +1,7 @@
 /** Who calls: what a request says about its sender, before anything is looked up. */
 import { createHash } from 'node:crypto'
 import { looksLikeToken, type Presented } from '@millrace/credentials'
+import { isJwt, type SignedClaims } from './signed-token.ts'
 
 export type Caller =
   /** Authentication is off. `isNode`: a node of the cluster, by its certificate. */
@@ -9,14 +10,39 @@ export type Caller =
   /** `lacksPrefix`: it is probably something else, such as the name of a file. */
   | { readonly type: 'token'; readonly hash: string; readonly lacksPrefix?: boolean }
   | { readonly type: 'certificate'; readonly name: string }
+  | SignedCaller
   /** `isAttempt`: something was presented, and it does not count. */
   | { readonly type: 'unknown'; readonly reason: string; readonly isAttempt: boolean }
+
+/** The bearer of a signed token. It counts while the signer has `signerKey`. */
+export interface SignedCaller extends SignedClaims {
+  readonly type: 'signed'
+  /** The key that has verified its signature, as `IdentityInfo` has it; '' if none has. */
+  readonly signerKey: string
+}
+
+/** A JWT, before it is verified. */
+interface Unverified {
+  readonly type: 'jwt'
+  readonly token: string
+}
 
 const NOTHING_PRESENTED =
   'this cluster needs a token or a client certificate: send the header Authorization: Bearer TOKEN (--token, MILLRACE_TOKEN)'
 
-/** @param authorization the header */
-export function callerOf(clusterId: string, presented: Presented, authorization: string | undefined): Caller {
+const NOT_SIGNED =
+  'token in the URL must be a signed token, as signStreamToken makes it. URLs end up in logs, so other tokens count only in the header Authorization'
+
+/**
+ * @param authorization the header
+ * @param urlToken counts where there is no such header
+ */
+export function callerOf(
+  clusterId: string,
+  presented: Presented,
+  authorization: string | undefined,
+  urlToken?: string,
+): Caller | Unverified {
   if (presented.type === 'node') {
     const { clusterId: other, node } = presented.owner
     if (other === clusterId) return { type: 'node', node }
@@ -26,15 +52,23 @@ export function callerOf(clusterId: string, presented: Presented, authorization:
     // Twice where somebody has copied the word into a password or a form.
     const token = /^(?:Bearer +){1,2}"?([^\s"]+)"? *$/i.exec(authorization)?.[1]
     if (token === undefined) return unknown('the header Authorization is not of the form: Bearer TOKEN')
+    if (isJwt(token)) return { type: 'jwt', token }
     return {
       type: 'token',
       hash: createHash('sha256').update(token).digest('hex'),
       lacksPrefix: !looksLikeToken(token),
     }
   }
+  if (urlToken !== undefined) return isJwt(urlToken) ? { type: 'jwt', token: urlToken } : unknown(NOT_SIGNED)
   if (presented.type === 'client') return { type: 'certificate', name: presented.name }
   if (presented.type === 'refused') return unknown(presented.reason)
   return { type: 'unknown', reason: NOTHING_PRESENTED, isAttempt: false }
+}
+
+/** The parameter `token` of a URL of streams. `EventSource` cannot send headers. */
+export function tokenInUrl(url: string): string | undefined {
+  const queryAt = url.startsWith('/v1/streams/') ? url.indexOf('?') : -1
+  return queryAt === -1 ? undefined : (new URLSearchParams(url.slice(queryAt)).get('token') ?? undefined)
 }
 
 function unknown(reason: string): Caller {

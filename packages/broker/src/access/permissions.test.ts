@@ -2,7 +2,7 @@ import { AccessService, ClusterService, GroupService, LogService, Permission, To
 import type { GrantInfo } from '@millrace/topics'
 import { describe, expect, test } from 'vitest'
 import { needOf, topicIn } from './needs.ts'
-import { isGranted, NO_TARGET } from './permissions.ts'
+import { ANY, isGranted, NO_TARGET } from './permissions.ts'
 
 const { APPEND, READ, CONSUME, MANAGE, MONITOR, ADMINISTER, KNOW_TOPIC, KNOWN, NODE, JOIN } = Permission
 const SERVICES = [AccessService, ClusterService, GroupService, LogService, TopicService]
@@ -83,4 +83,33 @@ describe('grants', () => {
     for (const need of [...PER_TOPIC, MONITOR, ADMINISTER])
       expect(isGranted([], need, { topic: 'any', group: '' })).toBe(false)
   })
+})
+
+test.each([
+  ['chats/*', 'chats', 'a/b', true],
+  ['chats/*', 'chats2', 'a', false],
+  ['chats.*/*', 'chats.eu', 'a', true],
+  ['chats/user-7/*', 'chats', 'user-7/a', true],
+  ['chats/user-7/*', 'chats', 'user-7', false],
+  ['chats/user-7/*', 'chats', 'user-70/a', false],
+  ['chats/user-7/*', 'chats', ANY, false],
+  ['chats/user-7', 'chats', 'user-7', true],
+  ['chats/user-7', 'chats', 'user-7/a', false],
+])('stream:%s and, of topic %s, the stream %j: %s', (topics, topic, stream, expected) => {
+  for (const need of [READ, APPEND])
+    expect(isGranted([{ permission: 'stream', topics }], need, { topic, group: '', stream })).toBe(expected)
+})
+
+test('a permission for streams opens nothing of their topic', () => {
+  const grants: GrantInfo[] = [{ permission: 'stream', topics: '*/*' }]
+  for (const topic of ['chats', ANY])
+    for (const group of ['', 'billing'])
+      expect(PER_TOPIC.filter(need => isGranted(grants, need, { topic, group }))).toEqual([])
+})
+
+test('read and append include the streams of their topic, each for its own direction', () => {
+  const target = { topic: 'chats', group: '', stream: 'a' }
+  const may = (permission: GrantInfo['permission']): Permission[] =>
+    [READ, APPEND].filter(need => isGranted([{ permission, topics: 'chats' }], need, target))
+  expect([may('read'), may('append'), may('consume'), may('manage')]).toEqual([[READ], [APPEND], [], []])
 })

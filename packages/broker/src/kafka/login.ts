@@ -101,7 +101,8 @@ export class Login {
       return { errorCode: KafkaError.NONE, errorMessage: null }
     } catch (error) {
       const { code, message } = toMillraceError(error)
-      if (code !== 'UNAUTHENTICATED') throw error
+      // A signed token is denied: it is for streams only.
+      if (code !== 'UNAUTHENTICATED' && code !== 'PERMISSION_DENIED') throw error
       return { errorCode: KafkaError.SASL_AUTHENTICATION_FAILED, errorMessage: message }
     }
   }

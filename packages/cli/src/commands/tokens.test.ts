@@ -1,10 +1,14 @@
 /** The commands against a server that answers as a node does. */
-import { createHash } from 'node:crypto'
+import { createHash, createPublicKey, generateKeyPairSync } from 'node:crypto'
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { create, fromJsonString } from '@bufbuild/protobuf'
+import { signerKeyBytes } from '@millrace/credentials'
 import { type CreateIdentityRequest, CreateIdentityRequestSchema, Permission } from '@millrace/proto'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { runProgram } from '../program.ts'
@@ -22,6 +26,10 @@ beforeAll(async () => {
   server = createServer(async (request, response) => {
     const method = request.url?.split('/').at(-1) ?? ''
     asked.push({ method, authorization: request.headers.authorization, body: await text(request) })
+    const { body } = asked.at(-1)!
+    if (body.includes('"lost"')) return void request.socket.destroy()
+    if (body.includes('"taken"'))
+      return void response.writeHead(400).end('{"code":"invalid_argument","message":"it exists"}')
     response.end(
       JSON.stringify(method === 'ListIdentities' ? { identities: IDENTITIES, usesSinceTime: '1790208000000' } : {}),
     )
@@ -33,6 +41,12 @@ beforeEach(() => {
 })
 afterAll(() => new Promise(resolve => server.close(resolve)))
 
+const dir = mkdtempSync(join(tmpdir(), 'millrace-tokens-'))
+afterAll(() => rmSync(dir, { recursive: true }))
+const pair = generateKeyPairSync('ed25519')
+const PUBLIC_PEM = String(pair.publicKey.export({ type: 'spki', format: 'pem' }))
+const STREAMS = ['--allow', 'stream:chats/user-7/*']
+
 const IDENTITIES = [
   {
     name: 'billing',
@@ -41,6 +55,12 @@ const IDENTITIES = [
     createTime: '1790000000000',
     expireTime: '7258118400000',
     lastUsedDay: 20_725,
+  },
+  {
+    name: 'chat',
+    grants: [{ permission: 'PERMISSION_STREAM', topics: 'chats/*' }],
+    signerKey: Buffer.from(signerKeyBytes(pair.publicKey)).toString('base64'),
+    createTime: '1790300000000',
   },
   { name: 'new', grants: [], createTime: '1790300000000' },
   { name: 'ops@example', grants: [{ permission: 'PERMISSION_ADMINISTER' }], usesCertificate: true },
@@ -118,11 +138,61 @@ test('with --certificate there is no token', async () => {
   })
 })
 
+test('--signer sends the public key of a file that PowerShell wrote, and makes no token', async () => {
+  const file = join(dir, 'chat.pub')
+  writeFileSync(file, `\uFEFF${PUBLIC_PEM.replaceAll('\n', '\r\n')}`, 'utf16le')
+  expect(await tokens('create', 'chat', '--signer', file, ...STREAMS)).toMatchObject({ exitCode: 0, stdout: '' })
+  expect(askedToCreate()).toMatchObject({
+    identity: {
+      grants: [{ permission: Permission.STREAM, topics: 'chats/user-7/*' }],
+      signerKey: new Uint8Array(signerKeyBytes(pair.publicKey)),
+    },
+    tokenHash: new Uint8Array(),
+  })
+})
+
+test('--signer sends and shows no private key, whether it is in the file or in place of its name', async () => {
+  const file = join(dir, 'private.pem')
+  const key = String(pair.privateKey.export({ type: 'pkcs8', format: 'pem' }))
+  writeFileSync(file, key)
+  for (const [given, message] of [
+    [file, 'has a private key'],
+    [key, 'give the name of a file'],
+    [join(dir, 'none'), 'cannot read the file'],
+  ] as const) {
+    const refused = await tokens('create', 'chat', `--signer=${given}`, ...STREAMS)
+    expect(refused).toMatchObject({ exitCode: 2, stderr: expect.stringContaining(message) })
+    expect(refused.stderr).not.toContain(key.split('\n')[1])
+  }
+  expect(asked).toEqual([])
+})
+
+test('--new-signer writes a private key for its owner only, sends the public one, and replaces no file', async () => {
+  const file = join(dir, 'new.key')
+  expect(await tokens('create', 'chat', '--new-signer', file, ...STREAMS)).toMatchObject({ exitCode: 0, stdout: '' })
+  const key = readFileSync(file, 'utf8')
+  expect(askedToCreate().identity?.signerKey).toEqual(new Uint8Array(signerKeyBytes(createPublicKey(key))))
+  expect(statSync(file).mode & 0o777).toBe(0o600)
+  const again = await tokens('create', 'chat', '--new-signer', file, ...STREAMS)
+  expect(again).toMatchObject({ exitCode: 2, stderr: expect.stringContaining('exists, and is not replaced') })
+  expect(readFileSync(file, 'utf8')).toBe(key)
+})
+
+test.each([
+  ['taken', false],
+  ['lost', true],
+])('a new private key stays only if the cluster may have the signer: %s', async (name, stays) => {
+  const file = join(dir, `${name}.key`)
+  expect((await tokens('create', name, '--new-signer', file, ...STREAMS)).exitCode).not.toBe(0)
+  expect(existsSync(file)).toBe(stays)
+})
+
 test('identities are listed, and revoked', async () => {
   const listed = await tokens('list')
   expect(listed.stdout.split('\n').map(line => line.trim().split(/ {2,}/))).toEqual([
     ['NAME', 'WITH', 'CREATED', 'ENDS', 'LAST USED', 'MAY', 'LIMITS'],
     ['billing', 'token', '2026-09-21', '2200-01-01', '2026-09-29', 'read:orders.* monitor', '1.0 MiB/s, 3 reads'],
+    ['chat', 'signed tokens', '2026-09-25', 'never', 'never', 'stream:chats/*'],
     ['new', 'token', '2026-09-25', 'never', 'never'],
     ['ops@example', 'certificate', '1970-01-01', 'never', 'not since 2026-09-24T00:00Z', 'administer'],
     ['past', 'token', '1970-01-01', '2026-09-21, over', 'not since 2026-09-24T00:00Z', 'administer'],
@@ -135,6 +205,7 @@ test('identities are listed, and revoked', async () => {
     lastUsed: '2026-09-29',
     usesKnownSince: '2026-09-24T00:00:00.000Z',
   })
+  expect(JSON.parse((await tokens('list', '--json')).stdout)[1]).toMatchObject({ signerKey: PUBLIC_PEM })
   expect(await tokens('revoke', 'billing')).toMatchObject({ exitCode: 0, stderr: 'billing is revoked\n' })
   expect(asked.at(-1)).toMatchObject({ method: 'RevokeIdentity', body: '{"name":"billing"}' })
 })
@@ -155,6 +226,7 @@ test.each([
   ['read:*.orders', /a \* may only be the last character/],
   ['consume:orders/*.mail', /a \* may only be the last character/],
   ['read:orders/mail', /only consume can be for one consumer group, as in consume:orders\/mail/],
+  ['stream:chats', /say for which topic and streams/],
   ['monitor:orders', /monitor is for the whole cluster/],
 ])('refuses the grant %s without asking the cluster', async (grant, message) => {
   expect(await tokens('create', 'billing', '--allow', grant)).toMatchObject({

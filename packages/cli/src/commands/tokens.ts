@@ -1,7 +1,7 @@
 /** `millrace tokens`: who may use a cluster with authentication, and what each may do. */
 import { fromJson } from '@bufbuild/protobuf'
 import { parseTime } from '@millrace/broker/text'
-import { hashToken, newToken } from '@millrace/credentials'
+import { hashToken, newToken, signerKeyFrom } from '@millrace/credentials'
 import { AccessService, type Identity, IdentityLimitsSchema, Permission } from '@millrace/proto'
 import { defaultsOf, IDENTITY_LIMITS, LIMIT_MEANINGS, mapFields } from '@millrace/record'
 import { Command, Option } from 'commander'
@@ -15,6 +15,7 @@ import { EXIT } from '../terminal/exit-code.ts'
 import { formatBytes, parseDuration } from '../terminal/quantities.ts'
 import { left, tableLines } from '../terminal/table.ts'
 import type { Terminal } from '../terminal/terminal.ts'
+import { readSignerKey, withNewSignerKey } from './signer-files.ts'
 
 const { createIdentity, listIdentities, revokeIdentity } = AccessService.method
 
@@ -26,6 +27,8 @@ interface CreateFlags extends JsonFlags {
   readonly admin?: boolean
   readonly allow: readonly string[]
   readonly certificate?: boolean
+  readonly signer?: string
+  readonly newSigner?: string
   readonly expires?: Date
 }
 
@@ -44,13 +47,25 @@ function createCommand(terminal: Terminal): Command {
     .addOption(
       new Option(
         '--allow <GRANT>',
-        'append, read, consume or manage with topics, as in append:orders, read:orders.* or, for one group, consume:orders/billing; or monitor; repeat it',
+        'append, read, consume or manage with topics, as in append:orders, read:orders.* or, for one group, consume:orders/billing; stream with streams, as in stream:chats/* or stream:chats/user-7/*; or monitor; repeat it',
       )
         .argParser((text: string, before: readonly string[]) => [...before, text])
         .default([], 'none'),
     )
     .option('--admin', 'allow everything')
     .option('--certificate', 'make no token: a client certificate with this name counts')
+    .addOption(
+      new Option(
+        '--signer <FILE>',
+        'make no token: the identity signs tokens for streams; the file has its public Ed25519 key, in PEM',
+      ).conflicts(['admin', 'certificate']),
+    )
+    .addOption(
+      new Option(
+        '--new-signer <FILE>',
+        'as --signer, with a new key pair: writes the private key to this file',
+      ).conflicts(['admin', 'certificate', 'signer']),
+    )
     .option(
       '--expires <WHEN>',
       'from when on it is refused: a time, or a duration such as 90d (default: never)',
@@ -62,13 +77,14 @@ function createCommand(terminal: Terminal): Command {
 }
 
 async function createToken(terminal: Terminal, name: string, flags: CreateFlags): Promise<void> {
-  const { allow, admin = false, certificate = false, expires, json = false } = flags
+  const { allow, admin = false, certificate = false, signer, newSigner, expires, json = false } = flags
   const allowed = await Promise.all(allow.map(parseGrant))
   const grants = admin ? [{ permission: Permission.ADMINISTER, topics: '' }] : allowed
-  if (grants.length === 0)
-    throw new CliError(`say what ${name} may do, as in --allow read:orders, or --admin`, EXIT.usage)
+  const isSigner = signer !== undefined || newSigner !== undefined
+  const example = isSigner ? "--allow 'stream:chats/*'" : '--allow read:orders, or --admin'
+  if (grants.length === 0) throw new CliError(`say what ${name} may do, as in ${example}`, EXIT.usage)
   const limits = { ...defaultsOf(IDENTITY_LIMITS), ...namedFields(IDENTITY_LIMITS, flags) }
-  const token = certificate ? undefined : newToken()
+  const token = certificate || isSigner ? undefined : newToken()
   const identity = {
     name,
     grants,
@@ -77,10 +93,13 @@ async function createToken(terminal: Terminal, name: string, flags: CreateFlags)
     // An older node refuses what it does not know.
     ...(expires !== undefined && { expireTime: BigInt(expires.getTime()) }),
   }
-  await change(clusterOf(flags), createIdentity, {
-    identity,
-    ...(token !== undefined && { tokenHash: hashToken(token) }),
-  })
+  const create = (signerKey?: Uint8Array): Promise<unknown> =>
+    change(clusterOf(flags), createIdentity, {
+      identity: { ...identity, ...(signerKey !== undefined && { signerKey }) },
+      ...(token !== undefined && { tokenHash: hashToken(token) }),
+    })
+  if (newSigner !== undefined) await withNewSignerKey(newSigner, create)
+  else await create(signer === undefined ? undefined : readSignerKey(signer))
   const texts = grants.map(grantText)
   const end = expires?.toISOString()
   if (json)
@@ -88,7 +107,10 @@ async function createToken(terminal: Terminal, name: string, flags: CreateFlags)
       JSON.stringify({ name, grants: texts, limits, ...(end && { expireTime: end }), token: token ?? null }),
     )
   terminal.note(`${name} is created: ${texts.join(', ')}${end === undefined ? '' : `; it ends at ${end}`}`)
-  if (token === undefined)
+  if (newSigner !== undefined) terminal.note(`${newSigner} has its private key: keep it like a password`)
+  if (isSigner)
+    terminal.note(`the private key signs tokens: signStreamToken({ key, signer: '${name}', topic, prefix, allow })`)
+  else if (token === undefined)
     terminal.note(`a client certificate with this name counts: millrace certs create-client ${name}`)
   else printToken(terminal, `the token of ${name}`, token)
 }
@@ -111,7 +133,9 @@ function listCommand(terminal: Terminal): Command {
 
 function revokeCommand(terminal: Terminal): Command {
   const command = new Command('revoke')
-    .description('remove an identity: its token or certificate counts no more, also on open connections')
+    .description(
+      'remove an identity: its token, its certificate, or the tokens that it signed count no more, also on open connections',
+    )
     .argument('<NAME>', 'name of the identity', parseIdentityName)
     .option('--force', 'also the last administrator')
     .addOption(jsonOption())
@@ -138,11 +162,11 @@ function isLastAdministrator(name: string, identities: readonly Identity[]): boo
 function identityTable(identities: readonly Identity[], usesSinceTime: bigint | undefined, now: Date): string[] {
   const columns = left('name', 'with', 'created', 'ends', 'last used', 'may', 'limits')
   const rows = identities.map(identity => {
-    const { name, grants, limits, usesCertificate, createTime, expireTime } = identity
+    const { name, grants, limits, createTime, expireTime } = identity
     const end = expireTime === undefined ? 'never' : dateOf(expireTime)
     return [
       name,
-      usesCertificate ? 'certificate' : 'token',
+      knownBy(identity),
       dateOf(createTime),
       isOver(identity, now) ? `${end}, over` : end,
       lastUseText(identity, usesSinceTime),
@@ -151,6 +175,11 @@ function identityTable(identities: readonly Identity[], usesSinceTime: bigint | 
     ]
   })
   return tableLines(columns, rows)
+}
+
+function knownBy({ usesCertificate, signerKey }: Identity): string {
+  if (signerKey.length > 0) return 'signed tokens'
+  return usesCertificate ? 'certificate' : 'token'
 }
 
 function isOver({ expireTime }: Identity, now: Date): boolean {
@@ -186,15 +215,16 @@ function limitsIn(limits: Identity['limits']): Readonly<Record<keyof typeof IDEN
 
 /**
  * Limits: 0 is none. `lastUsed` is a day; null: there was no use since `usesKnownSince`, and where that is null, too, nothing
- * is known.
+ * is known. Only signers have `signerKey`, their public key in PEM.
  */
 function identityJson(identity: Identity, usesSinceTime: bigint | undefined): object {
-  const { name, grants, limits, usesCertificate, createTime, expireTime, lastUsedDay } = identity
+  const { name, grants, limits, usesCertificate, signerKey, createTime, expireTime, lastUsedDay } = identity
   return {
     name,
     grants: grants.map(grantText),
     limits: limitsIn(limits),
     usesCertificate,
+    ...(signerKey.length > 0 && { signerKey: signerKeyFrom(signerKey).export({ type: 'spki', format: 'pem' }) }),
     createTime: new Date(Number(createTime)).toISOString(),
     expireTime: expireTime === undefined ? null : new Date(Number(expireTime)).toISOString(),
     lastUsed: lastUsedDay === undefined ? null : dateOf(lastUsedDay * DAY_MS),

@@ -1,4 +1,4 @@
-/** Grants as people write them: `append:orders.*`, `consume:orders/billing`, `monitor`. */
+/** Grants as people write them: `append:orders.*`, `consume:orders/billing`, `stream:chats/*`, `monitor`. */
 import { type Grant, Permission } from '@millrace/proto'
 import { CliError } from '../terminal/cli-error.ts'
 import { EXIT } from '../terminal/exit-code.ts'
@@ -8,6 +8,7 @@ const FOR_TOPICS = {
   read: Permission.READ,
   consume: Permission.CONSUME,
   manage: Permission.MANAGE,
+  stream: Permission.STREAM,
 } as const
 const FOR_CLUSTER = { monitor: Permission.MONITOR, administer: Permission.ADMINISTER } as const
 const PERMISSIONS: Readonly<Record<string, Permission>> = { ...FOR_TOPICS, ...FOR_CLUSTER }
@@ -28,11 +29,19 @@ export async function parseGrant(text: string): Promise<Pick<Grant, 'permission'
     if (rest.length > 0) throw refused(text, `${name} is for the whole cluster, not for topics`)
     return { permission, topics: '' }
   }
+  if (permission === Permission.STREAM) {
+    // The cluster has the rules for the names of streams.
+    if (topics.includes('/')) return { permission, topics }
+    throw refused(text, 'say for which topic and streams, such as stream:chats/* or stream:chats/user-7/*')
+  }
   if (topics === '') throw refused(text, `say for which topics, such as ${name}:orders, ${name}:orders.* or ${name}:*`)
   if (!topics.split('/').every(names => /^[^*]*\*?$/.test(names)))
     throw refused(text, 'a * may only be the last character of a name')
   if (topics.includes('/') && permission !== Permission.CONSUME)
-    throw refused(text, `only consume can be for one consumer group, as in consume:${topics}`)
+    throw refused(
+      text,
+      `only consume can be for one consumer group, as in consume:${topics}, and only stream for streams`,
+    )
   return { permission, topics }
 }
 

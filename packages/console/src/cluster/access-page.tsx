@@ -44,10 +44,11 @@ export function AccessPage(): VNode {
           <table>
             <Heads columns={COLUMNS} />
             <tbody>
-              {identities.map(({ name, grants, usesCertificate, lastUsedDay, expireTime }) => (
+              {identities.map(({ name, grants, usesCertificate, signerKey, lastUsedDay, expireTime }) => (
                 <tr key={name}>
                   <td>
                     {name} {usesCertificate && <span class="soft">certificate</span>}
+                    {Boolean(signerKey) && <span class="soft">signer</span>}
                   </td>
                   <td class="code">{grants.map(grantText).join(' ')}</td>
                   <td class="minor">
@@ -78,7 +79,10 @@ export function AccessPage(): VNode {
           onSubmit={() => call('AccessService', 'revokeIdentity', { name: revoked })}
           onClose={close}
         >
-          <p>Its token or certificate is refused from now on, also on connections that are open.</p>
+          <p>
+            Its token, its certificate, or the tokens that it signed are refused from now on, also on connections that
+            are open.
+          </p>
           {isLastAdministrator(revoked, identities) && (
             <p class="bad">This is the last administrator. Only the certificate of a node can make another one then.</p>
           )}
@@ -109,7 +113,8 @@ function words(text: string): string[] {
 function parseGrants(text: string): Grant[] | undefined {
   const grants = words(text)
   const parsed = grants.flatMap(grant => {
-    const [, name, topics = ''] = /^(append|read|consume|manage|monitor|administer)(?::(\S+))?$/.exec(grant) ?? []
+    const [, name, topics = ''] =
+      /^(append|read|consume|manage|stream|monitor|administer)(?::(\S+))?$/.exec(grant) ?? []
     return name === undefined ? [] : [{ permission: `PERMISSION_${name.toUpperCase()}`, topics }]
   })
   return parsed.length === grants.length && grants.length > 0 ? parsed : undefined

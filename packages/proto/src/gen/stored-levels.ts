@@ -272,6 +272,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     create_time: 4,
     expire_time: 5,
     last_used_day: 5,
+    signer_key: 11,
   },
   'millrace.v1alpha1.IdentityLimits': {
     bytes_per_second: 4,
@@ -344,6 +345,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     PERMISSION_MANAGE: 4,
     PERMISSION_MONITOR: 4,
     PERMISSION_ADMINISTER: 4,
+    PERMISSION_STREAM: 11,
   },
   'millrace.v1alpha1.PlaceReplicasCommand': {
     groups: 1,

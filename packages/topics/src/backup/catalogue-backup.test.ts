@@ -11,6 +11,10 @@ import { identityNamed } from '../testing/identity-fixture.ts'
 import { openGroupBackup } from './group-backup.ts'
 
 const HASH = 'ab'.repeat(32)
+const SIGNER = identityNamed('chat', {
+  signerKey: 'ef'.repeat(32),
+  grants: [{ permission: 'stream', topics: 'chats/a/*' }],
+})
 
 function newMachine(stateStore = new MemoryStateStore()): CatalogueMachine {
   const nothing = (): void => undefined
@@ -25,6 +29,7 @@ test('identities are in the state and in the frames of a backup, and work after 
     { type: 'registerNode', node: 1, clientUrl: 'http://1', peerAddress: '1:1' },
     { type: 'createIdentity', identity: identityNamed('old'), tokenHash: 'cd'.repeat(32), onlyFirst: true },
     { type: 'createIdentity', identity: identityNamed('billing'), tokenHash: HASH, onlyFirst: false },
+    { type: 'createIdentity', identity: SIGNER, tokenHash: '', onlyFirst: false },
     { type: 'revokeIdentity', name: 'old' },
   ]
   machine.apply(
@@ -34,7 +39,10 @@ test('identities are in the state and in the frames of a backup, and work after 
 
   const { stored } = await readState(backup.state())
   const billing = { ...identityNamed('billing'), id: 2, createTimeMs: expect.any(Number) }
-  expect(catalogueOf(stored)).toMatchObject({ identities: [{ info: billing, tokenHash: HASH }], nextIdentity: 3 })
+  expect(catalogueOf(stored)).toMatchObject({
+    identities: [{ info: billing, tokenHash: HASH }, { info: SIGNER }],
+    nextIdentity: 4,
+  })
   const replay = new GroupReplay(0, backup.base)
   for await (const frames of backup.frames(1)) replay.apply(frames)
   expect(replay.stateHash()).toBe(backup.stateHash)
@@ -48,5 +56,5 @@ test('identities are in the state and in the frames of a backup, and work after 
   restored.apply(entries.frames)
   expect(restored.state.nodes()).toEqual([])
   expect(restored.state.identities.withTokenHash(HASH)).toEqual(billing)
-  expect(restored.state.identities.list()).toHaveLength(1)
+  expect(restored.state.identities.list()).toMatchObject([billing, SIGNER])
 })

@@ -95,7 +95,7 @@ test('permissions that can be granted have a name, and others none', () => {
   const names = ['append', 'read', 'consume', 'manage', 'monitor', 'administer'] as const
   expect(wire.map(grantedPermission)).toEqual(names)
   expect(names.map(wirePermission)).toEqual(wire)
-  const others = [Permission.UNSPECIFIED, Permission.KNOW_TOPIC, Permission.KNOWN, Permission.NODE, 7 as Permission]
+  const others = [Permission.UNSPECIFIED, Permission.KNOW_TOPIC, Permission.KNOWN, Permission.NODE, 50 as Permission]
   expect(others.map(grantedPermission)).toEqual(others.map(() => undefined))
 })
 
@@ -111,4 +111,39 @@ test('a request becomes an identity, and is refused for a permission that cannot
   const request = (permission: Permission) => () => newIdentityOf(create(IdentitySchema, { grants: [{ permission }] }))
   expect(request(Permission.NODE)).toThrow('PERMISSION_NODE cannot be granted: must be one of append, read, consume')
   expect(request(55 as Permission)).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' }))
+})
+
+const forStreams = (topics: string): Partial<NewIdentity> => ({ grants: [{ permission: 'stream', topics }] })
+
+test.each(['chats/*', '*/*', 'chats.*/user-7/*', 'chats/user-7/a b:c'])(
+  'stream:%s is valid, and stored as it is',
+  topics => {
+    check('a', forStreams(topics))
+    expect(newIdentityOf(identityMessage(identityNamed('a', forStreams(topics))))).toMatchObject(forStreams(topics))
+  },
+)
+
+test.each([
+  ['chats', 'say which streams'],
+  ['chats/', 'must be a text that is not empty'],
+  ['chats/user-7*', 'a * must be the last character and follow a slash'],
+  ['chats/*/a', 'a * must be the last character'],
+  ['chats/*/*', 'a * must be the last character'],
+  ['chats/user-7/', 'no part between slashes may be empty'],
+  ['chats//*', 'must be a text that is not empty'],
+  ['/a', 'topic'],
+])('stream:%s is refused', (topics, why) => {
+  expect(() => check('a', forStreams(topics))).toThrow(why)
+})
+
+test('a signer has a key, no token, and only permissions that its tokens can use', () => {
+  const signer = { ...forStreams('chats/*'), signerKey: 'ab'.repeat(32) }
+  const none = new Uint8Array()
+  check('a', signer, none)
+  check('a', { ...signer, grants: [{ permission: 'read', topics: 'chats' }] }, none)
+  expect(() => check('a', signer)).toThrow('it has neither a token nor a certificate')
+  expect(() => check('a', { ...signer, usesCertificate: true }, none)).toThrow('neither a token nor a certificate')
+  expect(() => check('a', { ...signer, signerKey: 'ab'.repeat(44) }, none)).toThrow('its key has 44 bytes')
+  const grants = [{ permission: 'administer', topics: '' }] as const
+  expect(() => check('a', { ...signer, grants }, none)).toThrow('a signer cannot administer')
 })

@@ -2,17 +2,24 @@
  * Identities as the catalogue describes them, with the rules for new ones. The leader applies the rules before it
  * proposes a command; a replica that applies the command does not.
  */
-import { IDENTITY_LIMITS, MillraceError, validateGroupName, validateTopicName } from '@millrace/record'
+import {
+  IDENTITY_LIMITS,
+  MillraceError,
+  validateGroupName,
+  validateStreamName,
+  validateTopicName,
+} from '@millrace/record'
 import { TOPIC_LIMITS } from './topic-limits.ts'
 
 /** What an identity can be allowed to do. `administer` includes all others. */
-export type GrantedPermission = 'append' | 'read' | 'consume' | 'manage' | 'monitor' | 'administer'
+export type GrantedPermission = 'append' | 'read' | 'consume' | 'manage' | 'stream' | 'monitor' | 'administer'
 
 export interface GrantInfo {
   readonly permission: GrantedPermission
   /**
    * The name of a topic, or the beginning of names, followed by `*`. '' for `monitor` and `administer`. For `consume`, `/`
-   * and the same for consumer groups may follow: `orders/billing`.
+   * and the same for consumer groups may follow: `orders/billing`. For `stream`, `/` and the streams must follow: `*`
+   * for all, `user-7/*` for those below a prefix, or the name of one.
    */
   readonly topics: string
 }
@@ -33,6 +40,8 @@ export interface IdentityInfo {
   }
   /** Identified by a client certificate with this name, instead of a token. */
   readonly usesCertificate: boolean
+  /** The public Ed25519 key of a signer, in hexadecimal digits. A signer has no token: it signs tokens for streams. */
+  readonly signerKey?: string
   /** Milliseconds since 1970. */
   readonly createTimeMs: number
   /** Milliseconds since 1970, from which on it is refused. Absent: none. */
@@ -45,7 +54,7 @@ export type NewIdentity = Omit<IdentityInfo, 'id' | 'createTimeMs' | 'lastUsedDa
 
 export interface CreateIdentity {
   readonly identity: NewIdentity
-  /** SHA-256 of the token, 32 bytes. Empty with `usesCertificate`. */
+  /** SHA-256 of the token, 32 bytes. Empty with `usesCertificate` or `signerKey`. */
   readonly tokenHash: Uint8Array
   /** Only if there has never been an identity. */
   readonly onlyFirst: boolean
@@ -56,6 +65,9 @@ const NAME = /^[a-zA-Z0-9][a-zA-Z0-9._@-]{0,127}$/
 const NAME_RULE = '1 to 128 of the characters a–z A–Z 0–9 . _ - @ and a letter or digit first'
 const SHOWN_MAX = 140
 const TOKEN_HASH_BYTES = 32
+const SIGNER_KEY_BYTES = 32
+/** The permissions that include streams. */
+const FOR_SIGNERS: readonly GrantedPermission[] = ['stream', 'read', 'append']
 /** The latest time that `Date` can show. */
 const TIME_MS_MAX = 8_640_000_000_000_000
 
@@ -64,7 +76,7 @@ const TIME_MS_MAX = 8_640_000_000_000_000
  * @throws MillraceError INVALID_ARGUMENT naming the rule that is broken
  */
 export function checkNewIdentity({ identity, tokenHash }: CreateIdentity, nowMs: number): void {
-  const { name, grants, limits, usesCertificate, expireTimeMs } = identity
+  const { name, grants, limits, usesCertificate, signerKey, expireTimeMs } = identity
   checkIdentityName(name)
   const max = TOPIC_LIMITS.grantsPerIdentityMax
   if (grants.length > max)
@@ -73,9 +85,10 @@ export function checkNewIdentity({ identity, tokenHash }: CreateIdentity, nowMs:
   for (const [limit, { max }] of Object.entries(IDENTITY_LIMITS))
     checkLimit(name, limit, limits[limit as keyof typeof limits], max)
   if (expireTimeMs !== undefined) checkEnd(name, expireTimeMs, nowMs)
-  if (usesCertificate && tokenHash.length > 0)
+  if (signerKey !== undefined) checkSigner(identity, signerKey, tokenHash)
+  else if (usesCertificate && tokenHash.length > 0)
     throw invalid(`identity ${name}: it uses a certificate, so it has no token: leave the hash of the token out`)
-  if (!usesCertificate && tokenHash.length !== TOKEN_HASH_BYTES)
+  else if (!usesCertificate && tokenHash.length !== TOKEN_HASH_BYTES)
     throw invalid(
       `identity ${name}: the hash of the token has ${tokenHash.length} bytes: must be its SHA-256, ${TOKEN_HASH_BYTES} bytes`,
     )
@@ -84,6 +97,20 @@ export function checkNewIdentity({ identity, tokenHash }: CreateIdentity, nowMs:
 /** @throws MillraceError INVALID_ARGUMENT with the name and the rule */
 export function checkIdentityName(name: string): void {
   if (!NAME.test(name)) throw invalid(`identity name ${shown(name)}: must be ${NAME_RULE}`)
+}
+
+function checkSigner({ name, grants, usesCertificate }: NewIdentity, signerKey: string, tokenHash: Uint8Array): void {
+  if (usesCertificate || tokenHash.length > 0)
+    throw invalid(`identity ${name}: it is a signer, so it has neither a token nor a certificate: leave them out`)
+  const bytes = signerKey.length / 2
+  if (bytes !== SIGNER_KEY_BYTES)
+    throw invalid(
+      `identity ${name}: its key has ${bytes} bytes: must be a public Ed25519 key, ${SIGNER_KEY_BYTES} bytes`,
+    )
+  const useless = grants.find(({ permission }) => !FOR_SIGNERS.includes(permission))
+  if (useless === undefined) return
+  const remedy = 'grant stream:TOPIC/*, or read:TOPIC for tokens that only read'
+  throw invalid(`identity ${name}: signed tokens are for streams, so a signer cannot ${useless.permission}: ${remedy}`)
 }
 
 function checkEnd(name: string, expireTimeMs: number, nowMs: number): void {
@@ -101,6 +128,11 @@ function checkGrant(name: string, { permission, topics }: GrantInfo): void {
       `identity ${name}: ${permission} is for the whole cluster, not for topics: leave ${shown(topics)} out`,
     )
   }
+  if (permission === 'stream') checkStreamGrant(name, topics)
+  else checkTopicGrant(name, { permission, topics })
+}
+
+function checkTopicGrant(name: string, { permission, topics }: GrantInfo): void {
   const { topic, group } = grantedNames(topics)
   if (group !== undefined && permission !== 'consume') {
     const remedy = `use ${permission}:${topic}, or consume:${topics}`
@@ -116,11 +148,31 @@ function checkGrant(name: string, { permission, topics }: GrantInfo): void {
   }
 }
 
+/** A `*` stands only for whole parts of a name, since `user-7*` would also be for the streams of `user-70`. */
+function checkStreamGrant(name: string, topics: string): void {
+  const { topic, group: streams } = grantedNames(topics)
+  const refused = (why: string, cause?: unknown): MillraceError =>
+    invalid(`identity ${name}: stream for ${shown(topics)}: ${why}`, cause)
+  if (streams === undefined) throw refused('say which streams, as in stream:chats/* or stream:chats/user-7/*')
+  const stem = streams.replace(/\/\*$/, '')
+  if (streams !== '*' && stem.includes('*'))
+    throw refused('a * must be the last character and follow a slash, as in stream:chats/user-7/*')
+  try {
+    checkPattern(topic, validateTopicName)
+    validateStreamName(stem)
+  } catch (error) {
+    throw refused(error instanceof Error ? error.message : String(error), error)
+  }
+}
+
 function checkPattern(pattern: string, validate: (name: string) => void): void {
   if (pattern !== '*') validate(pattern.endsWith('*') ? pattern.slice(0, -1) : pattern)
 }
 
-/** The parts of `orders/billing`. Names have no slash. `group` is undefined for all groups. */
+/**
+ * The parts of `orders/billing`. Names of topics have no slash. `group` is undefined for all groups; in a grant of `stream`
+ * it has the streams.
+ */
 export function grantedNames(topics: string): { readonly topic: string; readonly group: string | undefined } {
   const slash = topics.indexOf('/')
   if (slash === -1) return { topic: topics, group: undefined }
@@ -129,7 +181,7 @@ export function grantedNames(topics: string): { readonly topic: string; readonly
 
 /** Whether an identity has a permission for one consumer group. */
 export function hasGroupGrant({ grants }: NewIdentity): boolean {
-  return grants.some(({ topics }) => grantedNames(topics).group !== undefined)
+  return grants.some(({ permission, topics }) => permission === 'consume' && grantedNames(topics).group !== undefined)
 }
 
 function checkLimit(name: string, limit: string, value: number, max: number): void {

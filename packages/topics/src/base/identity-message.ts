@@ -9,6 +9,7 @@ const PERMISSIONS: Readonly<Record<GrantedPermission, Permission>> = {
   read: Permission.READ,
   consume: Permission.CONSUME,
   manage: Permission.MANAGE,
+  stream: Permission.STREAM,
   monitor: Permission.MONITOR,
   administer: Permission.ADMINISTER,
 }
@@ -29,12 +30,22 @@ export function grantedPermission(permission: Permission): GrantedPermission | u
 export function identityMessage(
   identity: NewIdentity & Partial<Pick<IdentityInfo, 'createTimeMs' | 'lastUsedDay'>>,
 ): Identity {
-  const { name, grants, limits, usesCertificate, createTimeMs = 0, expireTimeMs, lastUsedDay } = identity
+  const {
+    name,
+    grants,
+    limits,
+    usesCertificate,
+    signerKey = '',
+    createTimeMs = 0,
+    expireTimeMs,
+    lastUsedDay,
+  } = identity
   return create(IdentitySchema, {
     name,
     grants: grants.map(({ permission, topics }) => ({ permission: wirePermission(permission), topics })),
     limits: { ...limits, bytesPerSecond: BigInt(limits.bytesPerSecond) },
     usesCertificate,
+    signerKey: Buffer.from(signerKey, 'hex'),
     createTime: BigInt(createTimeMs),
     ...(expireTimeMs !== undefined && { expireTime: BigInt(expireTimeMs) }),
     ...(lastUsedDay !== undefined && { lastUsedDay }),
@@ -42,11 +53,12 @@ export function identityMessage(
 }
 
 /** @throws MillraceError INVALID_ARGUMENT when a permission cannot be granted */
-export function newIdentityOf({ name, grants, limits, usesCertificate, expireTime }: Identity): NewIdentity {
+export function newIdentityOf({ name, grants, limits, usesCertificate, signerKey, expireTime }: Identity): NewIdentity {
   return {
     name,
     grants: grants.map(({ permission, topics }) => {
       const granted = grantedPermission(permission)
+      if (granted === 'stream') return { permission: granted, topics }
       // For all groups, which clusters of any level can store.
       if (granted !== undefined) return { permission: granted, topics: topics.replace(/\/\*$/, '') }
       const known = Object.keys(PERMISSIONS).join(', ')
@@ -55,6 +67,7 @@ export function newIdentityOf({ name, grants, limits, usesCertificate, expireTim
     }),
     limits: mapFields(IDENTITY_LIMITS, name => Number(limits?.[name] ?? 0)),
     usesCertificate,
+    ...(signerKey.length > 0 && { signerKey: Buffer.from(signerKey).toString('hex') }),
     ...(expireTime !== undefined && { expireTimeMs: Number(expireTime) }),
   }
 }

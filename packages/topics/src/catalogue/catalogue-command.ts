@@ -93,7 +93,7 @@ export type CatalogueCommand =
   | {
       readonly type: 'createIdentity'
       readonly identity: NewIdentity
-      /** SHA-256 of the token in hexadecimal digits; '' for an identity that uses a certificate. */
+      /** SHA-256 of the token in hexadecimal digits; '' for a signer, and for an identity that uses a certificate. */
       readonly tokenHash: string
       /** Refused where there has ever been an identity. */
       readonly onlyFirst: boolean

@@ -11,7 +11,7 @@ import type { CatalogueKey, CatalogueResult } from './catalogue-state.ts'
 
 export interface CatalogueIdentityEntry {
   readonly info: IdentityInfo
-  /** SHA-256 of the token in hexadecimal digits; '' for an identity that uses a certificate. */
+  /** SHA-256 of the token in hexadecimal digits; '' for a signer, and for an identity that uses a certificate. */
   readonly tokenHash: string
 }
 

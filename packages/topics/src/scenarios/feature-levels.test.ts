@@ -49,8 +49,8 @@ function record(id?: string): AppendBatch {
 
 const group = async (): Promise<ConsumerGroupInfo> => (await topics.consumers.create(GROUP)).group
 const append = (batch: AppendBatch): Promise<unknown> => cluster.append('t', 0, batch)
-const identity = (changes = {}): Promise<unknown> =>
-  topics.identities.create({ identity: identityNamed('a', changes), tokenHash: tokenHashOf(1), onlyFirst: false })
+const identity = (changes = {}, tokenHash = tokenHashOf(1)): Promise<unknown> =>
+  topics.identities.create({ identity: identityNamed('a', changes), tokenHash, onlyFirst: false })
 const KAFKA_PRODUCER = { id: kafkaProducerId(1), epoch: 0, sequence: 0 }
 const POSITION = { offset: 1, metadata: '', term: 1, generation: 1 }
 
@@ -70,6 +70,8 @@ test.each<[string, number, () => Promise<unknown>]>([
   ['scheduled records and records with ids', 6, () => append(scheduled('a', 'x', { delayMs: 60_000n }))],
   ['Kafka clients', 7, () => append({ ...record(), producer: KAFKA_PRODUCER })],
   ['Kafka clients', 7, async () => topics.consumers.host(replica).commit(await group(), POSITION)],
+  ['permissions for streams', 11, () => identity({ grants: [{ permission: 'stream', topics: 't/*' }] })],
+  ['signers', 11, () => identity({ signerKey: 'ab'.repeat(32), grants: [] }, new Uint8Array())],
 ])('%s are not stored below level %i, and are from then on (%#)', async (what, level, store) => {
   await startAt(level - 1)
   const { lastIndex } = replica.handle.status()

@@ -12,7 +12,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/access.proto.
  */
 export const file_millrace_v1alpha1_access: GenFile = /*@__PURE__*/
-  fileDesc("Ch5taWxscmFjZS92MWFscGhhMS9hY2Nlc3MucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIkoKBUdyYW50EjEKCnBlcm1pc3Npb24YASABKA4yHS5taWxscmFjZS52MWFscGhhMS5QZXJtaXNzaW9uEg4KBnRvcGljcxgCIAEoCSJrCg5JZGVudGl0eUxpbWl0cxIYChBieXRlc19wZXJfc2Vjb25kGAEgASgEEhsKE3JlcXVlc3RzX3Blcl9zZWNvbmQYAiABKA0SEwoLY29ubmVjdGlvbnMYAyABKA0SDQoFcmVhZHMYBCABKA0i/AEKCElkZW50aXR5EgwKBG5hbWUYASABKAkSKAoGZ3JhbnRzGAIgAygLMhgubWlsbHJhY2UudjFhbHBoYTEuR3JhbnQSMQoGbGltaXRzGAMgASgLMiEubWlsbHJhY2UudjFhbHBoYTEuSWRlbnRpdHlMaW1pdHMSGAoQdXNlc19jZXJ0aWZpY2F0ZRgEIAEoCBITCgtjcmVhdGVfdGltZRgFIAEoAxIYCgtleHBpcmVfdGltZRgGIAEoA0gAiAEBEhoKDWxhc3RfdXNlZF9kYXkYByABKA1IAYgBAUIOCgxfZXhwaXJlX3RpbWVCEAoOX2xhc3RfdXNlZF9kYXkibgoVQ3JlYXRlSWRlbnRpdHlSZXF1ZXN0Ei0KCGlkZW50aXR5GAEgASgLMhsubWlsbHJhY2UudjFhbHBoYTEuSWRlbnRpdHkSEgoKdG9rZW5faGFzaBgCIAEoDBISCgpvbmx5X2ZpcnN0GAMgASgIIkcKFkNyZWF0ZUlkZW50aXR5UmVzcG9uc2USLQoIaWRlbnRpdHkYASABKAsyGy5taWxscmFjZS52MWFscGhhMS5JZGVudGl0eSIXChVMaXN0SWRlbnRpdGllc1JlcXVlc3QiewoWTGlzdElkZW50aXRpZXNSZXNwb25zZRIvCgppZGVudGl0aWVzGAEgAygLMhsubWlsbHJhY2UudjFhbHBoYTEuSWRlbnRpdHkSHAoPdXNlc19zaW5jZV90aW1lGAIgASgDSACIAQFCEgoQX3VzZXNfc2luY2VfdGltZSIlChVSZXZva2VJZGVudGl0eVJlcXVlc3QSDAoEbmFtZRgBIAEoCSIYChZSZXZva2VJZGVudGl0eVJlc3BvbnNlIjIKD05vdGVVc2VzUmVxdWVzdBILCgNkYXkYASABKA0SEgoKaWRlbnRpdGllcxgCIAMoBCISChBOb3RlVXNlc1Jlc3BvbnNlKpECCgpQZXJtaXNzaW9uEhoKFlBFUk1JU1NJT05fVU5TUEVDSUZJRUQQABIVChFQRVJNSVNTSU9OX0FQUEVORBABEhMKD1BFUk1JU1NJT05fUkVBRBACEhYKElBFUk1JU1NJT05fQ09OU1VNRRADEhUKEVBFUk1JU1NJT05fTUFOQUdFEAQSFgoSUEVSTUlTU0lPTl9NT05JVE9SEAUSGQoVUEVSTUlTU0lPTl9BRE1JTklTVEVSEAYSGQoVUEVSTUlTU0lPTl9LTk9XX1RPUElDEGQSFAoQUEVSTUlTU0lPTl9LTk9XThBlEhMKD1BFUk1JU1NJT05fTk9ERRBmEhMKD1BFUk1JU1NJT05fSk9JThBnMrEDCg1BY2Nlc3NTZXJ2aWNlEmsKDkNyZWF0ZUlkZW50aXR5EigubWlsbHJhY2UudjFhbHBoYTEuQ3JlYXRlSWRlbnRpdHlSZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuQ3JlYXRlSWRlbnRpdHlSZXNwb25zZSIE4OAYBhJrCg5MaXN0SWRlbnRpdGllcxIoLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RJZGVudGl0aWVzUmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RJZGVudGl0aWVzUmVzcG9uc2UiBODgGAYSawoOUmV2b2tlSWRlbnRpdHkSKC5taWxscmFjZS52MWFscGhhMS5SZXZva2VJZGVudGl0eVJlcXVlc3QaKS5taWxscmFjZS52MWFscGhhMS5SZXZva2VJZGVudGl0eVJlc3BvbnNlIgTg4BgGElkKCE5vdGVVc2VzEiIubWlsbHJhY2UudjFhbHBoYTEuTm90ZVVzZXNSZXF1ZXN0GiMubWlsbHJhY2UudjFhbHBoYTEuTm90ZVVzZXNSZXNwb25zZSIE4OAYZjpVCgVuZWVkcxIeLmdvb2dsZS5wcm90b2J1Zi5NZXRob2RPcHRpb25zGIyMAyABKA4yHS5taWxscmFjZS52MWFscGhhMS5QZXJtaXNzaW9uUgVuZWVkc2IGcHJvdG8z", [file_google_protobuf_descriptor]);
+  fileDesc("Ch5taWxscmFjZS92MWFscGhhMS9hY2Nlc3MucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIkoKBUdyYW50EjEKCnBlcm1pc3Npb24YASABKA4yHS5taWxscmFjZS52MWFscGhhMS5QZXJtaXNzaW9uEg4KBnRvcGljcxgCIAEoCSJrCg5JZGVudGl0eUxpbWl0cxIYChBieXRlc19wZXJfc2Vjb25kGAEgASgEEhsKE3JlcXVlc3RzX3Blcl9zZWNvbmQYAiABKA0SEwoLY29ubmVjdGlvbnMYAyABKA0SDQoFcmVhZHMYBCABKA0ikAIKCElkZW50aXR5EgwKBG5hbWUYASABKAkSKAoGZ3JhbnRzGAIgAygLMhgubWlsbHJhY2UudjFhbHBoYTEuR3JhbnQSMQoGbGltaXRzGAMgASgLMiEubWlsbHJhY2UudjFhbHBoYTEuSWRlbnRpdHlMaW1pdHMSGAoQdXNlc19jZXJ0aWZpY2F0ZRgEIAEoCBITCgtjcmVhdGVfdGltZRgFIAEoAxIYCgtleHBpcmVfdGltZRgGIAEoA0gAiAEBEhoKDWxhc3RfdXNlZF9kYXkYByABKA1IAYgBARISCgpzaWduZXJfa2V5GAggASgMQg4KDF9leHBpcmVfdGltZUIQCg5fbGFzdF91c2VkX2RheSJuChVDcmVhdGVJZGVudGl0eVJlcXVlc3QSLQoIaWRlbnRpdHkYASABKAsyGy5taWxscmFjZS52MWFscGhhMS5JZGVudGl0eRISCgp0b2tlbl9oYXNoGAIgASgMEhIKCm9ubHlfZmlyc3QYAyABKAgiRwoWQ3JlYXRlSWRlbnRpdHlSZXNwb25zZRItCghpZGVudGl0eRgBIAEoCzIbLm1pbGxyYWNlLnYxYWxwaGExLklkZW50aXR5IhcKFUxpc3RJZGVudGl0aWVzUmVxdWVzdCJ7ChZMaXN0SWRlbnRpdGllc1Jlc3BvbnNlEi8KCmlkZW50aXRpZXMYASADKAsyGy5taWxscmFjZS52MWFscGhhMS5JZGVudGl0eRIcCg91c2VzX3NpbmNlX3RpbWUYAiABKANIAIgBAUISChBfdXNlc19zaW5jZV90aW1lIiUKFVJldm9rZUlkZW50aXR5UmVxdWVzdBIMCgRuYW1lGAEgASgJIhgKFlJldm9rZUlkZW50aXR5UmVzcG9uc2UiMgoPTm90ZVVzZXNSZXF1ZXN0EgsKA2RheRgBIAEoDRISCgppZGVudGl0aWVzGAIgAygEIhIKEE5vdGVVc2VzUmVzcG9uc2UqyAIKClBlcm1pc3Npb24SGgoWUEVSTUlTU0lPTl9VTlNQRUNJRklFRBAAEhUKEVBFUk1JU1NJT05fQVBQRU5EEAESEwoPUEVSTUlTU0lPTl9SRUFEEAISFgoSUEVSTUlTU0lPTl9DT05TVU1FEAMSFQoRUEVSTUlTU0lPTl9NQU5BR0UQBBIWChJQRVJNSVNTSU9OX01PTklUT1IQBRIZChVQRVJNSVNTSU9OX0FETUlOSVNURVIQBhIVChFQRVJNSVNTSU9OX1NUUkVBTRAHEhkKFVBFUk1JU1NJT05fS05PV19UT1BJQxBkEhQKEFBFUk1JU1NJT05fS05PV04QZRITCg9QRVJNSVNTSU9OX05PREUQZhITCg9QRVJNSVNTSU9OX0pPSU4QZxIeChpQRVJNSVNTSU9OX0tOT1dOX09SX1NJR05FRBBoMrEDCg1BY2Nlc3NTZXJ2aWNlEmsKDkNyZWF0ZUlkZW50aXR5EigubWlsbHJhY2UudjFhbHBoYTEuQ3JlYXRlSWRlbnRpdHlSZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuQ3JlYXRlSWRlbnRpdHlSZXNwb25zZSIE4OAYBhJrCg5MaXN0SWRlbnRpdGllcxIoLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RJZGVudGl0aWVzUmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RJZGVudGl0aWVzUmVzcG9uc2UiBODgGAYSawoOUmV2b2tlSWRlbnRpdHkSKC5taWxscmFjZS52MWFscGhhMS5SZXZva2VJZGVudGl0eVJlcXVlc3QaKS5taWxscmFjZS52MWFscGhhMS5SZXZva2VJZGVudGl0eVJlc3BvbnNlIgTg4BgGElkKCE5vdGVVc2VzEiIubWlsbHJhY2UudjFhbHBoYTEuTm90ZVVzZXNSZXF1ZXN0GiMubWlsbHJhY2UudjFhbHBoYTEuTm90ZVVzZXNSZXNwb25zZSIE4OAYZjpVCgVuZWVkcxIeLmdvb2dsZS5wcm90b2J1Zi5NZXRob2RPcHRpb25zGIyMAyABKA4yHS5taWxscmFjZS52MWFscGhhMS5QZXJtaXNzaW9uUgVuZWVkc2IGcHJvdG8z", [file_google_protobuf_descriptor]);
 
 /**
  * @generated from message millrace.v1alpha1.Grant
@@ -26,6 +26,7 @@ export type Grant = Message<"millrace.v1alpha1.Grant"> & {
   /**
    * The name of a topic, or the beginning of names, followed by `*`. Empty for PERMISSION_MONITOR and PERMISSION_ADMINISTER.
    * For PERMISSION_CONSUME, `/` and the same for consumer groups may follow: `orders/billing`. Otherwise it is for all groups.
+   * For PERMISSION_STREAM, `/` and the streams must follow: `chats/*`, `chats/user-7/*`, or one name, `chats/user-7/a`.
    *
    * @generated from field: string topics = 2;
    */
@@ -123,6 +124,13 @@ export type Identity = Message<"millrace.v1alpha1.Identity"> & {
    * @generated from field: optional uint32 last_used_day = 7;
    */
   lastUsedDay?: number | undefined;
+
+  /**
+   * The public Ed25519 key of a signer, 32 bytes. A signer has no token: it signs tokens for streams. Empty for others.
+   *
+   * @generated from field: bytes signer_key = 8;
+   */
+  signerKey: Uint8Array;
 };
 
 /**
@@ -144,7 +152,7 @@ export type CreateIdentityRequest = Message<"millrace.v1alpha1.CreateIdentityReq
   identity?: Identity | undefined;
 
   /**
-   * SHA-256 of the token. Empty if `uses_certificate` is set.
+   * SHA-256 of the token. Empty if `uses_certificate` or `signer_key` is set.
    *
    * @generated from field: bytes token_hash = 2;
    */
@@ -336,7 +344,14 @@ export const Permission = {
   ADMINISTER: 6,
 
   /**
-   * Any permission for the topic.
+   * Read and write some streams of a topic, and nothing else of it. No call needs it: READ and APPEND include streams.
+   *
+   * @generated from enum value: PERMISSION_STREAM = 7;
+   */
+  STREAM: 7,
+
+  /**
+   * Any permission for the topic, except PERMISSION_STREAM.
    *
    * @generated from enum value: PERMISSION_KNOW_TOPIC = 100;
    */
@@ -362,6 +377,13 @@ export const Permission = {
    * @generated from enum value: PERMISSION_JOIN = 103;
    */
   JOIN: 103,
+
+  /**
+   * Any identity, or a signed token. For calls that check the stream which their request names.
+   *
+   * @generated from enum value: PERMISSION_KNOWN_OR_SIGNED = 104;
+   */
+  KNOWN_OR_SIGNED: 104,
 } as const;
 
 /**

@@ -1,0 +1,73 @@
+/** The errors for callers that are not known, or lack a permission. Each says what to do, and none shows a token. Pure. */
+import { withoutTokens } from '@millrace/credentials'
+import { Permission } from '@millrace/proto'
+import { MillraceError } from '@millrace/record'
+import type { Identities, IdentityInfo } from '@millrace/topics'
+import type { Caller, SignedCaller } from './caller.ts'
+import { ANY, described, nameOf, type Target } from './permissions.ts'
+
+/** A new cluster gets its first administrator when all of its nodes run. */
+export const NO_IDENTITIES =
+  'the cluster has no identities yet: a new one has its first administrator within seconds. If there is none, make one with the certificate of a node: millrace tokens create NAME --admin'
+
+export function unknownIdentity(caller: Caller, identities: Identities): string {
+  if (caller.type === 'signed') return notSignedBy(caller.signer)
+  if (caller.type === 'token' && caller.lacksPrefix === true)
+    return 'the token is not valid: tokens begin with millrace_, and this does not. If it is the name of a file, give the text in that file; the command takes --token @FILE'
+  if (caller.type !== 'certificate')
+    return 'the token is not valid: it is mistyped, was revoked, or belongs to another cluster. An administrator makes a new one with millrace tokens create'
+  const { name } = caller
+  const identity = identities.named(name)
+  if (identity !== undefined)
+    return `identity ${name} ${identity.signerKey === undefined ? 'has a token' : 'is a signer'}: a client certificate does not count for it`
+  return `the client certificate is that of ${JSON.stringify(name)}, which is no identity of this cluster: add it with millrace tokens create ${name} --certificate`
+}
+
+export function ended({ name, usesCertificate, signerKey, expireTimeMs = 0 }: IdentityInfo): MillraceError {
+  const what = usesCertificate || signerKey !== undefined ? `identity ${name}` : `the token of ${name}`
+  const end = new Date(expireTimeMs).toISOString()
+  const message = `${what} ended at ${end}: an administrator makes a new one with millrace tokens create`
+  return new MillraceError('UNAUTHENTICATED', message, { details: { identity: name, expireTime: expireTimeMs } })
+}
+
+export function denied(who: string, need: Permission, target: Target): MillraceError {
+  const permission = nameOf(need)
+  const { topic, group } = target
+  // The other permissions are for all groups.
+  const ofGroup = need === Permission.CONSUME && group !== '' && group !== ANY
+  const names = ofGroup ? `${topic === ANY ? 'TOPIC' : topic}/${group}` : topic
+  const example = group === '' ? `read:${topic}` : `consume:${topic}/${group}`
+  const other = need === Permission.KNOW_TOPIC ? `: it needs any permission for it, such as ${example}` : ''
+  const grant = permission === '' ? other : `: it needs ${permission}${names === '' ? '' : `:${names}`}`
+  const ofStream = target.stream === undefined ? '' : ', or a permission stream:TOPIC/PREFIX/* that includes it'
+  const details = {
+    ...(permission !== '' && { permission }),
+    ...(topic !== '' && topic !== ANY && { topic }),
+    ...(group !== '' && group !== ANY && { group }),
+  }
+  return new MillraceError(
+    'PERMISSION_DENIED',
+    withoutTokens(`${who} may not ${described(need, target)}${grant}${ofStream}`),
+    { details },
+  )
+}
+
+export function signedTokenEnded(endMs: number): string {
+  return `the signed token expired at ${new Date(endMs).toISOString()}: get a new one from the application that signed it`
+}
+
+export function invalidSignedToken(problem: string): string {
+  return withoutTokens(`the signed token is not valid: ${problem}`)
+}
+
+/** Does not tell strangers which signers there are. */
+function notSignedBy(signer: string): string {
+  const causes = 'there is no such signer, it was revoked, or it has another key'
+  return invalidSignedToken(`signer ${JSON.stringify(signer)} did not sign it: ${causes}. See millrace tokens list`)
+}
+
+export function outOfScope({ topic, prefix, allow }: SignedCaller, need: Permission, target: Target): MillraceError {
+  const scope = `it is only for ${allow === 'read' ? 'reading' : 'reading and writing'} the streams at ${prefix} of topic ${topic}`
+  const message = `the signed token may not ${described(need, target)}: ${scope}`
+  return new MillraceError('PERMISSION_DENIED', withoutTokens(message))
+}
