@@ -175,7 +175,6 @@ test('a token is for nothing but streams, whatever its signer may do', async () 
 })
 
 test.each<[string, () => unknown, RegExp]>([
-  ['the token expires', () => vi.spyOn(Date, 'now').mockReturnValue(CLAIMS.exp * 1_000), /token expired at/],
   ['the signer is revoked', () => (signer = undefined), /did not sign it/],
   ['the signer gets another key', () => (signer = signerWith(otherPair.publicKey)), /did not sign it/],
   ['the signer ends', () => (signer = { ...signer!, expireTimeMs: 1 }), /identity chat ended at/],
@@ -188,6 +187,18 @@ test.each<[string, () => unknown, RegExp]>([
   expect(outcome(() => open.recheck())).toMatch(refusal)
   expect(open.isKnown).toBe(false)
   expect(await use(signed())).toMatch(refusal)
+})
+
+test('an open call ends with its token, and so does what was kept of the token', async () => {
+  const token = signed({ exp: Date.now() / 1_000 + 1 })
+  const open = await accessOf(token)
+  await vi.waitFor(
+    () => expect(outcome(() => open.recheck())).toMatch(/^UNAUTHENTICATED: the signed token expired/),
+    5_000,
+  )
+  expect(open.isKnown).toBe(false)
+  expect(await use(token)).toMatch(/^UNAUTHENTICATED: the signed token expired/)
+  expect(delay).not.toHaveBeenCalled()
 })
 
 test.each([

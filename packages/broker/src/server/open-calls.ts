@@ -22,6 +22,8 @@ const WANTED_BYTES = 2 * LIMITS.recordSetBytesMax
 const SHARE_BYTES_PER_CALL = 16_384
 /** Leaves room for other calls beside all the reads, or all the calls of `take`, that their own limits allow. */
 const OTHER_CALLS_FACTOR = 1.25
+/** The tokens of a signer share its limits, and one user of an application must not use them up for all others. */
+const PREFIX_SHARE = 1 / 4
 
 interface OpenCall {
   readonly request: NodeRequest
@@ -56,12 +58,21 @@ export class OpenCalls {
       access.refuse(new MillraceError('THROTTLED', message, { details: { limit: 'openCallsMax', max } }))
       return false
     }
+    const prefix = prefixOf(access)
+    const prefixMax = Math.ceil(this.#callsMin * PREFIX_SHARE)
+    if (prefix !== undefined && (this.#countOf.get(prefix) ?? 0) >= prefixMax) {
+      const message = `signed tokens with this prefix have ${prefixMax} open calls on this node, the limit (limits.readStreamsMax): close one first`
+      access.refuse(new MillraceError('THROTTLED', message, { details: { limit: 'openCallsMax', max: prefixMax } }))
+      return false
+    }
     const call = { request, response, holds, checks: 0 }
     this.#calls.add(call)
     this.#count(caller, 1)
+    if (prefix !== undefined) this.#count(prefix, 1)
     response.once('close', () => {
       this.#calls.delete(call)
       this.#count(caller, -1)
+      if (prefix !== undefined) this.#count(prefix, -1)
       holds.end()
     })
     this.#checkLater()
@@ -91,6 +102,11 @@ export class OpenCalls {
     }
     this.#checkLater()
   }
+}
+
+/** Under which name the calls with a signed token count, beside that of its signer. */
+function prefixOf({ caller }: CallAccess): string | undefined {
+  return caller.type === 'signed' ? `prefix ${caller.signer} ${caller.topic}/${caller.prefix}` : undefined
 }
 
 /** Whether a client goes on sending, and taking what is sent to it. */

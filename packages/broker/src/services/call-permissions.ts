@@ -4,7 +4,7 @@ import { type ContextKey, createContextKey, type HandlerContext, type Intercepto
 import { GroupService, LogService, Permission, StreamService } from '@millrace/proto'
 import type { CallAccess } from '../access/call-access.ts'
 import { checkRequest, sizeOf } from '../access/check-request.ts'
-import { needOf, showsState } from '../access/needs.ts'
+import { showsState } from '../access/needs.ts'
 import { CALLS } from '../calls/call-table.ts'
 import { toConnectError } from '../support/connect-error.ts'
 import { within } from '../support/timing.ts'
@@ -32,7 +32,7 @@ export function checkCaller(call: HandlerContext): void {
   try {
     const access = accessOf(call)
     const { needForState } = access
-    const known = needOf(call.method) === Permission.KNOWN_OR_SIGNED ? Permission.KNOWN_OR_SIGNED : Permission.KNOWN
+    const known = call.method.parent === StreamService ? Permission.KNOWN_OR_SIGNED : Permission.KNOWN
     access.require(needForState !== Permission.KNOWN && showsState(call.method) ? needForState : known)
   } catch (error) {
     throw toConnectError(error)

@@ -29,7 +29,9 @@ beforeAll(async () => {
     const { body } = asked.at(-1)!
     if (body.includes('"lost"')) return void request.socket.destroy()
     if (body.includes('"taken"'))
-      return void response.writeHead(400).end('{"code":"invalid_argument","message":"it exists"}')
+      return void response
+        .writeHead(400)
+        .end('{"error":{"code":"INVALID_ARGUMENT","message":"it exists","outcome":"not_stored"}}')
     response.end(
       JSON.stringify(method === 'ListIdentities' ? { identities: IDENTITIES, usesSinceTime: '1790208000000' } : {}),
     )

@@ -379,7 +379,7 @@ export const Permission = {
   JOIN: 103,
 
   /**
-   * Any identity, or a signed token. For calls that check the stream which their request names.
+   * Any identity, or a signed token. Needed by calls about a stream before their request is read.
    *
    * @generated from enum value: PERMISSION_KNOWN_OR_SIGNED = 104;
    */
