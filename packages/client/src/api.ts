@@ -72,5 +72,5 @@ export type {
   StreamObserveOptions,
   StreamReadOptions,
 } from './streams/stream-options.ts'
-export type { ObserveOptions, ReadOptions, Topic, TopicOptions } from './topic.ts'
+export type { LatestOptions, ObserveOptions, ReadOptions, StreamRecords, Topic, TopicOptions } from './topic.ts'
 export type { Dial, Wire } from './transport/connection.ts'

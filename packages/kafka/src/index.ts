@@ -2,6 +2,7 @@ export { BatchError, type BatchFault } from './batch/batch-error.ts'
 export {
   compressBatch,
   encodeBatch,
+  encodeMarker,
   type KafkaHeader,
   type KafkaRecord,
   openRecords,

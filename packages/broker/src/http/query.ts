@@ -73,6 +73,12 @@ export function booleanParameter(query: Query, name: string): boolean {
   throw new MillraceError('INVALID_ARGUMENT', `parameter ${name}: ${JSON.stringify(text)} is neither true nor false`)
 }
 
+/** Whether `streams=all` asks for the control records of streams, too. @throws INVALID_ARGUMENT */
+export function wantsControl({ streams = 'data' }: Query): boolean {
+  if (streams === 'data' || streams === 'all') return streams === 'all'
+  throw new MillraceError('INVALID_ARGUMENT', `parameter streams: ${JSON.stringify(streams)} is neither data nor all`)
+}
+
 /** A plus in a query means a space unless it is written %2B: `…T12:00:00+02:00` arrives as `…T12:00:00 02:00`. */
 export function withPlus(text: string): string {
   return text.replace(/(:\d\d(?:[.,]\d+)?) (\d\d(?::?\d\d)?)$/, '$1+$2')

@@ -6,7 +6,7 @@ import { checkPartition, topicReplaced } from '../catalogue/topic-lookup.ts'
 import { type ParsedPositions, parsePositions } from '../read/position-vector.ts'
 import type { StartPosition } from '../read/start-position.ts'
 import { parseTime } from '../text/time.ts'
-import { booleanParameter, numberParameter, parseQuery, type Query, withPlus } from './query.ts'
+import { booleanParameter, numberParameter, parseQuery, type Query, wantsControl, withPlus } from './query.ts'
 
 export interface ReadQuery {
   readonly partitions: readonly number[]
@@ -16,13 +16,15 @@ export interface ReadQuery {
   readonly from: (partition: number) => StartPosition
   readonly live: boolean
   readonly max: number
+  /** Whether control records of streams are sent, and count for `max` and `last`. */
+  readonly withControl: boolean
   /** Number of newest records to begin with, instead of `from`. */
   readonly last: number | undefined
   /** End offset of each partition. Default: its high watermark when it is opened. Live reads have no end. */
   readonly ends?: ReadonlyMap<number, number> | undefined
 }
 
-const PARAMETERS: readonly string[] = ['from', 'last', 'partition', 'key', 'live', 'max']
+const PARAMETERS: readonly string[] = ['from', 'last', 'partition', 'key', 'live', 'max', 'streams']
 
 /** Topic id in the start position of a request; 0 if there is none. */
 export function requestedTopicId(text: string, lastEventId: string | undefined): number {
@@ -47,6 +49,7 @@ export function readQuery(topic: TopicInfo, text: string, lastEventId: string | 
     from: startOf(topic, query, partition, live, lastEventId),
     live,
     max: numberParameter(query, 'max') ?? Number.POSITIVE_INFINITY,
+    withControl: wantsControl(query),
     last: lastEventId === undefined ? lastOf(query) : undefined,
   }
 }

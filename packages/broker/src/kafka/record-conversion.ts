@@ -3,6 +3,7 @@ import {
   BatchError,
   COMPRESSIONS,
   encodeBatch,
+  encodeMarker,
   KafkaError,
   type KafkaHeader,
   type KafkaRecord,
@@ -131,7 +132,8 @@ export interface SentBatch {
 }
 
 /**
- * The records of a frame from an offset on, as batches that are made one by one: the caller may pause in between.
+ * The records of a frame from an offset on, as batches that are made one by one: the caller may pause in between. Control
+ * records of streams that follow each other become one marker.
  *
  * @throws MillraceError CORRUPT_BATCH
  */
@@ -142,13 +144,22 @@ export function* kafkaBatchesOf(frame: Frame, from: number): Generator<SentBatch
   let records: KafkaRecord[] = []
   let bytes = 0
   for (let i = first; i < set.count; i++) {
+    const isLastOfKind = i + 1 === set.count || set.isControl(i + 1) !== set.isControl(i)
+    if (set.isControl(i)) {
+      bytes += RECORD_COST_BYTES
+      if (!isLastOfKind) continue
+      yield { bytes: encodeMarker(baseOffset + i, set.createTime(i)), nextOffset: baseOffset + i + 1, costBytes: bytes }
+      first = i + 1
+      bytes = 0
+      continue
+    }
     const key = set.key(i)
     const value = set.value(i)
     const headers = set.headers(i).map(sentHeader)
     records.push({ timestamp: set.createTime(i), key, value, headers })
     bytes += RECORD_COST_BYTES + (key?.length ?? 0) + (value?.length ?? 0)
     for (const header of headers) bytes += HEADER_COST_BYTES + (header.value?.length ?? 0)
-    if (bytes < PIECE_BYTES && i + 1 < set.count) continue
+    if (bytes < PIECE_BYTES && !isLastOfKind) continue
     yield {
       bytes: encodeBatch(baseOffset + first, records),
       nextOffset: baseOffset + i + 1,

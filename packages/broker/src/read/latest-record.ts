@@ -38,7 +38,7 @@ export const latestRecord: LeaderWiseRead<typeof LogService.method.latest> = {
       requestFor: some => ({ ...request, topicId: BigInt(topic.id), partitions: [...some] }),
     }
   },
-  handle: async (context, partitions, { key, moreKeys, topicId }) => {
+  handle: async (context, partitions, { key, moreKeys, topicId, withControl }) => {
     await confirmLeaderships(context.topics, partitions)
     const keys = [key, ...moreKeys]
     const atOnce = Math.ceil(LOOKUPS_AT_ONCE / partitions.length)
@@ -46,7 +46,7 @@ export const latestRecord: LeaderWiseRead<typeof LogService.method.latest> = {
     for (let bytes = 0; answers.length < keys.length && bytes < ANSWER_BYTES; ) {
       if (answers.length > 0) await giveWay()
       const some = keys.slice(answers.length, answers.length + atOnce)
-      const found = await Promise.all(some.map(each => newestOf(context, partitions, each)))
+      const found = await Promise.all(some.map(each => newestOf(context, partitions, each, withControl)))
       answers.push(...found.map(answer => ({ ...answer, topicId })))
       bytes += messageBytes(found)
     }
@@ -63,9 +63,10 @@ async function newestOf(
   { counters }: BrokerContext,
   partitions: readonly Partition[],
   key: Uint8Array,
+  withControl: boolean,
 ): Promise<Answer> {
   const answers = await mapSomeAtOnce(partitions, LOOKUPS_AT_ONCE, async (partition): Promise<Answer> => {
-    const found = await partition.latest(key)
+    const found = await partition.latest(key, { withControl })
     if (found === undefined) return {}
     counters.recordsRead++
     counters.bytesRead += recordBytes(found.data)

@@ -1,11 +1,16 @@
-/** The offsets of partitions: where their logs begin and end, and the first record from a time on. */
+/** The offsets of partitions: where their logs begin and end, and the first record from a time on, and control records. */
 import { create } from '@bufbuild/protobuf'
 import { type LogService, type PartitionOffsets, PartitionOffsetsSchema } from '@millrace/proto'
+import { type ControlPage, framePayload, MillraceError, recordSetIndex } from '@millrace/record'
 import type { Partition } from '@millrace/topics'
 import { checkPartition, findTopic } from '../catalogue/topic-lookup.ts'
 import type { PartitionMethod } from '../cluster/node-call.ts'
 import { endOffset } from '../cluster/serves-reads.ts'
+import { giveWay } from '../support/give-way.ts'
 import { confirmLeadership } from './leader-confirmation.ts'
+
+/** Bytes of frames that one call searches for control records. */
+const SEARCH_BYTES = 1_048_576
 
 /** Without partitions in the request: all. */
 export const listOffsets: PartitionMethod<typeof LogService.method.listOffsets> = {
@@ -15,12 +20,21 @@ export const listOffsets: PartitionMethod<typeof LogService.method.listOffsets> 
     const all = topic.partitions.map(({ partition }) => partition)
     const wanted = request.partitions.length === 0 ? all : [...new Set(request.partitions)].sort((a, b) => a - b)
     for (const partition of wanted) checkPartition(topic, partition)
+    if (request.controlFrom !== undefined && wanted.length > 1)
+      throw new MillraceError('INVALID_ARGUMENT', 'control_from: an offset counts within one partition; name one')
     const topicId = BigInt(topic.id)
     return { topic, requests: new Map(wanted.map(at => [at, { ...request, topicId, partitions: [at] }])) }
   },
-  handle: async ({ topics }, partition, { time }) => {
+  handle: async ({ topics }, partition, { time, controlFrom, controlEnd }) => {
     await confirmLeadership(topics, partition)
-    return { partitions: [await offsetsOf(partition, time)] }
+    const offsets = await offsetsOf(partition, time)
+    offsets.mayHaveControl = topics.describe(partition.topic).config.keys === true
+    if (controlFrom !== undefined) {
+      const page = await controlIn(partition, Number(controlFrom), Number(controlEnd || offsets.highWatermark))
+      offsets.controlOffsets = page.offsets.map(BigInt)
+      offsets.controlNext = BigInt(page.nextOffset)
+    }
+    return { partitions: [offsets] }
   },
   join: answers => ({ partitions: answers.flatMap(({ partitions }) => partitions ?? []) }),
 }
@@ -33,4 +47,21 @@ async function offsetsOf(partition: Partition, time: bigint | undefined): Promis
   })
   if (time !== undefined) offsets.timeOffset = BigInt(await partition.offsetAtTime(Number(time)))
   return offsets
+}
+
+/** Records that are not in the log, any more or yet, count as none. */
+async function controlIn(partition: Partition, from: number, end: number): Promise<ControlPage> {
+  await giveWay()
+  const start = Math.max(from, partition.logStartOffset)
+  if (start >= Math.min(end, partition.highWatermark)) return { offsets: [], nextOffset: end }
+  const { frames, nextOffset } = await partition.read(start, SEARCH_BYTES)
+  const offsets: number[] = []
+  for (const frame of frames) {
+    const { baseOffset } = frame.header
+    const set = recordSetIndex(framePayload(frame))
+    if (!set.hasStreams) continue
+    const count = Math.min(set.count, end - baseOffset)
+    for (let i = Math.max(0, start - baseOffset); i < count; i++) if (set.isControl(i)) offsets.push(baseOffset + i)
+  }
+  return { offsets, nextOffset: Math.min(nextOffset, end) }
 }

@@ -240,6 +240,7 @@ export function recordMessage(record: RecordData, offset: number, timestamp: num
   if (key !== null) message.key = key
   if (value !== null) message.value = value
   if (scheduledFor !== undefined) message.scheduledFor = BigInt(scheduledFor)
+  if (record.isControl) message.isControl = true
   return message
 }
 

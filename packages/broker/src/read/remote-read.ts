@@ -126,6 +126,7 @@ export function recordOf(message: ReadRecord): KeyRecord {
     headers: decodeHeaders(message),
     createTime: Number(createTime),
     ...(scheduledFor !== undefined && { scheduledFor: Number(scheduledFor) }),
+    ...(message.isControl && { isControl: true as const }),
   }
   return { offset: Number(offset), timestamp: Number(timestamp), data }
 }

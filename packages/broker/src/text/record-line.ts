@@ -29,8 +29,8 @@ function renderKey(key: Uint8Array | null): string {
   return text === undefined ? `"key":"${base64(key)}","keyEncoding":"base64"` : `"key":${JSON.stringify(text)}`
 }
 
-function renderValue({ value, contentType }: PlacedRecord['record']): string {
-  if (value === null) return '"value":null,"tombstone":true'
+function renderValue({ value, contentType, isControl }: PlacedRecord['record']): string {
+  if (value === null) return `"value":null,"tombstone":true${isControl ? ',"control":true' : ''}`
   const text = decodeText(value)
   if (text === undefined) return `"value":"${base64(value)}","encoding":"base64"`
   const json = isJson(contentType) ? asJson(text) : undefined

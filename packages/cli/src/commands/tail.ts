@@ -1,5 +1,5 @@
 /** `millrace tail`: the records of a topic on stdout. */
-import type { ReadFrom } from '@millrace/client'
+import type { ReadFrom, StreamRecords } from '@millrace/client'
 import { Command, Option } from 'commander'
 import { describeTopic } from '../cluster/topic-api.ts'
 import { addClusterOptions, type ClusterFlags, clusterOf, jsonOption } from '../options/common-options.ts'
@@ -23,6 +23,7 @@ interface TailFlags extends ClusterFlags {
   /** Undefined: as the terminal is. */
   readonly follow?: boolean
   readonly json?: boolean
+  readonly streams?: StreamRecords
 }
 
 export function tailCommand(terminal: Terminal): Command {
@@ -50,11 +51,19 @@ export function tailCommand(terminal: Terminal): Command {
       .option('-n, --count <N>', 'end after this many records', text => parseCount(text, '--count', 1))
       .option('-f, --follow', 'wait for new records')
       .option('--no-follow', 'end at the end of the log')
+      .addOption(
+        new Option(
+          '--streams <WHICH>',
+          'all: also the control records of streams; needs --json (default: data)',
+        ).choices(['data', 'all']),
+      )
       .addOption(jsonOption('one JSON object per line, with position, key and headers')),
   ).action((topic: string, flags: TailFlags) => tail(terminal, topic, flags))
 }
 
 async function tail(terminal: Terminal, name: string, flags: TailFlags): Promise<void> {
+  if (flags.streams === 'all' && flags.json !== true)
+    throw new CliError('--streams all needs --json: control records have no value to print', EXIT.usage)
   const untilMs = flags.until?.getTime()
   const live = follows(flags, terminal)
   let from = readFrom(flags, live)
@@ -70,7 +79,7 @@ async function tail(terminal: Terminal, name: string, flags: TailFlags): Promise
   if (terminal.interactive && from === 'latest')
     terminal.note(`millrace: waiting for new records of ${name}; --last 10 shows the newest, --from earliest all`)
   const partitions = flags.partition === undefined ? {} : { partitions: [flags.partition] }
-  const options = { ...partitions, key: flags.key, signal: stop.signal }
+  const options = { ...partitions, key: flags.key, streams: flags.streams, signal: stop.signal }
   const lineOf = (record: ShownRecord): Uint8Array => Buffer.from(linesOf([record], flags))
   let left = flags.count ?? Number.POSITIVE_INFINITY
   const unfinished = new Set(partitions.partitions ?? described.partitions.keys())

@@ -14,6 +14,7 @@ export interface ShownRecord {
   readonly contentType: string
   readonly headers: readonly { readonly name: string; readonly value: Uint8Array }[]
   readonly scheduledFor?: number | undefined
+  readonly isControl?: boolean
 }
 
 const NEWLINE = Buffer.from('\n')
@@ -28,5 +29,6 @@ export function jsonLine(record: ShownRecord): string {
   // One by one: a record of the SDK has getters, which a spread would leave out.
   const { topic, partition, offset, timestamp, keyBytes: key, valueBytes: value, contentType, headers } = record
   const due = record.scheduledFor === undefined ? {} : { scheduledFor: record.scheduledFor }
-  return `${renderRecord({ topic, partition, offset, timestamp, record: { key, value, contentType, headers, ...due } })}\n`
+  const data = { key, value, contentType, headers, ...due, ...(record.isControl && { isControl: true as const }) }
+  return `${renderRecord({ topic, partition, offset, timestamp, record: data })}\n`
 }

@@ -47,10 +47,10 @@ export interface DirectoryOptions {
 }
 
 export class ClusterDirectory {
-  readonly lookUps: LatestBatches = new LatestBatches(({ topic, topicId, key, partitions }, moreKeys, signal) =>
+  readonly lookUps: LatestBatches = new LatestBatches(({ topicId, partitions, ...question }, moreKeys, signal) =>
     this.call(
       ({ log }, call) =>
-        log.latest({ topic, topicId: BigInt(topicId), key, moreKeys, partitions: [...partitions] }, call),
+        log.latest({ ...question, topicId: BigInt(topicId), moreKeys, partitions: [...partitions] }, call),
       signal,
     ),
   )

@@ -22,6 +22,8 @@ export interface LatestQuestion {
   readonly key: Uint8Array
   /** Empty: all. */
   readonly partitions: readonly number[]
+  /** Whether control records of streams count. Default false. */
+  readonly withControl?: boolean
 }
 
 interface LookUp extends PromiseWithResolvers<LatestResponse> {
@@ -48,7 +50,7 @@ export class LatestBatches {
 
   /** One attempt. It never ends if `isOver` holds before it is sent. A call ends when the signals of all in it have fired. */
   ask(question: LatestQuestion, isOver: () => boolean, signal?: AbortSignal): Promise<LatestResponse> {
-    const kind = `${question.topicId} ${question.partitions.join()} ${question.topic}`
+    const kind = `${question.topicId} ${question.partitions.join()} ${question.withControl === true} ${question.topic}`
     const queue = this.#queues.get(kind) ?? { waiting: new Fifo<LookUp>(), calls: 0 }
     const lookUp = { question, isOver, signal, ...Promise.withResolvers<LatestResponse>() }
     this.#queues.set(kind, queue)

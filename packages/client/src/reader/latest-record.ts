@@ -11,9 +11,9 @@ export async function latestRecord<T, K>(
   { directory, connectTimeoutMs }: ReaderContext,
   source: Pick<RecordOrigin<T, K>, 'topic' | 'valueCodec' | 'keyCodec'>,
   key: Uint8Array,
-  signal: AbortSignal | undefined,
+  { signal, withControl }: { readonly signal: AbortSignal | undefined; readonly withControl: boolean },
 ): Promise<ReceivedRecord<T, K> | undefined> {
-  const question = { topic: source.topic, topicId: 0, key, partitions: [] }
+  const question = { topic: source.topic, topicId: 0, key, partitions: [], withControl }
   const limit = { name: 'connectTimeoutMs', ms: connectTimeoutMs, signal }
   const { record, partition, topicId } = await askLatest(directory, question, limit).catch(toCaller)
   // An append under a condition follows, and has to go to the topic that has answered.

@@ -1,13 +1,19 @@
 /** Asks the leaders of partitions for offsets, until each has answered once. */
-import type { OffsetRange } from '@millrace/record'
+import { controlPage, type ListOffsetsRequest } from '@millrace/proto'
+import type { ControlPage, DataRange } from '@millrace/record'
 import { rpcError } from '../transport/rpc-error.ts'
 import type { ReaderContext, StreamOptions } from './reader-context.ts'
 import { untilAnswered } from './until-answered.ts'
 
-export interface PartitionOffsets extends OffsetRange {
+export interface PartitionOffsets extends DataRange {
   /** Of the first record appended at or after the time that was asked for; `end` where there is none. */
   readonly atTime: number
+  /** The control records that were asked for. */
+  readonly control: ControlPage
 }
+
+/** What is asked beside the first and the next offset. */
+type Question = Partial<Pick<ListOffsetsRequest, 'time' | 'controlFrom' | 'controlEnd'>>
 
 type ReadTarget = Pick<StreamOptions, 'topic' | 'signal' | 'identity'>
 
@@ -16,7 +22,6 @@ const CALL_MS = 5_000
 
 /**
  * @param startedAt as for `untilAnswered`
- * @param timeMs undefined: no time is asked for
  * @returns one answer per partition, in the order given
  * @throws what the cluster answers; CANCELLED
  */
@@ -25,11 +30,11 @@ export async function partitionOffsets(
   options: ReadTarget,
   startedAt: number,
   partitions: readonly number[],
-  timeMs?: number,
+  question: Question = {},
 ): Promise<readonly PartitionOffsets[]> {
   const answers = await untilAnswered(context, options, startedAt, async () => {
     try {
-      return await askLeaders(context, options, partitions, timeMs)
+      return await askLeaders(context, options, partitions, question)
     } catch (reason) {
       const error = rpcError(reason, 'not-sent')
       throw error.code === 'TOPIC_REPLACED' ? options.identity.replaced(error) : error
@@ -43,7 +48,7 @@ async function askLeaders(
   context: ReaderContext,
   options: ReadTarget,
   partitions: readonly number[],
-  timeMs: number | undefined,
+  question: Question,
 ): Promise<readonly PartitionOffsets[]> {
   const { directory } = context
   const { topic, signal } = options
@@ -54,7 +59,7 @@ async function askLeaders(
   }
   const answers = [...byUrl].map(async ([url, mine]) => {
     try {
-      return await ask(context, options, url, mine, timeMs)
+      return await ask(context, options, url, mine, question)
     } catch (reason) {
       const why = rpcError(reason, 'not-sent')
       for (const partition of mine) directory.forgetLeader(topic, partition, url, why)
@@ -69,15 +74,16 @@ async function ask(
   { topic, signal, identity }: ReadTarget,
   url: string,
   partitions: readonly number[],
-  timeMs: number | undefined,
+  question: Question,
 ): Promise<readonly PartitionOffsets[]> {
-  const time = timeMs === undefined ? {} : { time: BigInt(timeMs) }
-  const request = { topic, topicId: BigInt(identity.id), partitions: [...partitions], ...time }
+  const request = { topic, topicId: BigInt(identity.id), partitions: [...partitions], ...question }
   const answer = await connections.get(url).log.listOffsets(request, { signal, timeoutMs: CALL_MS })
-  return answer.partitions.map(({ partition, logStartOffset, highWatermark, timeOffset }) => ({
-    partition,
-    first: Number(logStartOffset),
-    end: Number(highWatermark),
-    atTime: Number(timeOffset ?? highWatermark),
+  return answer.partitions.map(offsets => ({
+    partition: offsets.partition,
+    first: Number(offsets.logStartOffset),
+    end: Number(offsets.highWatermark),
+    atTime: Number(offsets.timeOffset ?? offsets.highWatermark),
+    mayHaveControl: offsets.mayHaveControl,
+    control: controlPage(offsets, Number(question.controlEnd ?? 0)),
   }))
 }

@@ -44,7 +44,7 @@ export function openFrames(frames: Uint8Array, next: number, end: number, where:
     checkNoGap(nextOffset, baseOffset, where)
     const columns = new RecordSetReader(framePayload(frame))
     if (columns.count !== recordCount) throw badFrame('record count', nextOffset, where)
-    runs.push({ columns, first: nextOffset - baseOffset, baseOffset, timestamp })
+    runs.push({ columns, first: nextOffset - baseOffset, end: recordCount, baseOffset, timestamp })
     nextOffset = baseOffset + recordCount
   }
   return { runs, baseOffset: next, nextOffset, byteLength: frames.length }
@@ -65,7 +65,7 @@ export function openRecords(given: readonly ReadRecord[], next: number, end: num
     byteLength += columns.byteLength
     if (baseOffset + columns.count <= nextOffset) continue
     checkNoGap(nextOffset, baseOffset, where)
-    runs.push({ columns, first: nextOffset - baseOffset, baseOffset, timestamp: Number(timestamp) })
+    runs.push({ columns, first: nextOffset - baseOffset, end: columns.count, baseOffset, timestamp: Number(timestamp) })
     nextOffset = baseOffset + columns.count
   }
   return { runs, baseOffset: next, nextOffset, byteLength }
@@ -78,10 +78,30 @@ export function openKeyRecords(given: readonly ReadRecord[], next: number, end: 
   const runs = records.map((record): RecordRun => {
     const columns = new DecodedColumns([record])
     byteLength += columns.byteLength
-    return { columns, first: 0, baseOffset: Number(record.offset), timestamp: Number(record.timestamp) }
+    return { columns, first: 0, end: 1, baseOffset: Number(record.offset), timestamp: Number(record.timestamp) }
   })
   const nextOffset = (runs.at(-1)?.baseOffset ?? next - 1) + 1
   return { runs, baseOffset: runs[0]?.baseOffset ?? next, nextOffset, byteLength }
+}
+
+/** The message without the control records of streams. Its offsets are those of the records that are left, if there are any. */
+export function withoutControl(message: OpenedMessage): OpenedMessage {
+  if (!message.runs.some(({ columns }) => columns.mayHaveControl)) return message
+  const runs = message.runs.flatMap(dataRuns)
+  const [first, last] = [runs[0], runs.at(-1)]
+  if (first === undefined || last === undefined) return { ...message, runs }
+  return { ...message, runs, baseOffset: first.baseOffset + first.first, nextOffset: last.baseOffset + last.end }
+}
+
+function dataRuns(run: RecordRun): RecordRun[] {
+  const runs: RecordRun[] = []
+  let { first } = run
+  for (let i = first; i <= run.end; i++) {
+    if (i < run.end && !run.columns.isControl(i)) continue
+    if (i > first) runs.push({ ...run, first, end: i })
+    first = i + 1
+  }
+  return runs
 }
 
 /** Nothing is ever passed over in silence. */
@@ -112,6 +132,14 @@ export class DecodedColumns implements RecordColumns {
 
   get byteLength(): number {
     return this.#records.reduce((sum, { key, value }) => sum + (key?.length ?? 0) + (value?.length ?? 0) + 32, 0)
+  }
+
+  get mayHaveControl(): boolean {
+    return this.#records.some(({ isControl }) => isControl)
+  }
+
+  isControl(i: number): boolean {
+    return this.#records[i]!.isControl
   }
 
   key(i: number): Uint8Array | null {

@@ -1,5 +1,5 @@
 /** Decides which partitions a read has, and where each begins. */
-import { MillraceError, newestRecords } from '@millrace/record'
+import { type ControlPage, MillraceError, newestData } from '@millrace/record'
 import { wallMs } from '@millrace/record/real-timers'
 import type { TopicView } from '../cluster/cluster-directory.ts'
 import type { PartitionStart } from './partition-cursor.ts'
@@ -72,10 +72,18 @@ async function newest(
   starts: readonly PartitionStart[],
 ): Promise<readonly PartitionStart[]> {
   const partitions = starts.map(({ partition }) => partition)
-  const ranges = await partitionOffsets(context, options, startedAt, partitions)
+  const ranges = (await partitionOffsets(context, options, startedAt, partitions)).map(range =>
+    options.withControl ? { ...range, mayHaveControl: false } : range,
+  )
   const offsetsAt = async (timeMs: number): Promise<readonly number[]> =>
-    (await partitionOffsets(context, options, startedAt, partitions, timeMs)).map(({ atTime }) => atTime)
-  const offsets = await newestRecords(ranges, count, offsetsAt, wallMs())
+    (await partitionOffsets(context, options, startedAt, partitions, { time: BigInt(timeMs) })).map(
+      ({ atTime }) => atTime,
+    )
+  const controlIn = async (partition: number, from: number, end: number): Promise<ControlPage> => {
+    const question = { controlFrom: BigInt(from), controlEnd: BigInt(end) }
+    return (await partitionOffsets(context, options, startedAt, [partition], question))[0]!.control
+  }
+  const offsets = await newestData(ranges, count, { offsetsAt, controlIn }, wallMs())
   return ranges.map(({ partition, first, end }, i) => {
     const offset = offsets[i]!
     // Retention may remove the oldest before they are read: what is left is the newest all the same.

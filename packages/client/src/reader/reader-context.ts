@@ -33,5 +33,7 @@ export interface StreamOptions {
   readonly batchBytesMax: number
   /** Only records with this key. */
   readonly key?: Uint8Array | undefined
+  /** Whether the reader gets the control records of streams. Default false. */
+  readonly withControl?: boolean
   readonly signal: AbortSignal
 }

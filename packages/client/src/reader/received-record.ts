@@ -8,6 +8,9 @@ import type { Codec } from '../base/codec.ts'
 /** Columns of decoded records: a record set, or records that a broker has decoded. */
 export interface RecordColumns {
   readonly count: number
+  /** False: no record is a control record. */
+  readonly mayHaveControl: boolean
+  isControl(i: number): boolean
   key(i: number): Uint8Array | null
   value(i: number): Uint8Array | null
   headers(i: number): readonly RecordHeader[]
@@ -77,6 +80,14 @@ export class ReceivedRecord<T, K = string> {
     return this.valueBytes === null
   }
 
+  /**
+   * A tombstone whose header `millrace-stream` says what has happened to the stream with this key. Only reads with
+   * `streams: 'all'` have those.
+   */
+  get isControl(): boolean {
+    return this.#columns.isControl(this.#index)
+  }
+
   /** The value as stored; null for a tombstone. A view on the batch. @throws CORRUPT_BATCH, UNSUPPORTED */
   get valueBytes(): Uint8Array | null {
     return this.#stored('value', () => this.#columns.value(this.#index))
@@ -120,7 +131,8 @@ export class ReceivedRecord<T, K = string> {
   toJSON(): object {
     const { topic, partition, offset, timestamp, createTime, scheduledFor, key, value, contentType } = this
     const headers = this.headers.map(header => ({ name: header.name, value: decoder.decode(header.value) }))
-    return { topic, partition, offset, timestamp, createTime, scheduledFor, key, value, headers, contentType }
+    const json = { topic, partition, offset, timestamp, createTime, scheduledFor, key, value, headers, contentType }
+    return this.isControl ? { ...json, isControl: true } : json
   }
 
   #decode<V>(codec: Codec<V>, bytes: Uint8Array, what: string): V {

@@ -6,6 +6,8 @@ export interface RecordRun {
   readonly columns: RecordColumns
   /** First record of `columns` that belongs to the batch: a frame may begin before the asked offset. */
   readonly first: number
+  /** The record of `columns` behind the last one that belongs to the batch. */
+  readonly end: number
   /** Offset of record 0 of `columns`. */
   readonly baseOffset: number
   readonly timestamp: number
@@ -19,14 +21,14 @@ export class RecordList<T, K = string> implements Iterable<ReceivedRecord<T, K>>
   constructor(origin: RecordOrigin<T, K>, runs: readonly RecordRun[]) {
     this.#origin = origin
     this.#runs = runs
-    this.length = runs.reduce((sum, run) => sum + run.columns.count - run.first, 0)
+    this.length = runs.reduce((sum, run) => sum + run.end - run.first, 0)
   }
 
   /** Record `i`, from 0; undefined behind the end. */
   at(i: number): ReceivedRecord<T, K> | undefined {
     let rest = i
     for (const run of this.#runs) {
-      const count = run.columns.count - run.first
+      const count = run.end - run.first
       if (rest < count) return rest < 0 ? undefined : this.#record(run, run.first + rest)
       rest -= count
     }
@@ -51,7 +53,7 @@ export class RecordList<T, K = string> implements Iterable<ReceivedRecord<T, K>>
 
   *[Symbol.iterator](): Generator<ReceivedRecord<T, K>> {
     for (const run of this.#runs) {
-      for (let i = run.first; i < run.columns.count; i++) yield this.#record(run, i)
+      for (let i = run.first; i < run.end; i++) yield this.#record(run, i)
     }
   }
 

@@ -12,7 +12,13 @@ function sourcesOf(log: readonly (readonly number[])[], size: number): BatchSour
       for (let at = 0; at < times.length; at += size) {
         const own = times.slice(at, at + size)
         position.offset = at + own.length
-        const runs = own.map((timestamp, i) => ({ columns: { count: 1 }, first: 0, baseOffset: at + i, timestamp }))
+        const runs = own.map((timestamp, i) => ({
+          columns: { count: 1 },
+          first: 0,
+          end: 1,
+          baseOffset: at + i,
+          timestamp,
+        }))
         const batch = { cursor, runs, baseOffset: at, nextOffset: position.offset, byteLength: own.length }
         yield batch as unknown as PartitionBatch
       }

@@ -54,10 +54,10 @@ export async function* inTimeOrder(
 
 /** Records of one time stay together. */
 function byTime(batch: PartitionBatch): PartitionBatch[] {
-  const count = batch.runs.reduce((sum, run) => sum + run.columns.count - run.first, 0)
+  const count = batch.runs.reduce((sum, run) => sum + run.end - run.first, 0)
   return batch.runs.map(run => {
     const baseOffset = run.baseOffset + run.first
-    const nextOffset = run.baseOffset + run.columns.count
+    const nextOffset = run.baseOffset + run.end
     const byteLength = Math.ceil((batch.byteLength * (nextOffset - baseOffset)) / count)
     return { ...batch, runs: [run], baseOffset, nextOffset, byteLength }
   })

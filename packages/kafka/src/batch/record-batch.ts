@@ -39,6 +39,10 @@ const RECORD_BYTES_MIN = 7
 const HEADERS_MAX = 1_024
 const IS_TRANSACTIONAL = 0x10
 const IS_CONTROL = 0x20
+/** Version 0, type 1. */
+const COMMIT_KEY = Uint8Array.of(0, 0, 0, 1)
+/** Version 0, epoch 0 of the coordinator. */
+const COMMIT_VALUE = new Uint8Array(6)
 const NO_HEADERS: readonly KafkaHeader[] = []
 
 export interface RecordBatch {
@@ -140,6 +144,19 @@ function readBytes(reader: Reader): Uint8Array | null {
 
 /** A batch of these records, which are not compressed. There has to be one at least. */
 export function encodeBatch(baseOffset: number, records: readonly KafkaRecord[]): Uint8Array {
+  return batchOf(baseOffset, records, 0)
+}
+
+/**
+ * A control batch with one marker, which consumers pass over, with all offsets before it. It has the form of the commit of a
+ * transaction, since all clients know that, and belongs to no producer. An empty batch, as compaction leaves it, would not
+ * do: kafkajs fetches that again indefinitely.
+ */
+export function encodeMarker(offset: number, timestamp: number): Uint8Array {
+  return batchOf(offset, [{ timestamp, key: COMMIT_KEY, value: COMMIT_VALUE, headers: NO_HEADERS }], IS_CONTROL)
+}
+
+function batchOf(baseOffset: number, records: readonly KafkaRecord[], attributes: number): Uint8Array {
   const firstTimestamp = records[0]!.timestamp
   let lastTimestamp = firstTimestamp
   let length = HEAD_BYTES
@@ -156,8 +173,7 @@ export function encodeBatch(baseOffset: number, records: readonly KafkaRecord[])
   writer.int8(VERSION)
   // The checksum, which is known at the end.
   writer.int32(0)
-  // Attributes: none.
-  writer.int16(0)
+  writer.int16(attributes)
   writer.int32(records.length - 1)
   writer.int64(firstTimestamp)
   writer.int64(lastTimestamp)

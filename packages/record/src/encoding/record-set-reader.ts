@@ -46,6 +46,16 @@ export class RecordSetReader implements Iterable<RecordData> {
     return this.index.scheduledFor(i)
   }
 
+  /** False: no record is a control record. */
+  get mayHaveControl(): boolean {
+    return this.index.hasStreams
+  }
+
+  /** Whether the record says what has happened to a stream. */
+  isControl(i: number): boolean {
+    return this.index.isControl(i)
+  }
+
   /** Null for a tombstone. The first call opens the value block. */
   value(i: number): Uint8Array | null {
     return this.index.isTombstone(i) ? null : this.#open().value(i)

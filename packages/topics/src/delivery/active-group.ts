@@ -130,7 +130,7 @@ export class ActiveGroup {
 
   /** The group's next change is on its way. Calls wait on if it cannot have all that they wait for. */
   proposed(): void {
-    const isWhole = this.#leader !== undefined && !this.#leader.hasMore
+    const isWhole = this.#leader !== undefined && !this.#leader.hasMore && !this.#leader.isSearching
     this.#underWay.push(isWhole ? this.#waiters.splice(0) : [])
   }
 

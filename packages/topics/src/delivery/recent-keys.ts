@@ -10,7 +10,7 @@ import { Fifo, lastWhere, type RecordSetIndex, recordSetIndex } from '@millrace/
 const RECORDS_MAX = 65_536
 
 /** Stands for the key of a record in the order of a consumer group; 0: it has none. */
-export function keyHashes(set: RecordSetIndex): Uint32Array {
+function keyHashes(set: RecordSetIndex): Uint32Array {
   const hashes = set.keyHashes ?? new Uint32Array(set.count)
   const isHidden = (hash: number, i: number): boolean => hash === 0 && set.hasKey(i)
   // The hash of a key may be 0 as well.
@@ -21,13 +21,25 @@ export function keyHashes(set: RecordSetIndex): Uint32Array {
 export interface KeyBatch {
   readonly baseOffset: number
   readonly hashes: Uint32Array
+  /** Offsets of those that are control records of streams. Undefined: there are none. */
+  readonly control: ReadonlySet<number> | undefined
 }
 
-/** @returns the hashes from the record at `offset` on; undefined if that is not in the batch */
-export function hashesFrom(batch: KeyBatch | undefined, offset: number): Uint32Array | undefined {
-  if (batch === undefined || offset < batch.baseOffset || offset >= batch.baseOffset + batch.hashes.length)
-    return undefined
-  return batch.hashes.subarray(offset - batch.baseOffset)
+export function keyBatchOf(baseOffset: number, payload: Uint8Array): KeyBatch {
+  const set = recordSetIndex(payload)
+  let control: Set<number> | undefined
+  for (let i = 0; set.hasStreams && i < set.count; i++) {
+    if (!set.isControl(i)) continue
+    control ??= new Set()
+    control.add(baseOffset + i)
+  }
+  return { baseOffset, hashes: keyHashes(set), control }
+}
+
+/** @returns the batch if it has the record at `offset` */
+export function batchWith(batch: KeyBatch | undefined, offset: number): KeyBatch | undefined {
+  const isThere = batch !== undefined && offset >= batch.baseOffset && offset < batch.baseOffset + batch.hashes.length
+  return isThere ? batch : undefined
 }
 
 export class RecentKeys {
@@ -38,17 +50,17 @@ export class RecentKeys {
   add(baseOffset: number, payload: Uint8Array): void {
     const last = this.#batches.last
     if (last !== undefined && last.baseOffset + last.hashes.length !== baseOffset) this.clear()
-    const hashes = keyHashes(recordSetIndex(payload))
-    this.#batches.push({ baseOffset, hashes })
-    this.#records += hashes.length
+    const batch = keyBatchOf(baseOffset, payload)
+    this.#batches.push(batch)
+    this.#records += batch.hashes.length
     while (this.#batches.length > 1 && this.#records > RECORDS_MAX)
       this.#records -= this.#batches.shift()!.hashes.length
   }
 
-  /** @returns those of one batch, from the record at `offset` on; undefined if that is not among the last ones */
-  from(offset: number): Uint32Array | undefined {
+  /** @returns the batch with the record at `offset`; undefined if that is not among the last ones */
+  from(offset: number): KeyBatch | undefined {
     const batch = lastWhere(this.#batches, ({ baseOffset }) => baseOffset <= offset)
-    return hashesFrom(batch, offset)
+    return batchWith(batch, offset)
   }
 
   clear(): void {

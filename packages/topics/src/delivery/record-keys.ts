@@ -3,11 +3,11 @@
  * appended, and those of a backlog from the log.
  */
 import type { NodeEvent } from '@millrace/raft-node'
-import { framePayload, MillraceError, nextOffsetAfter, recordSetIndex } from '@millrace/record'
+import { framePayload, MillraceError, nextOffsetAfter } from '@millrace/record'
 import type { PartitionReplica } from '../partition/partition-replica.ts'
 import type { ActiveGroup } from './active-group.ts'
 import type { ActiveGroups } from './active-groups.ts'
-import { hashesFrom, keyHashes, RecentKeys } from './recent-keys.ts'
+import { batchWith, type KeyBatch, keyBatchOf, RecentKeys } from './recent-keys.ts'
 
 /** Bytes of frames that are read at a time. */
 const READ_BYTES = 262_144
@@ -19,7 +19,7 @@ export class RecordKeys {
   readonly #wake: (group: ActiveGroup) => void
   readonly #recent = new RecentKeys()
   /** Reads of the log that are under way, by their first offset. */
-  readonly #reads = new Map<number, Promise<Uint32Array>>()
+  readonly #reads = new Map<number, Promise<KeyBatch>>()
 
   /** @param wake keys that the group needs have been read */
   constructor(
@@ -45,13 +45,13 @@ export class RecordKeys {
   }
 
   /**
-   * @returns those of some records from `offset` on; undefined: they have to be read first, which begins now, or there is no
+   * @returns those of some records, with the one at `offset`; undefined: they have to be read first, which begins now, or there is no
    * such record
    */
-  from(group: ActiveGroup, offset: number): Uint32Array | undefined {
-    const hashes = this.#recent.from(offset) ?? this.#readAheadFrom(group, offset)
-    if (hashes === undefined && offset < this.#replica.highWatermark) void this.#read(group, offset)
-    return hashes
+  from(group: ActiveGroup, offset: number): KeyBatch | undefined {
+    const batch = this.#recent.from(offset) ?? this.#readAheadFrom(group, offset)
+    if (batch === undefined && offset < this.#replica.highWatermark) void this.#read(group, offset)
+    return batch
   }
 
   /** The leadership has ended: other records may take the places of those that are not committed. */
@@ -60,14 +60,13 @@ export class RecordKeys {
   }
 
   /** What this group, or another one that was at the same place, has read of the log. */
-  #readAheadFrom(group: ActiveGroup, offset: number): Uint32Array | undefined {
-    const own = hashesFrom(group.readAhead, offset)
+  #readAheadFrom(group: ActiveGroup, offset: number): KeyBatch | undefined {
+    const own = batchWith(group.readAhead, offset)
     if (own !== undefined) return own
     for (const { readAhead } of this.#groups) {
-      const hashes = hashesFrom(readAhead, offset)
-      if (hashes === undefined) continue
+      if (batchWith(readAhead, offset) === undefined) continue
       group.readAhead = readAhead
-      return hashes
+      return readAhead
     }
     return undefined
   }
@@ -76,7 +75,7 @@ export class RecordKeys {
     if (group.isReading) return
     group.isReading = true
     try {
-      group.readAhead = { baseOffset: from, hashes: await this.#hashesFrom(from) }
+      group.readAhead = await this.#hashesFrom(from)
     } catch (error) {
       // Retention was faster, or the records are damaged: the next tick tries again.
       if (group.unreadableAt !== from) this.#reportUnreadable(group, from, error)
@@ -99,7 +98,7 @@ export class RecordKeys {
   }
 
   /** Groups that are at the same place share the read. */
-  #hashesFrom(from: number): Promise<Uint32Array> {
+  #hashesFrom(from: number): Promise<KeyBatch> {
     const known = this.#reads.get(from)
     if (known !== undefined) return known
     const read = this.#readHashes(from).finally(() => this.#reads.delete(from))
@@ -107,15 +106,17 @@ export class RecordKeys {
     return read
   }
 
-  async #readHashes(from: number): Promise<Uint32Array> {
+  async #readHashes(from: number): Promise<KeyBatch> {
     const { frames, nextOffset } = await this.#replica.read(from, READ_BYTES)
     const hashes = new Uint32Array(nextOffset - from)
+    const control = new Set<number>()
     for (const frame of frames) {
       const { baseOffset } = frame.header
-      const own = keyHashes(recordSetIndex(framePayload(frame)))
+      const own = keyBatchOf(baseOffset, framePayload(frame))
       const skipped = Math.max(0, from - baseOffset)
-      if (nextOffsetAfter(frame.header) > from) hashes.set(own.subarray(skipped), baseOffset + skipped - from)
+      if (nextOffsetAfter(frame.header) > from) hashes.set(own.hashes.subarray(skipped), baseOffset + skipped - from)
+      if (own.control !== undefined) for (const offset of own.control) control.add(offset)
     }
-    return hashes
+    return { baseOffset: from, hashes, control: control.size === 0 ? undefined : control }
   }
 }

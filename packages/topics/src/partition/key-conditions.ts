@@ -7,6 +7,8 @@
  * Where memory cannot answer, tables and log are searched while other appends go on. Then the batch is decided again from its
  * beginning (leadership, producer, ids), and only the records that came meanwhile are left to look at.
  *
+ * Control records of streams do not count, since the caller does not see them.
+ *
  * A refusal names committed records only. So it is true under every later leader, and no earlier attempt of the batch can have
  * been stored behind them.
  */
@@ -16,7 +18,7 @@ import type { Refusal } from './append-decision.ts'
 import type { BatchIds, IdPlace } from './batch-ids.ts'
 import { keysOfConditions } from './condition-check.ts'
 import type { AppendBatch, AppendDone, KeyCondition } from './partition.ts'
-import { hasKey, isSameKey, type PartitionKeys } from './partition-keys.ts'
+import { hasData, isSameKey, type PartitionKeys } from './partition-keys.ts'
 import type { PartitionMachine } from './partition-machine.ts'
 import type { PendingAppend } from './pending-append.ts'
 
@@ -170,8 +172,8 @@ export class KeyConditions {
       const stored = pending === undefined ? await keys.storedAt(offset) : undefined
       const isKey =
         pending === undefined
-          ? stored !== undefined && hasKey(stored, offset, check.key)
-          : isSameKey(this.#setOf(pending).key(offset - pending.baseOffset), check.key)
+          ? stored !== undefined && hasData(stored, offset, check.key)
+          : this.#hasDataInFlight(pending, offset - pending.baseOffset, check.key)
       if (isKey) {
         check.obstacle = offset
         return
@@ -181,10 +183,10 @@ export class KeyConditions {
     check.clearBelow = Math.max(check.clearBelow, end)
   }
 
-  #setOf(pending: PendingAppend): RecordSetIndex {
+  #hasDataInFlight(pending: PendingAppend, i: number, key: Uint8Array): boolean {
     const set = this.#setsInFlight.get(pending) ?? recordSetIndex(pending.payload)
     this.#setsInFlight.set(pending, set)
-    return set
+    return !set.isControl(i) && isSameKey(set.key(i), key)
   }
 
   #refuse({ producer, notes }: AppendBatch, checks: readonly Check[]): Refusal {

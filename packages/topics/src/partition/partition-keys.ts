@@ -6,7 +6,7 @@ import type { KeyWait } from '../keys/key-waiters.ts'
 import type { NodeKeys } from '../keys/node-keys.ts'
 import type { OpenedSet } from '../keys/opened-sets.ts'
 import { type KeyedLog, KeyFollower } from './key-follower.ts'
-import type { KeyReadResult, KeyRecord } from './partition.ts'
+import type { KeyReadResult, KeyRecord, LatestOptions } from './partition.ts'
 
 /** Of the batches that one read opens. Its records are views of them, and it keeps the node busy meanwhile. */
 const OPENED_BYTES_MAX = 8 * 1_048_576
@@ -58,7 +58,8 @@ export class PartitionKeys {
   }
 
   /** @see Partition.latest */
-  latest(key: Uint8Array): Promise<KeyRecord | undefined> {
+  latest(key: Uint8Array, options: LatestOptions = {}): Promise<KeyRecord | undefined> {
+    const isWanted = options.withControl === false ? hasData : hasKey
     const { machine, logStartOffset } = this.#partition
     const hash = this.node.hash(key)
     return this.search(async index => {
@@ -66,9 +67,9 @@ export class PartitionKeys {
       for (let below = machine.nextOffset; ; ) {
         const offset = await index.newest(hash, start, below)
         const set = offset < 0 ? undefined : await this.storedAt(offset)
-        if (set !== undefined && hasKey(set, offset, key)) return recordAt(set, offset)
+        if (set !== undefined && isWanted(set, offset, key)) return recordAt(set, offset)
         // What was the newest record may have been removed meanwhile, after a newer one had come.
-        if (set === undefined) return logStartOffset() === start ? undefined : this.latest(key)
+        if (set === undefined) return logStartOffset() === start ? undefined : this.latest(key, options)
         below = offset
       }
     })
@@ -130,6 +131,11 @@ export function isSameKey(stored: Uint8Array | null, key: Uint8Array): boolean {
 
 export function hasKey({ reader, baseOffset }: OpenedSet, offset: number, key: Uint8Array): boolean {
   return isSameKey(reader.key(offset - baseOffset), key)
+}
+
+/** Whether the record has the key and is no control record. */
+export function hasData(set: OpenedSet, offset: number, key: Uint8Array): boolean {
+  return !set.reader.isControl(offset - set.baseOffset) && hasKey(set, offset, key)
 }
 
 function recordAt({ reader, baseOffset, timestamp }: OpenedSet, offset: number): KeyRecord {

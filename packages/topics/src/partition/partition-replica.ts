@@ -37,6 +37,7 @@ import type {
   AppendDone,
   KeyReadResult,
   KeyRecord,
+  LatestOptions,
   Partition,
   PartitionHalt,
   ReadResult,
@@ -288,10 +289,10 @@ export class PartitionReplica implements Partition {
     return result
   }
 
-  async latest(key: Uint8Array): Promise<KeyRecord | undefined> {
+  async latest(key: Uint8Array, options?: LatestOptions): Promise<KeyRecord | undefined> {
     const unusable = this.readRefusal
     if (unusable !== undefined) throw unusable
-    return await this.#byKey.latest(key)
+    return await this.#byKey.latest(key, options)
   }
 
   waitForKey(key: Uint8Array, wake: () => void): KeyWait {

@@ -103,6 +103,11 @@ export interface KeyRecord {
   readonly data: RecordData
 }
 
+export interface LatestOptions {
+  /** False: control records of streams are passed over. Default true. */
+  readonly withControl?: boolean
+}
+
 export interface KeyReadResult {
   /** In the order of the log. May be empty although `nextOffset` has moved on. */
   readonly records: readonly KeyRecord[]
@@ -179,7 +184,7 @@ export interface Partition {
    *
    * @throws MillraceError as `readKey`
    */
-  latest(key: Uint8Array): Promise<KeyRecord | undefined>
+  latest(key: Uint8Array, options?: LatestOptions): Promise<KeyRecord | undefined>
 
   /**
    * Calls `wake` once, and never before this call returns: after a record that may have the key was applied, or when anything

@@ -38,6 +38,7 @@ export function* newSchedules(payload: Uint8Array, timeMs: number): Generator<un
   if (set.count !== schedules.length)
     throw new MillraceError('CORRUPT_BATCH', `${set.count} records with ${schedules.length} times`)
   if (set.codec !== FrameCodec.none) throw new MillraceError('CORRUPT_BATCH', 'scheduled records cannot be compressed')
+  if (set.hasStreams) throw new MillraceError('CORRUPT_BATCH', 'stream_states: records of streams cannot be scheduled')
   const times = new BatchTimes()
   const hashes: Uint8Array[] = []
   for (const [i, schedule] of schedules.entries()) {

@@ -2,8 +2,8 @@
  * `last=N`: the newest records of all partitions together, by time of append, like `{ last: N }` of the SDK. Finds
  * their first offsets by asking the leaders for offsets at times, without reading older records.
  */
-import { LogService, type PartitionOffsets } from '@millrace/proto'
-import { newestRecords } from '@millrace/record'
+import { controlPage, LogService, type PartitionOffsets } from '@millrace/proto'
+import { type ControlPage, newestData } from '@millrace/record'
 import { wallMs } from '@millrace/record/real-timers'
 import type { TopicInfo } from '@millrace/topics'
 import type { BrokerContext } from '../../cluster/broker-context.ts'
@@ -22,7 +22,7 @@ interface Target {
  * @throws MillraceError NO_LEADER and other errors of `ListOffsets`
  */
 export async function fromNewest<Q extends ReadQuery>({ context, topic, signal }: Target, query: Q): Promise<Q> {
-  const { last, live } = query
+  const { last, live, withControl } = query
   if (last === undefined) return query
   const ask = async (time?: number): Promise<readonly PartitionOffsets[]> => {
     const request = {
@@ -32,13 +32,19 @@ export async function fromNewest<Q extends ReadQuery>({ context, topic, signal }
     }
     return (await context.call(LogService.method.listOffsets, request, { signal })).partitions
   }
-  const ranges = (await ask()).map(({ partition, logStartOffset, highWatermark }) => ({
+  const ranges = (await ask()).map(({ partition, logStartOffset, highWatermark, mayHaveControl }) => ({
     partition,
     first: Number(logStartOffset),
     end: Number(highWatermark),
+    mayHaveControl: mayHaveControl && !withControl,
   }))
   const offsetsAt = async (timeMs: number) => (await ask(timeMs)).map(({ timeOffset }) => Number(timeOffset))
-  const starts = await newestRecords(ranges, last, offsetsAt, wallMs())
+  const controlIn = async (partition: number, from: number, end: number): Promise<ControlPage> => {
+    const request = { topic: topic.name, partitions: [partition], controlFrom: BigInt(from), controlEnd: BigInt(end) }
+    const { partitions } = await context.call(LogService.method.listOffsets, request, { signal })
+    return controlPage(partitions[0]!, end)
+  }
+  const starts = await newestData(ranges, last, { offsetsAt, controlIn }, wallMs())
   const startOf = new Map(ranges.map(({ partition }, i) => [partition, starts[i]!]))
   const ends = live ? undefined : new Map(ranges.map(({ partition, end }) => [partition, end]))
   return { ...query, from: partition => ({ type: 'offset', offset: startOf.get(partition)! }), ends }

@@ -2,14 +2,14 @@
  * Sends the records of open reads, as lines of JSON or as events. Renders more records only as the client takes them.
  * An error after the headers is sent at the end of the body.
  */
-import { framePayload, MillraceError, RecordSetReader } from '@millrace/record'
+import { framePayload, MillraceError, nextOffsetAfter, RecordSetReader } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { CallAccess } from '../../access/call-access.ts'
 import type { BrokerContext } from '../../cluster/broker-context.ts'
 import { mergeEvents } from '../../read/added-partitions.ts'
 import { type MergedEvent, mergeReads } from '../../read/merged-read.ts'
 import type { PositionVector } from '../../read/position-vector.ts'
-import type { BatchEvent, FramesEvent, OpenRead, RecordsEvent } from '../../read/read-event.ts'
+import type { BatchEvent, FramesEvent, OpenRead, ReadEvent, RecordsEvent } from '../../read/read-event.ts'
 import { recordBytes } from '../../read/record-bytes.ts'
 import { toMillraceError } from '../../support/connect-error.ts'
 import { giveWay } from '../../support/give-way.ts'
@@ -19,7 +19,7 @@ import { renderRecord } from '../../text/record-line.ts'
 export interface RecordFormat {
   /** @param positions the next offset of every partition after this record */
   record(line: string, positions: PositionVector): string
-  /** Tells the client positions that have moved without a record, as they do in a read by key. Absent: it keeps none. */
+  /** Tells the client positions that have moved without a record, past other keys or control records. Absent: it keeps none. */
   position?(positions: PositionVector): string
   error(error: MillraceError, positions: PositionVector): string
   /** Resolves when the client can take more, to false if it has disconnected. */
@@ -36,6 +36,8 @@ export interface RecordStream {
   readonly added?: AsyncIterator<MergedEvent> | undefined
   /** Records after which the stream ends. */
   readonly max: number
+  /** Whether control records of streams are sent. */
+  readonly withControl: boolean
 }
 
 /** Records are written in chunks of about this size. */
@@ -67,14 +69,14 @@ async function sendBatches(
   format: RecordFormat,
   positions: Map<number, number>,
 ): Promise<boolean> {
-  const { access, reads, added, live, max } = stream
+  const { access, reads, added, live, max, withControl } = stream
   const silent = new SilentMoves(positions, format)
   let left = max
   const events = added === undefined ? mergeReads(reads) : mergeEvents([mergeReads(reads), added])
   for await (const { partition, event } of left > 0 ? events : []) {
     access.recheck()
     if (event.type !== 'idle') {
-      const render = { topic: stream.topic, partition, positions, max: left, format }
+      const render = { topic: stream.topic, partition, positions, max: left, withControl, format }
       const chunks = event.type === 'frames' ? renderFrames(render, event) : renderRecords(render, event)
       const records = await sendChunks(access, chunks, format)
       if (records === undefined) return true
@@ -82,14 +84,22 @@ async function sendBatches(
       counters.recordsRead += records
       counters.bytesRead += bytesOf(event)
       if (left <= 0) return true
+      // Nothing was written, so nothing has slowed this loop down.
+      if (records === 0) await giveWay()
     }
-    if (event.type === 'frames' || event.nextOffset === undefined) continue
-    silent.move(partition, event.nextOffset)
+    const nextOffset = offsetAfter(event)
+    if (nextOffset !== undefined) silent.move(partition, nextOffset)
     // All partitions become idle together, so this is once for each idle time.
     if (event.type === 'idle') await silent.tell(settings.readIdleMs / 2)
   }
   await silent.tell(0)
   return !live && reads.every(read => positions.get(read.partition)! >= read.highWatermark)
+}
+
+/** Where a read goes on. Frames decide that themselves: their `nextOffset` may lie behind the end of the read. */
+function offsetAfter(event: ReadEvent): number | undefined {
+  const lastFrame = event.type === 'frames' ? event.frames.at(-1) : undefined
+  return lastFrame === undefined ? event.nextOffset : nextOffsetAfter(lastFrame.header)
 }
 
 /** @returns the number of records; undefined if the client has disconnected */
@@ -109,7 +119,7 @@ async function sendChunks(
   return records
 }
 
-/** Moves positions past the records of other keys, and tells the client now and then. */
+/** Moves positions past records that are not sent, and tells the client now and then. */
 class SilentMoves {
   readonly #positions: Map<number, number>
   readonly #format: RecordFormat
@@ -151,6 +161,7 @@ interface Render {
   /** Updated with each record. */
   readonly positions: Map<number, number>
   readonly max: number
+  readonly withControl: boolean
   readonly format: RecordFormat
 }
 
@@ -160,8 +171,9 @@ interface Chunk {
   readonly records: number
 }
 
-function* renderRecords({ topic, partition, positions, max, format }: Render, event: RecordsEvent): Generator<Chunk> {
-  const wanted = event.records.slice(0, max)
+function* renderRecords(render: Render, event: RecordsEvent): Generator<Chunk> {
+  const { topic, partition, positions, max, withControl, format } = render
+  const wanted = event.records.filter(({ data }) => withControl || !data.isControl).slice(0, max)
   for (let at = 0; at < wanted.length; ) {
     const first = at
     let text = ''
@@ -174,7 +186,8 @@ function* renderRecords({ topic, partition, positions, max, format }: Render, ev
   }
 }
 
-function* renderFrames({ topic, partition, positions, max, format }: Render, event: FramesEvent): Generator<Chunk> {
+function* renderFrames(render: Render, event: FramesEvent): Generator<Chunk> {
+  const { topic, partition, positions, max, withControl, format } = render
   let text = ''
   let records = 0
   let total = 0
@@ -183,6 +196,7 @@ function* renderFrames({ topic, partition, positions, max, format }: Render, eve
     const set = new RecordSetReader(framePayload(frame))
     // A partition that was added has no position before its first record.
     for (let i = Math.max(0, (positions.get(partition) ?? 0) - baseOffset); i < set.count && total < max; i++) {
+      if (!withControl && set.isControl(i)) continue
       const offset = baseOffset + i
       positions.set(partition, offset + 1)
       text += format.record(renderRecord({ topic, partition, offset, timestamp, record: set.record(i) }), positions)

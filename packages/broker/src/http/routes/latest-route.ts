@@ -5,17 +5,18 @@ import { checkPartition, findTopic } from '../../catalogue/topic-lookup.ts'
 import { recordOf } from '../../read/remote-read.ts'
 import { renderRecord } from '../../text/record-line.ts'
 import { sendJsonText } from '../http-error.ts'
-import { numberParameter, parseQuery } from '../query.ts'
+import { numberParameter, parseQuery, wantsControl } from '../query.ts'
 import type { RouteCall } from './route-table.ts'
 
 export async function latestRoute({ context, topic, query, response, call }: RouteCall): Promise<void> {
-  const parameters = parseQuery(query, ['key', 'partition'])
+  const parameters = parseQuery(query, ['key', 'partition', 'streams'])
   const { key } = parameters
   if (key === undefined) throw new MillraceError('INVALID_ARGUMENT', 'parameter key: is missing; add ?key=KEY')
   const named = numberParameter(parameters, 'partition')
   // A number that is too large for the message could not be passed on.
   if (named !== undefined) checkPartition(await findTopic(context, topic, 0n, named), named)
-  const request = { topic, key: Buffer.from(key), partitions: named === undefined ? [] : [named] }
+  const partitions = named === undefined ? [] : [named]
+  const request = { topic, key: Buffer.from(key), partitions, withControl: wantsControl(parameters) }
   const { record, partition } = await call(LogService.method.latest, request)
   if (record === undefined) {
     const where = named === undefined ? `topic ${topic}` : `${topic}/${named}`

@@ -74,6 +74,10 @@ interface Proposed {
   readonly lost: ReadonlyMap<number, Member>
   /** Locks of records that come again by it. */
   readonly failing: ReadonlySet<number>
+  /** Control records of streams that it ends. */
+  readonly control?: readonly number[]
+  /** It hands out nothing, because the search for records has stopped at so many control records. */
+  readonly interruptsSearch?: boolean
   /** Whether nothing else may be proposed until it is applied. */
   readonly isAlone?: boolean
   readonly seek?: number | undefined
@@ -141,7 +145,7 @@ export class GroupLeader {
   #isToClose = false
   /** Changes that are neither applied nor refused, the oldest first. */
   readonly #underWay: Proposed[] = []
-  /** When settlements have to be proposed. */
+  /** When settlements and control records have to be proposed. */
   #settleByMs = Number.POSITIVE_INFINITY
 
   constructor({ group, state, settings, random, timeMs, awaitedMs = 0, moved }: GroupLeaderOptions) {
@@ -171,7 +175,8 @@ export class GroupLeader {
   /** Whether there is nothing to do until somebody joins. */
   get isIdle(): boolean {
     const waiting = this.#releases.length + this.#takeBacks.length
-    return this.#members.size + waiting + this.#underWay.length === 0 && this.#settlements.isEmpty && !this.hasMore
+    const isSettled = this.#settlements.isEmpty && this.#settleByMs === Number.POSITIVE_INFINITY
+    return this.#members.size + waiting + this.#underWay.length === 0 && isSettled && !this.hasMore
   }
 
   /** Time until `nextChange` may have something although nothing has happened. */
@@ -284,7 +289,7 @@ export class GroupLeader {
 
   /** Everything that was settled is proposed with the next change. */
   commitNow(): void {
-    if (!this.#settlements.isEmpty) this.#settleByMs = this.#members.nowMs
+    if (!this.#settlements.isEmpty || this.#dispatcher.hasControl) this.#settleByMs = this.#members.nowMs
   }
 
   release(release: Release): void {
@@ -317,6 +322,11 @@ export class GroupLeader {
     return this.#seek !== undefined || this.#cancels.length + this.#commits.length > 0 || this.#isToClose
   }
 
+  /** Whether records that members wait for may lie behind the control records of the change that was planned last. */
+  get isSearching(): boolean {
+    return this.#underWay.at(-1)?.interruptsSearch === true
+  }
+
   /** To be called several times a second, and before `nextChange`. */
   tick(nowMs: number): void {
     this.#members.tick(nowMs)
@@ -346,6 +356,8 @@ export class GroupLeader {
       ? this.#dispatcher.plan(this.#members.withRoom(), this.#allFailing(failing), deathsMax, this.#rate.allowed)
       : []
     this.#members.tellOfWaiting(isOpen && this.#dispatcher.hasReady)
+    const interruptsSearch = starts.length === 0 && this.room > 0 && this.#dispatcher.isFullOfControl
+    this.#scheduleControl()
     const isDue = lost.size + releases.length + takeBacks.length > 0 || this.#settleByMs <= this.#members.nowMs
     if (starts.length === 0 && !(isFirst && isDue)) return undefined
     const settlements = this.#settlements
@@ -353,14 +365,25 @@ export class GroupLeader {
     this.#takeBacks = []
     this.#settlements = new Settlements()
     this.#settleByMs = Number.POSITIVE_INFINITY
+    const control = this.#dispatcher.takeControl()
     // Settlements of records that were taken away meanwhile.
-    if (ends.length + releases.length + starts.length === 0) return undefined
-    this.#underWay.push({ settlements, releases, takeBacks, starts, lost, failing })
+    if (ends.length + releases.length + starts.length + control.length === 0) return undefined
+    this.#underWay.push({ settlements, releases, takeBacks, starts, lost, failing, control, interruptsSearch })
     for (const { member, offsets } of starts) {
       this.#members.gave(member, offsets.length)
       this.#rate.took(offsets.length)
     }
-    return { ...head, ends, releases, starts }
+    return { ...head, ends, releases, starts, ...(control.length > 0 && { cancels: control }) }
+  }
+
+  /**
+   * Control records are ended as cancelled ones are, and wait for an entry as settlements do. Only members cause that: the
+   * position that a Kafka client or an operator has set must stay as it is.
+   */
+  #scheduleControl(): void {
+    if (!this.#dispatcher.hasControl || this.#members.size === 0) return
+    const delayMs = this.#dispatcher.isFullOfControl ? 0 : SETTLE_DELAY_MS
+    this.#settleByMs = Math.min(this.#settleByMs, this.#members.nowMs + delayMs)
   }
 
   /** The oldest change that is under way is committed and applied to the state. */
@@ -397,7 +420,8 @@ export class GroupLeader {
     this.#releases.unshift(...proposed.releases)
     this.#takeBacks.unshift(...(proposed.takeBacks ?? []))
     this.#settlements.addAll(proposed.settlements)
-    if (!this.#settlements.isEmpty) this.#settleByMs = this.#members.nowMs
+    this.#dispatcher.returnControl(proposed.control ?? [])
+    if (!this.#settlements.isEmpty || proposed.control?.length) this.#settleByMs = this.#members.nowMs
     this.#takeBack(proposed.starts)
   }
 
