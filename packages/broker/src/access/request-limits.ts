@@ -16,6 +16,8 @@ export const LIST_LIMITS: Readonly<Record<string, number | keyof typeof LIMITS>>
   'LatestRequest.moreKeys': LIMITS.keysPerLookUpMax - 1,
   'ReadPartitionsRequest.partitions': PARTITIONS,
   'ListOffsetsRequest.partitions': PARTITIONS,
+  'RunStepsRequest.steps': 256,
+  'StreamOrigin.parts': LIMITS.streamSourcesMax,
   'FindIdsRequest.hashes': LIMITS.recordsPerSetMax,
 
   'ConsumeRequest.joins': PARTITIONS,

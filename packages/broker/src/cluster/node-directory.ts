@@ -8,7 +8,14 @@ import type { DescMethodUnary, MessageInitShape } from '@bufbuild/protobuf'
 import { type Client, createClient, type Transport } from '@connectrpc/connect'
 import { createConnectTransport } from '@connectrpc/connect-node'
 import { Credentials } from '@millrace/credentials'
-import { ClusterService, GroupService, LogService, type ReadRequest, type ReadResponse } from '@millrace/proto'
+import {
+  ClusterService,
+  GroupService,
+  LogService,
+  type ReadRequest,
+  type ReadResponse,
+  StreamLeaderService,
+} from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import type { ClusterNodeConfig } from '../config/node-config.ts'
 import type { AnswerOf } from './node-call.ts'
@@ -36,6 +43,7 @@ export interface PeerClients {
   /** For members of consumer groups. Each call returns the client of the next connection. */
   nextForMember(): Client<typeof GroupService>
   readonly cluster: Client<typeof ClusterService>
+  readonly streams: Client<typeof StreamLeaderService>
   /** Calls any unary method. */
   readonly call: PeerCall
 }
@@ -155,6 +163,7 @@ function connect(url: string, credentials: Credentials, self: number): Connectio
       },
       nextForMember: () => members[reads++ % READ_CONNECTIONS]!,
       cluster: createClient(ClusterService, transport),
+      streams: createClient(StreamLeaderService, transport),
       call: async (method, request, { signal, timeoutMs, waits = false }) => {
         const over = waits ? forReads[reads++ % READ_CONNECTIONS]! : transport
         const { message } = await over.unary(method, signal, timeoutMs, undefined, request)

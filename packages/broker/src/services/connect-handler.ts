@@ -16,7 +16,7 @@ import {
 import type { Compression, UniversalServerResponse } from '@connectrpc/connect/protocol'
 import { universalRequestFromNodeRequest, universalResponseToNodeResponse } from '@connectrpc/connect-node'
 import { PIECE_BYTES } from '@millrace/connect-stream'
-import { ClusterService, ConsoleService, GroupService, LogService, StreamService } from '@millrace/proto'
+import { ClusterService, ConsoleService, GroupService, LogService, StreamLeaderService, StreamService } from '@millrace/proto'
 import { LIMITS } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { CallAccess } from '../access/call-access.ts'
@@ -30,6 +30,7 @@ import { backUpGroup } from '../members/backup-stream.ts'
 import { JSON_OPTIONS } from '../pieces/encode-in-pieces.ts'
 import { readPartitions } from '../read/read-partitions.ts'
 import { serveStreamRead } from '../streams/stream-service.ts'
+import { runSteps } from '../streams/local-steps.ts'
 import { handlerError, toConnectError } from '../support/connect-error.ts'
 import { header, type NodeRequest, type NodeResponse, piecesOf, whenLost } from '../support/node-http.ts'
 import { dropLongLimits } from './call-limit.ts'
@@ -168,6 +169,7 @@ function addMethods(router: ConnectRouter, context: BrokerContext, roundRobin: R
     .rpc(StreamService.method.readStream, (request, call) =>
       serveStreamRead(context, request, until(call), accessOf(call)),
     )
+    .rpc(StreamLeaderService.method.runSteps, (requests, call) => runSteps(context, requests, until(call)))
     .rpc(ClusterService.method.backUpGroup, (request, call) => backUpGroup(context, request, until(call)))
 }
 

@@ -108,7 +108,7 @@ export function fromConnectError(error: ConnectError): MillraceError {
   return new MillraceError('CONNECTION_LOST', `the connection to the other node failed: ${error.rawMessage}`, options)
 }
 
-function fromErrorDetail(detail: ErrorDetail, cause: ConnectError): MillraceError {
+export function fromErrorDetail(detail: ErrorDetail, cause?: ConnectError): MillraceError {
   const code: ErrorCode = isErrorCode(detail.code) ? detail.code : 'INTERNAL'
   const details: Record<string, string | number> = { ...detail.details }
   if (detail.notLeader !== undefined) {

@@ -12,7 +12,7 @@ const YOUNG_ENTRIES_MIN = 1_024
 
 export class NodeKeys {
   readonly store: KeyStore
-  readonly clock: Pick<Clock, 'setTimer' | 'monotonicMs'>
+  readonly clock: Pick<Clock, 'setTimer' | 'monotonicMs' | 'nextTurn'>
   readonly log: (event: NodeEvent) => void
   readonly sets: OpenedSets = new OpenedSets()
   /** The partitions that have an index, by their group. */

@@ -57,19 +57,19 @@ export class PartitionKeys {
     })
   }
 
-  /** @see Partition.latest */
-  latest(key: Uint8Array, options: LatestOptions = {}): Promise<KeyRecord | undefined> {
+  /** @param before only records below this offset count. @see Partition.latest */
+  latest(key: Uint8Array, options: LatestOptions = {}, before: number = Infinity): Promise<KeyRecord | undefined> {
     const isWanted = options.withControl === false ? hasData : hasKey
     const { machine, logStartOffset } = this.#partition
     const hash = this.node.hash(key)
     return this.search(async index => {
       const start = logStartOffset()
-      for (let below = machine.nextOffset; ; ) {
+      for (let below = Math.min(before, machine.nextOffset); ; ) {
         const offset = await index.newest(hash, start, below)
         const set = offset < 0 ? undefined : await this.storedAt(offset)
         if (set !== undefined && isWanted(set, offset, key)) return recordAt(set, offset)
         // What was the newest record may have been removed meanwhile, after a newer one had come.
-        if (set === undefined) return logStartOffset() === start ? undefined : this.latest(key, options)
+        if (set === undefined) return logStartOffset() === start ? undefined : this.latest(key, options, before)
         below = offset
       }
     })
@@ -102,6 +102,12 @@ export class PartitionKeys {
         throw this.follower.failed(index, error)
       }
     }
+  }
+
+  /** An applied record; undefined: it has been removed from the log. */
+  async recordAt(offset: number): Promise<KeyRecord | undefined> {
+    const set = offset < this.#partition.logStartOffset() ? undefined : await this.storedAt(offset)
+    return set && recordAt(set, offset)
   }
 
   /** The set with an applied record; undefined: it has been removed from the log. */
@@ -139,7 +145,8 @@ export function hasData(set: OpenedSet, offset: number, key: Uint8Array): boolea
 }
 
 function recordAt({ reader, baseOffset, timestamp }: OpenedSet, offset: number): KeyRecord {
-  return { offset, timestamp, data: reader.record(offset - baseOffset) }
+  const streamState = reader.index.streamState(offset - baseOffset)
+  return { offset, timestamp, data: reader.record(offset - baseOffset), ...(streamState && { streamState }) }
 }
 
 function bytesOf({ data: { key, value, headers } }: KeyRecord): number {

@@ -7,6 +7,7 @@
  */
 
 import { LogDamaged, LogError } from '@millrace/log-store'
+import { RecordSetSchema } from '@millrace/proto'
 import type { GroupHandle } from '@millrace/raft-node'
 import type { Frame } from '@millrace/record'
 import { FrameCodec, FrameKind, MillraceError, NO_PRODUCER, nextOffsetAfter } from '@millrace/record'
@@ -17,6 +18,8 @@ import { droppedProposal, notLeading } from '../base/proposal-errors.ts'
 import { haltOf, type ReplicaHalt } from '../base/replica-halt.ts'
 import type { KeyWait } from '../keys/key-waiters.ts'
 import type { NodeKeys } from '../keys/node-keys.ts'
+import type { PartitionStreams } from '../streams/partition-streams.ts'
+import type { StepAnswer, StreamStep } from '../streams/stream-step.ts'
 import type { RecordAges } from '../time/record-ages.ts'
 import { checkAppendBatch } from './append-batch-check.ts'
 import type { Refusal } from './append-decision.ts'
@@ -47,6 +50,7 @@ import type { PartitionMachine } from './partition-machine.ts'
 import { PendingAppend, type SentWithIds } from './pending-append.ts'
 import { producerKey, type StoredBatch } from './producer-table.ts'
 import { ReadCursors } from './read-cursors.ts'
+import { streamsOfReplica } from './replica-streams.ts'
 
 /** A command that changes nothing. */
 const NOTHING: AppendBatch = {
@@ -97,6 +101,7 @@ export class PartitionReplica implements Partition {
   readonly #identified: IdentifiedAppends
   readonly #keys: PartitionKeys | undefined
   readonly #conditions: KeyConditions | undefined
+  readonly #streams: PartitionStreams | undefined
   readonly #ages: Pick<RecordAges, 'reachedBefore'> | undefined
   /** Undefined while a leader is known. */
   #leaderlessSinceMs: number | undefined
@@ -147,6 +152,7 @@ export class PartitionReplica implements Partition {
         frameAt: offset => this.#frameAt(offset),
       })
       this.#conditions = new KeyConditions({ ...shared, keys: this.#keys })
+      this.#streams = streamsOfReplica(this, { keys: this.#keys, timeMs, refusal: () => this.#appendRefusal() })
       machine.follower = this.#keys.follower
     }
     this.#ages = ages
@@ -302,6 +308,17 @@ export class PartitionReplica implements Partition {
     return wait
   }
 
+  runStreamStep(name: string, step: StreamStep): Promise<StepAnswer> {
+    const refusal = this.level.refusal(RecordSetSchema.field.streamStates) ?? this.#keys?.refusal
+    if (refusal !== undefined || this.#streams === undefined) return Promise.reject(refusal ?? withoutKeys(this.topic))
+    return this.#streams.run(name, step)
+  }
+
+  /** Streams that this replica has in memory, as the leader. */
+  get streamsInMemory(): number {
+    return this.#streams?.size ?? 0
+  }
+
   /** @throws MillraceError UNSUPPORTED */
   get #byKey(): PartitionKeys {
     if (this.#keys === undefined) throw withoutKeys(this.topic)
@@ -394,6 +411,7 @@ export class PartitionReplica implements Partition {
   /** Refuses all further calls with `reason`, and wakes waiting readers. */
   close(reason: MillraceError): void {
     this.#closed = reason
+    this.#streams?.leaderChanged()
     this.machine.waiters.wakeAll()
     this.#keys?.follower.waiters.wakeAll()
   }
@@ -552,6 +570,7 @@ export class PartitionReplica implements Partition {
   }
 
   #noteLeader(): void {
+    this.#streams?.leaderChanged()
     this.#keys?.follower.waiters.wakeAll()
     if (this.handle.leaderNode !== 0) this.#leaderlessSinceMs = undefined
     else this.#leaderlessSinceMs ??= this.#nowMs()

@@ -5,6 +5,7 @@
 
 import type { Frame, FrameCodec, MillraceError, RecordData, RecordSetNotes } from '@millrace/record'
 import type { KeyWait } from '../keys/key-waiters.ts'
+import type { StepAnswer, StreamStep } from '../streams/stream-step.ts'
 import type { IdAnswer, IdQuestion } from './identified-appends.ts'
 
 export interface ProducerPosition {
@@ -101,6 +102,8 @@ export interface KeyRecord {
   /** Leader's time of the append, milliseconds since 1970. */
   readonly timestamp: number
   readonly data: RecordData
+  /** Of a record that belongs to a stream; see `decodeStreamState`. */
+  readonly streamState?: Uint8Array | undefined
 }
 
 export interface LatestOptions {
@@ -194,6 +197,14 @@ export interface Partition {
    * @throws MillraceError UNSUPPORTED where the topic has no index by key
    */
   waitForKey(key: Uint8Array, wake: () => void): KeyWait
+
+  /**
+   * Decides one step of a stream, with everything that was acknowledged before the call. Only on the leader. The caller has
+   * checked that the stream belongs to this partition.
+   *
+   * @throws MillraceError as `append` and `readKey`; the refusals of streams, which are certain
+   */
+  runStreamStep(name: string, step: StreamStep): Promise<StepAnswer>
 
   /** Offset of the first record appended at or after `timeMs`; the high watermark when there is none. */
   offsetAtTime(timeMs: number): Promise<number>

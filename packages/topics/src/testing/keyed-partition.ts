@@ -107,6 +107,7 @@ export class KeyedPartition {
   #newReplica(): PartitionReplica {
     const clock: NodeKeys['clock'] = {
       monotonicMs: () => this.#nowMs,
+      nextTurn: run => clock.setTimer(0, run),
       setTimer: (delayMs, run) => {
         const timer = { atMs: this.#nowMs + delayMs, run }
         this.#timers.add(timer)

@@ -10,7 +10,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/stream_state.proto.
  */
 export const file_millrace_v1alpha1_stream_state: GenFile = /*@__PURE__*/
-  fileDesc("CiRtaWxscmFjZS92MWFscGhhMS9zdHJlYW1fc3RhdGUucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIsAECgtTdHJlYW1TdGF0ZRIKCgJpZBgBIAEoBBILCgNnYXAYAiABKAQSEQoJY29udGludWVzGAMgASgIEhQKDGNvbnRlbnRfdHlwZRgEIAEoCRILCgNhZ2UYBSABKAQSEwoLY3JlYXRlX3RpbWUYBiABKAMSGAoLdHRsX3NlY29uZHMYByABKARIAIgBARIYCgtleHBpcmVfdGltZRgIIAEoA0gBiAEBEhEKCWlzX2Nsb3NlZBgJIAEoCBI0CgljbG9zZWRfYnkYCiABKAsyIS5taWxscmFjZS52MWFscGhhMS5TdHJlYW1Qcm9kdWNlchISCgppc19kZWxldGVkGAsgASgIEhIKBW9yZGVyGAwgASgJSAKIAQESNAoJcHJvZHVjZXJzGA0gAygLMiEubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtUHJvZHVjZXISHwoXY2hhbmdlc19zaW5jZV9wcm9kdWNlcnMYDiABKA0SFgoJbGFzdF9mb3JrGA8gASgESAOIAQESEgoKZ2VuZXJhdGlvbhgQIAEoDRIPCgdpc19mb3JrGBEgASgIEi8KBm9yaWdpbhgSIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLlN0cmVhbU9yaWdpbhIrCgRmb3JrGBMgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtRm9ya0IOCgxfdHRsX3NlY29uZHNCDgoMX2V4cGlyZV90aW1lQggKBl9vcmRlckIMCgpfbGFzdF9mb3JrIj0KDlN0cmVhbVByb2R1Y2VyEgoKAmlkGAEgASgJEg0KBWVwb2NoGAIgASgEEhAKCHNlcXVlbmNlGAMgASgEInAKDFN0cmVhbU9yaWdpbhIOCgZzb3VyY2UYASABKAkSDgoGb2Zmc2V0GAIgASgJEhIKCnN1Yl9vZmZzZXQYAyABKA0SLAoFcGFydHMYBCADKAsyHS5taWxscmFjZS52MWFscGhhMS5TdHJlYW1QYXJ0IkQKClN0cmVhbVBhcnQSDAoEbmFtZRgBIAEoCRIKCgJpZBgCIAEoBBIPCgdjcmVhdGVkGAMgASgEEgsKA2VuZBgEIAEoBCJKCgpTdHJlYW1Gb3JrEgwKBG5hbWUYASABKAkSCgoCaWQYAiABKAQSFQoIcHJldmlvdXMYAyABKARIAIgBAUILCglfcHJldmlvdXNiBnByb3RvMw");
+  fileDesc("CiRtaWxscmFjZS92MWFscGhhMS9zdHJlYW1fc3RhdGUucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIp8ECgtTdHJlYW1TdGF0ZRIKCgJpZBgBIAEoBBILCgNnYXAYAiABKAQSEQoJY29udGludWVzGAMgASgIEhQKDGNvbnRlbnRfdHlwZRgEIAEoCRILCgNhZ2UYBSABKAQSEwoLY3JlYXRlX3RpbWUYBiABKAMSGAoLdHRsX3NlY29uZHMYByABKARIAIgBARIYCgtleHBpcmVfdGltZRgIIAEoA0gBiAEBEhEKCWlzX2Nsb3NlZBgJIAEoCBISCgppc19kZWxldGVkGAogASgIEhIKBW9yZGVyGAsgASgJSAKIAQESNAoJcHJvZHVjZXJzGAwgAygLMiEubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtUHJvZHVjZXISHgoRZWFybGllcl9wcm9kdWNlcnMYDSABKARIA4gBARIWCglsYXN0X2ZvcmsYDiABKARIBIgBARISCgpnZW5lcmF0aW9uGA8gASgNEg8KB2lzX2ZvcmsYECABKAgSLwoGb3JpZ2luGBEgASgLMh8ubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtT3JpZ2luEisKBGZvcmsYEiABKAsyHS5taWxscmFjZS52MWFscGhhMS5TdHJlYW1Gb3JrQg4KDF90dGxfc2Vjb25kc0IOCgxfZXhwaXJlX3RpbWVCCAoGX29yZGVyQhQKEl9lYXJsaWVyX3Byb2R1Y2Vyc0IMCgpfbGFzdF9mb3JrIj0KDlN0cmVhbVByb2R1Y2VyEgoKAmlkGAEgASgJEg0KBWVwb2NoGAIgASgEEhAKCHNlcXVlbmNlGAMgASgEInAKDFN0cmVhbU9yaWdpbhIOCgZzb3VyY2UYASABKAkSDgoGb2Zmc2V0GAIgASgJEhIKCnN1Yl9vZmZzZXQYAyABKA0SLAoFcGFydHMYBCADKAsyHS5taWxscmFjZS52MWFscGhhMS5TdHJlYW1QYXJ0IkQKClN0cmVhbVBhcnQSDAoEbmFtZRgBIAEoCRIKCgJpZBgCIAEoBBIPCgdjcmVhdGVkGAMgASgEEgsKA2VuZBgEIAEoBCJKCgpTdHJlYW1Gb3JrEgwKBG5hbWUYASABKAkSCgoCaWQYAiABKAQSFQoIcHJldmlvdXMYAyABKARIAIgBAUILCglfcHJldmlvdXNiBnByb3RvMw");
 
 /**
  * What a record says about its stream, as of that record (docs/internals/streams.md). Offsets are those of the partition.
@@ -34,7 +34,7 @@ export type StreamState = Message<"millrace.v1alpha1.StreamState"> & {
   gap: bigint;
 
   /**
-   * The next record belongs to the same change. Then all following fields are left out.
+   * The next record belongs to the same change. Then all following fields but `origin` are left out.
    *
    * @generated from field: bool continues = 3;
    */
@@ -75,69 +75,62 @@ export type StreamState = Message<"millrace.v1alpha1.StreamState"> & {
   isClosed: boolean;
 
   /**
-   * The append that closed the stream, if it came from a producer.
-   *
-   * @generated from field: millrace.v1alpha1.StreamProducer closed_by = 10;
-   */
-  closedBy?: StreamProducer | undefined;
-
-  /**
-   * @generated from field: bool is_deleted = 11;
+   * @generated from field: bool is_deleted = 10;
    */
   isDeleted: boolean;
 
   /**
    * The last value of Stream-Seq.
    *
-   * @generated from field: optional string order = 12;
+   * @generated from field: optional string order = 11;
    */
   order?: string | undefined;
 
   /**
-   * With `changes_since_producers` 0: all that the stream knows, the one that has been silent longest first. Otherwise only
-   * the producer of this change.
+   * The producers of the stream are those of the record at `earlier_producers`, and then these. The one that has been silent
+   * longest comes first.
    *
-   * @generated from field: repeated millrace.v1alpha1.StreamProducer producers = 13;
+   * @generated from field: repeated millrace.v1alpha1.StreamProducer producers = 12;
    */
   producers: StreamProducer[];
 
   /**
-   * @generated from field: uint32 changes_since_producers = 14;
+   * @generated from field: optional uint64 earlier_producers = 13;
    */
-  changesSinceProducers: number;
+  earlierProducers?: bigint | undefined;
 
   /**
    * The record that notes the newest fork which may still exist.
    *
-   * @generated from field: optional uint64 last_fork = 15;
+   * @generated from field: optional uint64 last_fork = 14;
    */
   lastFork?: bigint | undefined;
 
   /**
    * How many streams this one inherits from.
    *
-   * @generated from field: uint32 generation = 16;
+   * @generated from field: uint32 generation = 15;
    */
   generation: number;
 
   /**
    * The record that created the stream has `origin`.
    *
-   * @generated from field: bool is_fork = 17;
+   * @generated from field: bool is_fork = 16;
    */
   isFork: boolean;
 
   /**
    * Only in the record that creates a fork.
    *
-   * @generated from field: millrace.v1alpha1.StreamOrigin origin = 18;
+   * @generated from field: millrace.v1alpha1.StreamOrigin origin = 17;
    */
   origin?: StreamOrigin | undefined;
 
   /**
    * Only in the record that notes a fork of this stream.
    *
-   * @generated from field: millrace.v1alpha1.StreamFork fork = 19;
+   * @generated from field: millrace.v1alpha1.StreamFork fork = 18;
    */
   fork?: StreamFork | undefined;
 };

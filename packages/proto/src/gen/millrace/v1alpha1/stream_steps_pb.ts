@@ -2,12 +2,430 @@
 // @generated from file millrace/v1alpha1/stream_steps.proto (package millrace.v1alpha1, syntax proto3)
 /* eslint-disable */
 
-import type { GenFile } from "@bufbuild/protobuf/codegenv2";
-import { fileDesc } from "@bufbuild/protobuf/codegenv2";
+import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
+import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
+import { file_millrace_v1alpha1_access } from "./access_pb.ts";
+import type { ErrorDetail } from "./errors_pb.ts";
+import { file_millrace_v1alpha1_errors } from "./errors_pb.ts";
+import type { StreamFork, StreamOrigin, StreamProducer, StreamState } from "./stream_state_pb.ts";
+import { file_millrace_v1alpha1_stream_state } from "./stream_state_pb.ts";
+import type { Message } from "@bufbuild/protobuf";
 
 /**
  * Describes the file millrace/v1alpha1/stream_steps.proto.
  */
 export const file_millrace_v1alpha1_stream_steps: GenFile = /*@__PURE__*/
-  fileDesc("CiRtaWxscmFjZS92MWFscGhhMS9zdHJlYW1fc3RlcHMucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExYgZwcm90bzM");
+  fileDesc("CiRtaWxscmFjZS92MWFscGhhMS9zdHJlYW1fc3RlcHMucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIj8KD1J1blN0ZXBzUmVxdWVzdBIsCgVzdGVwcxgBIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLlN0cmVhbVN0ZXAiqAMKClN0cmVhbVN0ZXASDgoGbnVtYmVyGAEgASgNEg0KBXRvcGljGAIgASgJEhAKCHRvcGljX2lkGAMgASgEEg4KBnN0cmVhbRgEIAEoCRIvCgZjcmVhdGUYBSABKAsyHS5taWxscmFjZS52MWFscGhhMS5DcmVhdGVTdGVwSAASLwoGYXBwZW5kGAYgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kU3RlcEgAEisKBHJlYWQYByABKAsyGy5taWxscmFjZS52MWFscGhhMS5SZWFkU3RlcEgAEisKBHBhcnQYCCABKAsyGy5taWxscmFjZS52MWFscGhhMS5SZWFkU3RlcEgAEisKBGZvcmsYCSABKAsyGy5taWxscmFjZS52MWFscGhhMS5Gb3JrU3RlcEgAEjEKB3JlbGVhc2UYCiABKAsyHi5taWxscmFjZS52MWFscGhhMS5SZWxlYXNlU3RlcEgAEhAKBmRlbGV0ZRgLIAEoCEgAEhIKCGRlc2NyaWJlGAwgASgISAASDwoFZm9ya3MYDSABKAhIAEIGCgRzdGVwItQBCgpDcmVhdGVTdGVwEgoKAmlkGAEgASgEEhQKDGNvbnRlbnRfdHlwZRgCIAEoCRIYCgt0dGxfc2Vjb25kcxgDIAEoBEgAiAEBEhgKC2V4cGlyZV90aW1lGAQgASgDSAGIAQESEQoJaXNfY2xvc2VkGAUgASgIEgwKBGJvZHkYBiABKAwSLwoGb3JpZ2luGAcgASgLMh8ubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtT3JpZ2luQg4KDF90dGxfc2Vjb25kc0IOCgxfZXhwaXJlX3RpbWUikwEKCkFwcGVuZFN0ZXASFAoMY29udGVudF90eXBlGAEgASgJEgwKBGJvZHkYAiABKAwSDgoGY2xvc2VzGAMgASgIEjMKCHByb2R1Y2VyGAQgASgLMiEubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtUHJvZHVjZXISEgoFb3JkZXIYBSABKAlIAIgBAUIICgZfb3JkZXIiOAoIUmVhZFN0ZXASDAoEZnJvbRgBIAEoCRIRCglieXRlc19tYXgYAiABKA0SCwoDZW5kGAMgASgEIkMKCEZvcmtTdGVwEgoKAmlkGAEgASgEEisKBGZvcmsYAiABKAsyHS5taWxscmFjZS52MWFscGhhMS5TdHJlYW1Gb3JrIjMKC1JlbGVhc2VTdGVwEgwKBGZyb20YASABKAQSDwoCdG8YAiABKARIAIgBAUIFCgNfdG8iQgoQUnVuU3RlcHNSZXNwb25zZRIuCgdhbnN3ZXJzGAEgAygLMh0ubWlsbHJhY2UudjFhbHBoYTEuU3RlcEFuc3dlciLXAgoKU3RlcEFuc3dlchIOCgZudW1iZXIYASABKA0SLQoFZXJyb3IYAiABKAsyHi5taWxscmFjZS52MWFscGhhMS5FcnJvckRldGFpbBItCgVzdGF0ZRgDIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLlN0cmVhbVN0YXRlEg4KBm5ld2VzdBgEIAEoBBITCgt1cGRhdGVfdGltZRgFIAEoAxIOCgZzdG9yZWQYBiABKA0SHgoRcHJvZHVjZXJfc2VxdWVuY2UYByABKARIAIgBARISCgpoYXNfY2h1bmtzGAggASgIEi4KBmNodW5rcxgJIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLlN0b3JlZENodW5rEiwKBWZvcmtzGAogAygLMh0ubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtRm9ya0IUChJfcHJvZHVjZXJfc2VxdWVuY2UiZAoLU3RvcmVkQ2h1bmsSDgoGb2Zmc2V0GAEgASgEEhEKCXRpbWVzdGFtcBgCIAEoAxIMCgRkYXRhGAMgASgMEhEKCWlzX3BhY2tlZBgEIAEoCBIRCgljb250aW51ZXMYBSABKAgydAoTU3RyZWFtTGVhZGVyU2VydmljZRJdCghSdW5TdGVwcxIiLm1pbGxyYWNlLnYxYWxwaGExLlJ1blN0ZXBzUmVxdWVzdBojLm1pbGxyYWNlLnYxYWxwaGExLlJ1blN0ZXBzUmVzcG9uc2UiBODgGGYoATABYgZwcm90bzM", [file_millrace_v1alpha1_access, file_millrace_v1alpha1_errors, file_millrace_v1alpha1_stream_state]);
+
+/**
+ * @generated from message millrace.v1alpha1.RunStepsRequest
+ */
+export type RunStepsRequest = Message<"millrace.v1alpha1.RunStepsRequest"> & {
+  /**
+   * @generated from field: repeated millrace.v1alpha1.StreamStep steps = 1;
+   */
+  steps: StreamStep[];
+};
+
+/**
+ * Describes the message millrace.v1alpha1.RunStepsRequest.
+ * Use `create(RunStepsRequestSchema)` to create a new message.
+ */
+export const RunStepsRequestSchema: GenMessage<RunStepsRequest> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_stream_steps, 0);
+
+/**
+ * @generated from message millrace.v1alpha1.StreamStep
+ */
+export type StreamStep = Message<"millrace.v1alpha1.StreamStep"> & {
+  /**
+   * Comes back with the answer.
+   *
+   * @generated from field: uint32 number = 1;
+   */
+  number: number;
+
+  /**
+   * @generated from field: string topic = 2;
+   */
+  topic: string;
+
+  /**
+   * @generated from field: uint64 topic_id = 3;
+   */
+  topicId: bigint;
+
+  /**
+   * @generated from field: string stream = 4;
+   */
+  stream: string;
+
+  /**
+   * @generated from oneof millrace.v1alpha1.StreamStep.step
+   */
+  step: {
+    /**
+     * @generated from field: millrace.v1alpha1.CreateStep create = 5;
+     */
+    value: CreateStep;
+    case: "create";
+  } | {
+    /**
+     * @generated from field: millrace.v1alpha1.AppendStep append = 6;
+     */
+    value: AppendStep;
+    case: "append";
+  } | {
+    /**
+     * @generated from field: millrace.v1alpha1.ReadStep read = 7;
+     */
+    value: ReadStep;
+    case: "read";
+  } | {
+    /**
+     * A read of what a fork has inherited.
+     *
+     * @generated from field: millrace.v1alpha1.ReadStep part = 8;
+     */
+    value: ReadStep;
+    case: "part";
+  } | {
+    /**
+     * @generated from field: millrace.v1alpha1.ForkStep fork = 9;
+     */
+    value: ForkStep;
+    case: "fork";
+  } | {
+    /**
+     * @generated from field: millrace.v1alpha1.ReleaseStep release = 10;
+     */
+    value: ReleaseStep;
+    case: "release";
+  } | {
+    /**
+     * @generated from field: bool delete = 11;
+     */
+    value: boolean;
+    case: "delete";
+  } | {
+    /**
+     * @generated from field: bool describe = 12;
+     */
+    value: boolean;
+    case: "describe";
+  } | {
+    /**
+     * @generated from field: bool forks = 13;
+     */
+    value: boolean;
+    case: "forks";
+  } | { case: undefined; value?: undefined };
+};
+
+/**
+ * Describes the message millrace.v1alpha1.StreamStep.
+ * Use `create(StreamStepSchema)` to create a new message.
+ */
+export const StreamStepSchema: GenMessage<StreamStep> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_stream_steps, 1);
+
+/**
+ * @generated from message millrace.v1alpha1.CreateStep
+ */
+export type CreateStep = Message<"millrace.v1alpha1.CreateStep"> & {
+  /**
+   * @generated from field: uint64 id = 1;
+   */
+  id: bigint;
+
+  /**
+   * @generated from field: string content_type = 2;
+   */
+  contentType: string;
+
+  /**
+   * @generated from field: optional uint64 ttl_seconds = 3;
+   */
+  ttlSeconds?: bigint | undefined;
+
+  /**
+   * @generated from field: optional int64 expire_time = 4;
+   */
+  expireTime?: bigint | undefined;
+
+  /**
+   * @generated from field: bool is_closed = 5;
+   */
+  isClosed: boolean;
+
+  /**
+   * @generated from field: bytes body = 6;
+   */
+  body: Uint8Array;
+
+  /**
+   * @generated from field: millrace.v1alpha1.StreamOrigin origin = 7;
+   */
+  origin?: StreamOrigin | undefined;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.CreateStep.
+ * Use `create(CreateStepSchema)` to create a new message.
+ */
+export const CreateStepSchema: GenMessage<CreateStep> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_stream_steps, 2);
+
+/**
+ * @generated from message millrace.v1alpha1.AppendStep
+ */
+export type AppendStep = Message<"millrace.v1alpha1.AppendStep"> & {
+  /**
+   * @generated from field: string content_type = 1;
+   */
+  contentType: string;
+
+  /**
+   * @generated from field: bytes body = 2;
+   */
+  body: Uint8Array;
+
+  /**
+   * @generated from field: bool closes = 3;
+   */
+  closes: boolean;
+
+  /**
+   * @generated from field: millrace.v1alpha1.StreamProducer producer = 4;
+   */
+  producer?: StreamProducer | undefined;
+
+  /**
+   * @generated from field: optional string order = 5;
+   */
+  order?: string | undefined;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.AppendStep.
+ * Use `create(AppendStepSchema)` to create a new message.
+ */
+export const AppendStepSchema: GenMessage<AppendStep> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_stream_steps, 3);
+
+/**
+ * @generated from message millrace.v1alpha1.ReadStep
+ */
+export type ReadStep = Message<"millrace.v1alpha1.ReadStep"> & {
+  /**
+   * An offset of the protocol.
+   *
+   * @generated from field: string from = 1;
+   */
+  from: string;
+
+  /**
+   * @generated from field: uint32 bytes_max = 2;
+   */
+  bytesMax: number;
+
+  /**
+   * Only of a part: its last record.
+   *
+   * @generated from field: uint64 end = 3;
+   */
+  end: bigint;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.ReadStep.
+ * Use `create(ReadStepSchema)` to create a new message.
+ */
+export const ReadStepSchema: GenMessage<ReadStep> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_stream_steps, 4);
+
+/**
+ * @generated from message millrace.v1alpha1.ForkStep
+ */
+export type ForkStep = Message<"millrace.v1alpha1.ForkStep"> & {
+  /**
+   * @generated from field: uint64 id = 1;
+   */
+  id: bigint;
+
+  /**
+   * @generated from field: millrace.v1alpha1.StreamFork fork = 2;
+   */
+  fork?: StreamFork | undefined;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.ForkStep.
+ * Use `create(ForkStepSchema)` to create a new message.
+ */
+export const ForkStepSchema: GenMessage<ForkStep> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_stream_steps, 5);
+
+/**
+ * @generated from message millrace.v1alpha1.ReleaseStep
+ */
+export type ReleaseStep = Message<"millrace.v1alpha1.ReleaseStep"> & {
+  /**
+   * @generated from field: uint64 from = 1;
+   */
+  from: bigint;
+
+  /**
+   * @generated from field: optional uint64 to = 2;
+   */
+  to?: bigint | undefined;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.ReleaseStep.
+ * Use `create(ReleaseStepSchema)` to create a new message.
+ */
+export const ReleaseStepSchema: GenMessage<ReleaseStep> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_stream_steps, 6);
+
+/**
+ * @generated from message millrace.v1alpha1.RunStepsResponse
+ */
+export type RunStepsResponse = Message<"millrace.v1alpha1.RunStepsResponse"> & {
+  /**
+   * @generated from field: repeated millrace.v1alpha1.StepAnswer answers = 1;
+   */
+  answers: StepAnswer[];
+};
+
+/**
+ * Describes the message millrace.v1alpha1.RunStepsResponse.
+ * Use `create(RunStepsResponseSchema)` to create a new message.
+ */
+export const RunStepsResponseSchema: GenMessage<RunStepsResponse> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_stream_steps, 7);
+
+/**
+ * @generated from message millrace.v1alpha1.StepAnswer
+ */
+export type StepAnswer = Message<"millrace.v1alpha1.StepAnswer"> & {
+  /**
+   * @generated from field: uint32 number = 1;
+   */
+  number: number;
+
+  /**
+   * If it is set, no other field is.
+   *
+   * @generated from field: millrace.v1alpha1.ErrorDetail error = 2;
+   */
+  error?: ErrorDetail | undefined;
+
+  /**
+   * As a control record at `newest` would have it, with the origin of a fork. Absent: there is no stream.
+   *
+   * @generated from field: millrace.v1alpha1.StreamState state = 3;
+   */
+  state?: StreamState | undefined;
+
+  /**
+   * @generated from field: uint64 newest = 4;
+   */
+  newest: bigint;
+
+  /**
+   * @generated from field: int64 update_time = 5;
+   */
+  updateTime: bigint;
+
+  /**
+   * @generated from field: uint32 stored = 6;
+   */
+  stored: number;
+
+  /**
+   * @generated from field: optional uint64 producer_sequence = 7;
+   */
+  producerSequence?: bigint | undefined;
+
+  /**
+   * Whether the read has begun among the stream's own records.
+   *
+   * @generated from field: bool has_chunks = 8;
+   */
+  hasChunks: boolean;
+
+  /**
+   * @generated from field: repeated millrace.v1alpha1.StoredChunk chunks = 9;
+   */
+  chunks: StoredChunk[];
+
+  /**
+   * @generated from field: repeated millrace.v1alpha1.StreamFork forks = 10;
+   */
+  forks: StreamFork[];
+};
+
+/**
+ * Describes the message millrace.v1alpha1.StepAnswer.
+ * Use `create(StepAnswerSchema)` to create a new message.
+ */
+export const StepAnswerSchema: GenMessage<StepAnswer> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_stream_steps, 8);
+
+/**
+ * @generated from message millrace.v1alpha1.StoredChunk
+ */
+export type StoredChunk = Message<"millrace.v1alpha1.StoredChunk"> & {
+  /**
+   * @generated from field: uint64 offset = 1;
+   */
+  offset: bigint;
+
+  /**
+   * @generated from field: int64 timestamp = 2;
+   */
+  timestamp: bigint;
+
+  /**
+   * @generated from field: bytes data = 3;
+   */
+  data: Uint8Array;
+
+  /**
+   * @generated from field: bool is_packed = 4;
+   */
+  isPacked: boolean;
+
+  /**
+   * @generated from field: bool continues = 5;
+   */
+  continues: boolean;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.StoredChunk.
+ * Use `create(StoredChunkSchema)` to create a new message.
+ */
+export const StoredChunkSchema: GenMessage<StoredChunk> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_stream_steps, 9);
+
+/**
+ * How a node asks the leaders of partitions about streams (docs/internals/streams.md).
+ *
+ * @generated from service millrace.v1alpha1.StreamLeaderService
+ */
+export const StreamLeaderService: GenService<{
+  /**
+   * One call carries the steps of all streams that a node passes to another one. Answers come in any order.
+   *
+   * @generated from rpc millrace.v1alpha1.StreamLeaderService.RunSteps
+   */
+  runSteps: {
+    methodKind: "bidi_streaming";
+    input: typeof RunStepsRequestSchema;
+    output: typeof RunStepsResponseSchema;
+  },
+}> = /*@__PURE__*/
+  serviceDesc(file_millrace_v1alpha1_stream_steps, 0);
 

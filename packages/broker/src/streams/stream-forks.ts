@@ -1,0 +1,138 @@
+/**
+ * Forks. A fork reads what it has inherited from the log, whatever becomes of its source. The source only notes its forks so that
+ * its name stays taken while one of them exists. Nobody tells it when they end: that is found out when it is asked for.
+ */
+import { MillraceError } from '@millrace/record'
+import {
+  type CreateStep,
+  isJsonType,
+  jsonArray,
+  jsonMessages,
+  mediaTypeOf,
+  parseStreamOffset,
+  type StoredChunk,
+  type StreamFork,
+  type StreamOrigin,
+  type StreamPlace,
+} from '@millrace/topics'
+import type { StepRouter } from './step-router.ts'
+import { findChunks, partsOf, placeIn, siblingOf } from './stream-pages.ts'
+import type { ForkPoint, NewStream, StreamRef } from './streams.ts'
+
+const NO_BYTES = new Uint8Array(0)
+const PAGE_BYTES = 1_048_576
+
+export function askedOrigin({ source, offset = '', subOffset = 0 }: ForkPoint): Omit<StreamOrigin, 'parts'> {
+  if (!Number.isSafeInteger(subOffset) || subOffset < 0 || subOffset > 0xffff_ffff)
+    throw new MillraceError(
+      'INVALID_ARGUMENT',
+      `the sub-offset of a fork: ${subOffset} is no whole number in its source`,
+    )
+  return { source, offset, subOffset }
+}
+
+/** Works out what a new fork consists of. Stores nothing. @throws MillraceError as `Streams.create` */
+export async function planFork(
+  router: StepRouter,
+  source: StreamRef,
+  request: NewStream,
+  asked: Omit<StreamOrigin, 'parts'>,
+): Promise<{ readonly sourceId: number; readonly step: Omit<CreateStep, 'id'> }> {
+  const from = parseStreamOffset(asked.offset || 'now')
+  // Fails where the beginning is gone.
+  const { view } = await findChunks(router, source, 'beginning', 1)
+  const { state } = view
+  const { contentType = state.contentType, body = NO_BYTES, isClosed = false } = request
+  if (mediaTypeOf(contentType) !== mediaTypeOf(state.contentType)) {
+    const message = `a fork of stream ${source.name} has its content type, ${state.contentType}, not ${contentType}`
+    throw new MillraceError('STREAM_CONFLICT', message)
+  }
+  const all = partsOf(source.name, view)
+  const place = placeIn(source.name, all, from)
+  const parts = [...all.slice(0, place.generation), { ...all[place.generation]!, end: place.offset }]
+  // Also shows whether there is such a place.
+  const following = from === 'now' ? [] : await nextAppend(router, source, place, asked.subOffset > 0)
+  const { ttlSeconds, expireTimeMs } = (request.ttlSeconds ?? request.expireTimeMs) === undefined ? state : request
+  return {
+    sourceId: state.id,
+    step: {
+      type: 'create',
+      contentType,
+      ttlSeconds,
+      expireTimeMs,
+      isClosed,
+      body: asked.subOffset === 0 ? body : withPrefix(contentType, following, asked.subOffset, body),
+      origin: { ...asked, parts: from === 'beginning' ? [] : parts },
+    },
+  }
+}
+
+/** The chunks of the append behind a place; without `isWhole` only its first ones. */
+async function nextAppend(
+  router: StepRouter,
+  source: StreamRef,
+  place: StreamPlace,
+  isWhole: boolean,
+): Promise<readonly StoredChunk[]> {
+  const chunks: StoredChunk[] = []
+  for (let from = place; ; ) {
+    const found = await findChunks(router, source, from, isWhole ? PAGE_BYTES : 1)
+    if (found.chunks.length === 0 || (chunks.length > 0 && found.of.id !== from.id)) return chunks
+    const last = found.chunks.findIndex(({ continues }) => !continues)
+    chunks.push(...(last < 0 ? found.chunks : found.chunks.slice(0, last + 1)))
+    if (last >= 0 || !isWhole) return chunks
+    from = { generation: found.of.generation, id: found.of.id, offset: chunks.at(-1)!.offset }
+  }
+}
+
+/** A part of an append cannot be referred to, so it is copied. */
+function withPrefix(contentType: string, chunks: readonly StoredChunk[], count: number, body: Uint8Array): Uint8Array {
+  const tooFar = (size: number, unit: string): MillraceError =>
+    new MillraceError('INVALID_ARGUMENT', `sub-offset ${count}: the append behind the offset has ${size} ${unit}`)
+  if (!isJsonType(contentType)) {
+    const bytes = Buffer.concat(chunks.map(({ data }) => data))
+    if (count > bytes.length) throw tooFar(bytes.length, 'bytes')
+    return Buffer.concat([bytes.subarray(0, count), body])
+  }
+  const messages = chunks.flatMap(({ data, isPacked }) => (isPacked ? jsonMessages(data) : [data]))
+  if (count > messages.length) throw tooFar(messages.length, 'messages')
+  return jsonArray(messages.slice(0, count).concat(body.length === 0 ? [] : jsonMessages(body)))
+}
+
+/** The id of the stream if an error says that it is deleted and may have forks. */
+export function deletedIdIn(error: unknown): number | undefined {
+  const id = error instanceof MillraceError && error.code === 'STREAM_GONE' ? error.details.deletedId : undefined
+  return id === undefined ? undefined : Number(id)
+}
+
+/** Lets a deleted stream forget its newest forks, as far as they are gone. @returns whether none is left */
+export async function releaseForks(router: StepRouter, stream: StreamRef, id: number): Promise<boolean> {
+  for (;;) {
+    const { stream: view, forks = [] } = await router.run(stream, { type: 'forks' })
+    const from = view?.state.id === id ? view.state.lastFork : undefined
+    if (from === undefined) return true
+    const living = (await Promise.all(forks.map(fork => exists(router, stream, fork)))).indexOf(true)
+    if (living === 0) return false
+    const to = forks.at(living < 0 ? -1 : living - 1)?.previous
+    try {
+      await router.run(stream, { type: 'release', from, to })
+    } catch (error) {
+      // Then the stream is still deleted, and that is the answer.
+      if (error instanceof MillraceError && error.code === 'DISK_FULL') return false
+      throw error
+    }
+  }
+}
+
+/** Whether a fork exists, or one that inherits through it. */
+async function exists(router: StepRouter, source: StreamRef, { name, id }: StreamFork): Promise<boolean> {
+  const fork = siblingOf(source, name)
+  try {
+    return (await router.run(fork, { type: 'describe' })).stream?.state.id === id
+  } catch (error) {
+    const deletedId = deletedIdIn(error)
+    if (deletedId !== undefined) return deletedId === id && !(await releaseForks(router, fork, id))
+    if (error instanceof MillraceError && error.code === 'UNKNOWN_STREAM') return false
+    throw error
+  }
+}

@@ -1,0 +1,93 @@
+/** Reads a stream page by page: first what it has inherited, from the partitions of its sources, and then its own records. */
+import {
+  foreignOffset,
+  type ReadStart,
+  removed,
+  type StoredChunk,
+  type StreamPart,
+  type StreamPlace,
+  type StreamView,
+  streamOffset,
+} from '@millrace/topics'
+import { partitionOfStream } from './local-steps.ts'
+import type { StepRouter } from './step-router.ts'
+import type { StreamChunk, StreamPage, StreamRef } from './streams.ts'
+
+/** Chunks of one part of a stream. */
+export interface FoundChunks {
+  readonly view: StreamView
+  readonly chunks: readonly StoredChunk[]
+  /** The part that they lie in. */
+  readonly of: Omit<StreamPlace, 'offset'>
+  /** Behind the last of them. */
+  readonly next: StreamPlace
+}
+
+export function siblingOf({ topic }: StreamRef, name: string): StreamRef {
+  return { topic, name, partition: partitionOfStream(topic, name) }
+}
+
+/** At least one chunk, unless `from` is the end. @throws MillraceError as `Streams.read` */
+export async function findChunks(
+  router: StepRouter,
+  stream: StreamRef,
+  from: ReadStart,
+  bytesMax: number,
+): Promise<FoundChunks> {
+  const own = await router.run(stream, { type: 'read', from, bytesMax })
+  const view = own.stream!
+  const { generation, id, end } = view.state
+  if (own.chunks !== undefined)
+    return {
+      view,
+      chunks: own.chunks,
+      of: view.state,
+      next: { generation, id, offset: own.chunks.at(-1)?.offset ?? end },
+    }
+  const parts = partsOf(stream.name, view)
+  const start = placeIn(stream.name, parts, from)
+  for (let at = start.generation; at < parts.length; at++) {
+    const part = parts[at]!
+    const place = at === start.generation ? start : { generation: at, id: part.id, offset: part.created }
+    if (place.offset === part.end) continue
+    const step = { type: 'part', from: place, end: part.end, bytesMax } as const
+    const { chunks = [] } = await router.run(siblingOf(stream, part.name), step)
+    const next = { ...place, offset: chunks.at(-1)!.offset }
+    const isAll = parts.slice(at + 1).every(later => later.end === later.created) && next.offset === part.end
+    return { view, chunks, of: place, next: isAll ? { generation, id, offset: end } : next }
+  }
+  return { view, chunks: [], of: view.state, next: { generation, id, offset: end } }
+}
+
+/** All that a stream consists of, its own records last. @throws MillraceError STREAM_GONE */
+export function partsOf(name: string, { state, origin }: StreamView): readonly StreamPart[] {
+  const { id, created, end, generation } = state
+  if (generation > 0 && origin === undefined) throw removed(name, streamOffset(state, created))
+  return [...(origin?.parts ?? []), { name, id, created, end }]
+}
+
+/** @throws MillraceError INVALID_ARGUMENT if the place lies in none of the parts */
+export function placeIn(name: string, parts: readonly StreamPart[], start: ReadStart): StreamPlace {
+  if (start === 'beginning') return { generation: 0, id: parts[0]!.id, offset: parts[0]!.created }
+  if (start === 'now') return { generation: parts.length - 1, id: parts.at(-1)!.id, offset: parts.at(-1)!.end }
+  const part = parts[start.generation]
+  if (part?.id !== start.id || start.offset < part.created || start.offset > part.end) throw foreignOffset(name, start)
+  return start
+}
+
+export function pageOf({ view: { state }, chunks, next, of }: FoundChunks): StreamPage {
+  const isUpToDate = next.id === state.id && next.offset === state.end
+  return {
+    id: state.id,
+    contentType: state.contentType,
+    chunks: chunks.map(chunk => chunkOf(of, chunk)),
+    offset: streamOffset(next, next.offset),
+    isUpToDate,
+    isClosed: isUpToDate && state.isClosed,
+  }
+}
+
+export function chunkOf(part: Omit<StreamPlace, 'offset'>, chunk: Omit<StoredChunk, 'continues'>): StreamChunk {
+  const { data, isPacked, offset, timestamp } = chunk
+  return { data, isPacked, offset: streamOffset(part, offset), timestamp }
+}

@@ -1,0 +1,7 @@
+export { isJsonType, jsonArray, jsonMessages, mediaTypeOf } from './stream-body.ts'
+export { isPacked, STREAM_HEADER, type StreamEvent } from './stream-change.ts'
+export { unknownStream } from './stream-decision.ts'
+export { removed } from './stream-history.ts'
+export * from './stream-offset.ts'
+export * from './stream-state.ts'
+export * from './stream-step.ts'

@@ -1,0 +1,172 @@
+/**
+ * Decides one step on the newest state of a stream, which includes what is still in flight. Pure.
+ *
+ * Expiry is a deletion that the first step after its time writes, so a stream that was called expired never comes back.
+ */
+import { MillraceError } from '@millrace/record'
+import { mediaTypeOf, type StreamData } from './stream-body.ts'
+import { applyChange, type Change, type Stream, type StreamRecord } from './stream-change.ts'
+import { streamOffset } from './stream-offset.ts'
+import { judgeProducer, NO_PRODUCERS } from './stream-producers.ts'
+import type { StreamState } from './stream-state.ts'
+import type { AppendStep, CreateStep, PartStep, StreamStep } from './stream-step.ts'
+
+export interface Question {
+  readonly name: string
+  readonly step: Exclude<StreamStep, PartStep>
+  /** The body of the step. */
+  readonly data: StreamData
+}
+
+export interface Situation {
+  readonly stream: Stream | undefined
+  /** When the stream was last read or written, or a later time. */
+  readonly usedAtMs: number
+  readonly nowMs: number
+  /** The offset that the next record gets. */
+  readonly offset: number
+}
+
+export interface Decision {
+  readonly stream: Stream | undefined
+  readonly usedAtMs: number
+  readonly records: readonly StreamRecord[]
+  /** How many of them the step itself stores. The answer is also true without the others, which note an expiry or a use. */
+  readonly stored: number
+  readonly refusal: MillraceError | undefined
+  readonly producerSequence: number | undefined
+}
+
+interface Verdict {
+  readonly change?: Change
+  /** What `change` begins with, if that is not the present stream. */
+  readonly created?: Stream
+  readonly refusal?: MillraceError
+  readonly producerSequence?: number | undefined
+}
+
+const USE_GRACE_MS_MIN = 5_000
+
+/**
+ * A use is written down only if the newest record is older than this. A leader that does not know of later uses assumes one, so a
+ * stream may live that much longer than its time to live, and never shorter.
+ */
+export function useGraceMs({ ttlSeconds = 0 }: StreamState): number {
+  return Math.max(USE_GRACE_MS_MIN, ttlSeconds * 100)
+}
+
+export function decideStep(question: Question, situation: Situation): Decision {
+  const { nowMs } = situation
+  let { stream, usedAtMs } = situation
+  let records: readonly StreamRecord[] = []
+  const write = (before: Stream, change: Change): number => {
+    const changed = applyChange(before, change, situation.offset + records.length, nowMs)
+    stream = changed.stream
+    records = records.concat(changed.records)
+    return changed.records.length
+  }
+  if (stream !== undefined && isExpired(stream.state, usedAtMs, nowMs))
+    write(stream, { event: 'expired', state: { isDeleted: true } })
+  if (stream?.state.isDeleted && stream.state.lastFork === undefined) stream = undefined
+  const offset = situation.offset + records.length
+  const { change, created, refusal, producerSequence } = judge(question, stream, offset, nowMs)
+  const stored = change === undefined ? 0 : write(created ?? stream!, change)
+  const isUse = stored > 0 || question.step.type === 'append' || question.step.type === 'read'
+  if (isUse && stream !== undefined && !stream.state.isDeleted) {
+    usedAtMs = Math.max(usedAtMs, nowMs)
+    const isDue = stream.state.ttlSeconds !== undefined && nowMs > stream.updateTimeMs + useGraceMs(stream.state)
+    if (isDue) write(stream, { event: 'used' })
+  }
+  return { stream, usedAtMs: created === undefined ? usedAtMs : nowMs, records, stored, refusal, producerSequence }
+}
+
+function isExpired({ isDeleted, ttlSeconds, expireTimeMs }: StreamState, usedAtMs: number, nowMs: number): boolean {
+  if (isDeleted) return false
+  return ttlSeconds === undefined ? nowMs >= (expireTimeMs ?? Infinity) : nowMs >= usedAtMs + ttlSeconds * 1_000
+}
+
+function judge({ name, step, data }: Question, stream: Stream | undefined, offset: number, nowMs: number): Verdict {
+  if (step.type === 'forks') return {}
+  if (step.type === 'release') {
+    const isCurrent = stream?.state.isDeleted === true && stream.state.lastFork === step.from
+    return isCurrent ? { change: { event: 'released', state: { lastFork: step.to } } } : {}
+  }
+  if (stream === undefined)
+    return step.type === 'create' ? create(step, data, offset, nowMs) : { refusal: unknownStream(name) }
+  const { state } = stream
+  if (state.isDeleted) {
+    const message = `stream ${name} was deleted or has expired, and its name stays taken while it has forks`
+    return { refusal: new MillraceError('STREAM_GONE', message, { details: { stream: name, deletedId: state.id } }) }
+  }
+  switch (step.type) {
+    case 'append':
+      return append(name, step, data, stream)
+    case 'delete':
+      return { change: { event: 'deleted', state: { isDeleted: true } } }
+    case 'fork': {
+      if (step.id !== state.id) return { refusal: unknownStream(name) }
+      const fork = { ...step.fork, previous: state.lastFork }
+      return { change: { event: 'forked', fork, state: { lastFork: offset } } }
+    }
+    case 'create':
+    case 'describe':
+    case 'read':
+      return {}
+  }
+}
+
+function create(step: CreateStep, data: StreamData, offset: number, nowMs: number): Verdict {
+  const { id, contentType, ttlSeconds, expireTimeMs, isClosed, origin } = step
+  const state: StreamState = {
+    id,
+    generation: origin?.parts.length ?? 0,
+    isFork: origin !== undefined,
+    contentType,
+    createTimeMs: nowMs,
+    ttlSeconds,
+    expireTimeMs,
+    created: offset,
+    end: offset,
+    isClosed,
+    isDeleted: false,
+    order: undefined,
+    lastFork: undefined,
+  }
+  return {
+    created: { state, origin, newest: offset, updateTimeMs: nowMs, producers: NO_PRODUCERS },
+    change: { creates: true, data, event: isClosed ? 'closed' : undefined },
+  }
+}
+
+function append(name: string, step: AppendStep, data: StreamData, { state, producers }: Stream): Verdict {
+  const { producer, closes, order } = step
+  const hasData = data.values.length > 0
+  const verdict = producer && judgeProducer(producers, producer)
+  // Before all else: what was stored is never answered with a refusal, also when the stream has been closed since.
+  if (verdict?.type === 'repeated') return { producerSequence: verdict.highest }
+  if (verdict?.type === 'fenced') return { refusal: verdict.error }
+  if (state.isClosed) {
+    if (!hasData) return { producerSequence: producer?.sequence }
+    const details = { stream: name, offset: streamOffset(state, state.end) }
+    return { refusal: new MillraceError('STREAM_CLOSED', `stream ${name} is closed`, { details }) }
+  }
+  if (hasData && mediaTypeOf(step.contentType) !== mediaTypeOf(state.contentType))
+    return conflict(name, `has the content type ${state.contentType}, not ${step.contentType}`)
+  if (verdict?.type === 'out of order') return { refusal: verdict.error }
+  if (order !== undefined && state.order !== undefined && Buffer.from(order).compare(Buffer.from(state.order)) <= 0)
+    return conflict(name, `has had Stream-Seq ${JSON.stringify(state.order)}: ${JSON.stringify(order)} is not above it`)
+  const after = { isClosed: closes, order: order ?? state.order }
+  return {
+    change: { data, event: closes ? 'closed' : undefined, state: after, producer },
+    producerSequence: producer?.sequence,
+  }
+}
+
+function conflict(name: string, problem: string): Verdict {
+  return { refusal: new MillraceError('STREAM_CONFLICT', `stream ${name} ${problem}`, { details: { stream: name } }) }
+}
+
+export function unknownStream(name: string): MillraceError {
+  const message = `there is no stream ${name}: it was never created, was deleted, or has expired`
+  return new MillraceError('UNKNOWN_STREAM', message, { details: { stream: name } })
+}

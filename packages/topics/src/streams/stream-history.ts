@@ -1,0 +1,140 @@
+/** Reads what the applied records of a partition say about a stream. Records of its key that have no state are no part of it. */
+import { MillraceError, type RecordData } from '@millrace/record'
+import { isPacked, type Stream } from './stream-change.ts'
+import { foreignOffset, type StreamPlace, streamOffset } from './stream-offset.ts'
+import { NO_PRODUCERS, producersOf, type StreamProducers } from './stream-producers.ts'
+import { decodeStreamState, type StreamFork, type StreamNote, type StreamProducer } from './stream-state.ts'
+import type { StoredChunk } from './stream-step.ts'
+
+export interface LoggedRecord {
+  readonly offset: number
+  readonly timestamp: number
+  readonly data: RecordData
+  readonly streamState?: Uint8Array | undefined
+}
+
+/** The applied records of a partition. Its methods throw as reads by key do. */
+export interface StreamLog {
+  logStartOffset(): number
+  /** The newest record of a key below an offset. */
+  newest(key: Uint8Array, below: number): Promise<LoggedRecord | undefined>
+  /** Undefined: it has been removed. */
+  at(offset: number): Promise<LoggedRecord | undefined>
+  readKey(
+    key: Uint8Array,
+    fromOffset: number,
+    bytesMax: number,
+  ): Promise<{ readonly records: readonly LoggedRecord[]; readonly nextOffset: number }>
+  /** Lets the node do other work. */
+  giveWay(): Promise<void>
+}
+
+const RECORDS_PER_TURN = 64
+const CHUNKS_MAX = 1_024
+const FORKS_MAX = 64
+
+/** The stream as of its newest record. Nothing of it may be in flight. */
+export async function loadStream(log: StreamLog, key: Uint8Array): Promise<Stream | undefined> {
+  for (let below = Number.POSITIVE_INFINITY, passed = 1; ; passed++) {
+    const record = await log.newest(key, below)
+    if (record === undefined) return undefined
+    const note = noteIn(record)
+    if (note?.state !== undefined) {
+      const { state } = note
+      const origin = state.isFork ? noteIn(await log.at(state.created))?.origin : undefined
+      const producers = await loadProducers(log, note, record.offset)
+      return { state, origin, newest: record.offset, updateTimeMs: record.data.createTime, producers }
+    }
+    below = record.offset
+    if (passed % RECORDS_PER_TURN === 0) await log.giveWay()
+  }
+}
+
+async function loadProducers(log: StreamLog, last: StreamNote, offset: number): Promise<StreamProducers> {
+  const newest = last.producers?.length ? offset : last.earlierProducers
+  if (newest === undefined) return NO_PRODUCERS
+  const chain: (readonly StreamProducer[])[] = []
+  for (let at: number | undefined = newest; at !== undefined; ) {
+    const note: StreamNote | undefined = at === offset ? last : noteIn(await log.at(at))
+    if (note?.producers === undefined) break
+    if (chain.push(note.producers) % RECORDS_PER_TURN === 0) await log.giveWay()
+    at = note.earlierProducers
+  }
+  return producersOf(chain, newest)
+}
+
+/** Some forks, from the one that the record at `last` notes backwards. None where retention has removed that record. */
+export async function readForks(log: StreamLog, last: number | undefined): Promise<readonly StreamFork[]> {
+  const forks: StreamFork[] = []
+  for (let at = last; at !== undefined && forks.length < FORKS_MAX; at = forks.at(-1)!.previous) {
+    const fork = noteIn(await log.at(at))?.fork
+    if (fork === undefined) break
+    forks.push(fork)
+  }
+  return forks
+}
+
+/**
+ * Data of a stream behind a place: at least one chunk, unless the place is `end`. Each record names the one before it, so
+ * nothing is ever left out unnoticed.
+ *
+ * @param end a record with data that is applied, or the one that created the stream
+ * @throws MillraceError INVALID_ARGUMENT if the stream has no such place; STREAM_GONE if what follows it was removed
+ */
+export async function readChunks(
+  log: StreamLog,
+  name: string,
+  { from, end, bytesMax }: { readonly from: StreamPlace; readonly end: number; readonly bytesMax: number },
+): Promise<readonly StoredChunk[]> {
+  if (from.offset > end) throw foreignOffset(name, from)
+  const chunks: StoredChunk[] = []
+  let last = from.offset
+  let bytes = 0
+  if (last === end) return chunks
+  for await (const record of recordsOf(log, Buffer.from(name), last + 1, end, bytesMax)) {
+    const { offset, timestamp, data } = record
+    const note = data.value === null ? undefined : noteIn(record)
+    if (note?.id !== from.id || data.value === null) continue
+    if (note.previous !== last) {
+      if (chunks.length > 0) return chunks
+      throw note.previous < last ? foreignOffset(name, from) : removed(name, streamOffset(from, note.previous))
+    }
+    // A copy, or a slow reader would keep the whole record set in memory.
+    const copy = Buffer.from(data.value)
+    chunks.push({ offset, timestamp, data: copy, isPacked: isPacked(data.headers), continues: !note.state })
+    last = offset
+    bytes += copy.length
+    if (last === end || bytes >= bytesMax || chunks.length >= CHUNKS_MAX) break
+  }
+  if (chunks.length === 0) throw removed(name, streamOffset(from, end))
+  return chunks
+}
+
+/** The records of a key from `first` to `last`, as far as the log still has them. */
+async function* recordsOf(
+  log: StreamLog,
+  key: Uint8Array,
+  first: number,
+  last: number,
+  bytesMax: number,
+): AsyncGenerator<LoggedRecord> {
+  for (let next = Math.max(first, log.logStartOffset()); next <= last; next = Math.max(next, log.logStartOffset())) {
+    const read = await log.readKey(key, next, bytesMax).catch((error: unknown) => {
+      if (next >= log.logStartOffset()) throw error
+    })
+    if (read === undefined) continue
+    yield* read.records.filter(({ offset }) => offset <= last)
+    next = read.nextOffset
+    if (next <= last) await log.giveWay()
+  }
+}
+
+/** @param resume the first offset from which the stream can be read */
+export function removed(name: string, resume: string): MillraceError {
+  const message = `retention has removed this part of stream ${name}; it can be read from offset ${resume} on. Give the topic a retention above the longest life of its streams`
+  return new MillraceError('STREAM_GONE', message, { details: { stream: name, offset: resume } })
+}
+
+function noteIn(record: LoggedRecord | undefined): StreamNote | undefined {
+  return record?.streamState && decodeStreamState(record.streamState, record.offset, record.data.value === null)
+}

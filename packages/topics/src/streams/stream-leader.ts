@@ -1,0 +1,276 @@
+/**
+ * Decides the steps of streams on the leader of a partition, for one term. The steps of a turn share an entry.
+ *
+ * Invariants:
+ * - Only this object writes records of streams in its term, so what it has in memory is the newest state.
+ * - Deciding and proposing are one step without waiting. Memory changes only if the proposal is accepted.
+ * - An answer is given when everything that it rests on is committed, and this replica has led after the step came: either an
+ *   entry that was proposed since then is applied, or a majority has confirmed the leadership.
+ */
+import type { Clock } from '@millrace/raft-node'
+import { type EncodedRecordSet, Fifo, MillraceError } from '@millrace/record'
+import { type KnownStream, KnownStreams } from './known-streams.ts'
+import type { Stream } from './stream-change.ts'
+import { type Decision, decideStep, type Question, useGraceMs } from './stream-decision.ts'
+import { StreamEntry } from './stream-entry.ts'
+import { loadStream, type StreamLog } from './stream-history.ts'
+
+/** The partition as the leader of its streams sees it. */
+export interface LedLog extends StreamLog {
+  readonly clock: Pick<Clock, 'nextTurn' | 'setTimer'>
+  timeMs(): number
+  /** The offset that the next record gets. */
+  acceptedOffset(): number
+  /** Resolves when what is in flight now is applied or has failed. */
+  settled(): Promise<void> | undefined
+  /** Why this replica does not lead in a term; undefined: it does. */
+  notLeading(term: number): MillraceError | undefined
+  /** Resolves when a majority has answered this replica after the call. @throws MillraceError */
+  confirm(): Promise<unknown>
+  /** If the entry is refused, `done` hears that before the call returns. */
+  propose(set: EncodedRecordSet, done: { stored(): void; failed(error: unknown): void }): void
+}
+
+interface Asked extends Question {
+  readonly known: KnownStream<Asked>
+  readonly resolve: (decision: Decision) => void
+  readonly reject: (error: unknown) => void
+}
+
+interface Decided {
+  readonly asked: Asked
+  readonly decision: Decision
+}
+
+const STEPS_PER_TURN = 1_024
+const OPEN_STEPS_MAX = 65_536
+/** A stream leaves memory after one to two times this without a step. */
+const SWEEP_MS = 30_000
+
+export class StreamLeader {
+  readonly term: number
+  readonly #log: LedLog
+  readonly #known = new KnownStreams<Asked>()
+  readonly #queue = new Fifo<Asked>()
+  /** Until then the applied records do not say all that an earlier leader object has proposed. */
+  readonly #started: Promise<void> | undefined
+  /** Resolves when the last entry with streams is applied or has failed. */
+  #inFlight: Promise<void> | undefined
+  #open = 0
+  #isDue = false
+  #isOver = false
+  #sweep: { cancel(): void } | undefined
+
+  constructor(log: LedLog, term: number) {
+    this.#log = log
+    this.term = term
+    this.#started = log.settled()
+  }
+
+  /** Its memory may be wrong, so it takes no more steps. */
+  get isOver(): boolean {
+    return this.#isOver
+  }
+
+  /** Streams in memory. */
+  get size(): number {
+    return this.#known.size
+  }
+
+  /** @throws MillraceError THROTTLED, and as appends and reads by key do */
+  decide({ name, step, data }: Question): Promise<Decision> {
+    if (this.#open >= OPEN_STEPS_MAX)
+      return Promise.reject(new MillraceError('THROTTLED', `${this.#open} calls for streams wait in one partition`))
+    const known = this.#known.get(name) ?? this.#load(name)
+    known.open++
+    this.#open++
+    return new Promise((resolve, reject) => {
+      const asked = { name, step, data, known, resolve, reject }
+      if (known.waiting === undefined) this.#enqueue(asked)
+      else known.waiting.push(asked)
+    })
+  }
+
+  /** Steps that are not proposed yet fail. */
+  end(): void {
+    this.#isOver = true
+    this.#sweep?.cancel()
+  }
+
+  #load(name: string): KnownStream<Asked> {
+    const waiting: Asked[] = []
+    const known: KnownStream<Asked> = { key: Buffer.from(name), stream: undefined, usedAtMs: 0, waiting, open: 0 }
+    this.#known.add(name, known)
+    this.#sweepLater()
+    const loaded = (stream: Stream | undefined): void => {
+      known.stream = stream
+      known.waiting = undefined
+      if (stream !== undefined)
+        known.usedAtMs = Math.min(this.#log.timeMs(), stream.updateTimeMs + useGraceMs(stream.state))
+      for (const asked of waiting) this.#enqueue(asked)
+    }
+    const failed = (error: unknown): void => {
+      this.#known.delete(name)
+      for (const asked of waiting) this.#fail(asked, error)
+    }
+    Promise.resolve(this.#started)
+      .then(() => loadStream(this.#log, known.key))
+      .then(loaded, failed)
+    return known
+  }
+
+  #sweepLater(): void {
+    if (this.#sweep !== undefined || this.#isOver || this.#known.size === 0) return
+    this.#sweep = this.#log.clock.setTimer(SWEEP_MS, () => {
+      this.#sweep = undefined
+      this.#known.sweep()
+      this.#sweepLater()
+    })
+  }
+
+  #enqueue(asked: Asked): void {
+    this.#queue.push(asked)
+    this.#workSoon()
+  }
+
+  #workSoon(): void {
+    if (this.#isDue || this.#queue.length === 0) return
+    this.#isDue = true
+    this.#log.clock.nextTurn(() => {
+      this.#isDue = false
+      this.#work()
+      this.#workSoon()
+    })
+  }
+
+  #work(): void {
+    const refusal = this.#refusal()
+    if (refusal !== undefined) {
+      while (this.#queue.length > 0) this.#fail(this.#queue.shift()!, refusal)
+      return
+    }
+    const nowMs = this.#log.timeMs()
+    const entry = new StreamEntry(this.#log.acceptedOffset(), nowMs)
+    const newest = new Map<KnownStream<Asked>, Decision>()
+    const steps: Decided[] = []
+    try {
+      while (this.#queue.length > 0 && steps.length < STEPS_PER_TURN) {
+        const asked = this.#queue.first!
+        const decision = this.#decide(asked, newest.get(asked.known) ?? asked.known, entry.nextOffset, nowMs)
+        if (!entry.add(asked.known.key, decision.records)) break
+        this.#queue.shift()
+        newest.set(asked.known, decision)
+        steps.push({ asked, decision })
+      }
+    } catch (error) {
+      // A defect. It must not stop the node, nor the steps behind it.
+      for (const asked of [...steps.map(step => step.asked), this.#queue.shift()!]) this.#fail(asked, error)
+      return
+    }
+    const set = entry.build()
+    const problem = set === undefined ? undefined : this.#propose(set, steps)
+    if (problem !== undefined) {
+      this.#decideWithoutWriting(steps, problem.error, nowMs)
+      return
+    }
+    for (const [known, { stream, usedAtMs }] of newest) {
+      known.stream = stream
+      known.usedAtMs = usedAtMs
+    }
+    if (set === undefined) void this.#answerWhenCertain(steps)
+  }
+
+  #decide(asked: Asked, before: Pick<Decision, 'stream' | 'usedAtMs'>, offset: number, nowMs: number): Decision {
+    const stream = retained(before.stream, this.#log.logStartOffset())
+    return decideStep(asked, { stream, usedAtMs: before.usedAtMs, nowMs, offset })
+  }
+
+  /** @returns why the entry was refused; undefined: it is in flight */
+  #propose(set: EncodedRecordSet, steps: readonly Decided[]): { readonly error: unknown } | undefined {
+    const ended = Promise.withResolvers<void>()
+    let isAccepted = false
+    let problem: { readonly error: unknown } | undefined
+    this.#log.propose(set, {
+      stored: () => {
+        ended.resolve()
+        for (const step of steps) this.#answer(step)
+      },
+      failed: error => {
+        problem = { error }
+        if (!isAccepted) return
+        this.end()
+        ended.resolve()
+        for (const { asked, decision } of steps) this.#fail(asked, decision.stored > 0 ? error : this.#refusal())
+      },
+    })
+    isAccepted = problem === undefined
+    if (isAccepted) this.#inFlight = ended.promise
+    return problem
+  }
+
+  /** On a full disk, reads and repeated appends are still answered. */
+  #decideWithoutWriting(steps: readonly Decided[], error: unknown, nowMs: number): void {
+    const answerable: Decided[] = []
+    const failed = new Set<KnownStream<Asked>>()
+    for (const { asked } of steps) {
+      const { known, step } = asked
+      const decision = this.#decide(asked, known, this.#log.acceptedOffset(), nowMs)
+      // The cause of its refusal may be that the step before it has failed.
+      const isFollower = failed.has(known) && step.type === 'append' && decision.refusal !== undefined
+      if (decision.stored > 0 || isFollower) {
+        failed.add(known)
+        this.#fail(asked, error)
+        continue
+      }
+      known.usedAtMs = decision.usedAtMs
+      const isUnchanged = decision.records.length === 0 || decision.stream?.state.isDeleted !== false
+      const stream = isUnchanged ? decision.stream : retained(known.stream, this.#log.logStartOffset())
+      answerable.push({ asked, decision: { ...decision, stream } })
+    }
+    if (answerable.length > 0) void this.#answerWhenCertain(answerable)
+  }
+
+  async #answerWhenCertain(steps: readonly Decided[]): Promise<void> {
+    let error: unknown
+    try {
+      await Promise.all([this.#log.confirm(), this.#inFlight])
+      // A follower gets a confirmation too, from its leader.
+      error = this.#refusal()
+    } catch (cause) {
+      error = this.#refusal() ?? cause
+    }
+    for (const step of steps) {
+      if (error === undefined) this.#answer(step)
+      else this.#fail(step.asked, error)
+    }
+  }
+
+  #refusal(): MillraceError | undefined {
+    const refusal = this.#log.notLeading(this.term)
+    if (refusal !== undefined || !this.#isOver) return refusal
+    return new MillraceError('LEADER_STARTING', 'the leader reads the state of its streams again')
+  }
+
+  #answer({ asked, decision }: Decided): void {
+    this.#close(asked)
+    asked.resolve(decision)
+  }
+
+  #fail(asked: Asked, error: unknown): void {
+    this.#close(asked)
+    asked.reject(error)
+  }
+
+  #close({ known }: Asked): void {
+    known.open--
+    this.#open--
+  }
+}
+
+/** What a leader would know that had to read the stream from the log now. */
+function retained(stream: Stream | undefined, logStartOffset: number): Stream | undefined {
+  if (stream === undefined || stream.newest < logStartOffset) return undefined
+  return stream.origin !== undefined && stream.state.created < logStartOffset
+    ? { ...stream, origin: undefined }
+    : stream
+}

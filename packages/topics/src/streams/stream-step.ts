@@ -1,0 +1,174 @@
+/** What the leader of a partition is asked about a stream, and what it answers. Nodes make the calls of users out of these. */
+import { LIMITS, MillraceError, validateStreamName } from '@millrace/record'
+import { type ReadStart, STREAM_ID_MAX, type StreamPlace } from './stream-offset.ts'
+import type { StreamFork, StreamOrigin, StreamProducer, StreamState } from './stream-state.ts'
+
+export interface StreamSettings {
+  readonly contentType: string
+  readonly ttlSeconds: number | undefined
+  readonly expireTimeMs: number | undefined
+  readonly isClosed: boolean
+}
+
+/** Does nothing where the stream exists. It has created the stream if the answer has its `id`. */
+export interface CreateStep extends StreamSettings {
+  readonly type: 'create'
+  readonly id: number
+  readonly body: Uint8Array
+  readonly origin: StreamOrigin | undefined
+}
+
+export interface AppendStep {
+  readonly type: 'append'
+  readonly contentType: string
+  readonly body: Uint8Array
+  readonly closes: boolean
+  readonly producer: StreamProducer | undefined
+  readonly order: string | undefined
+}
+
+/** Notes a fork of the stream `id`, before the fork is created. */
+export interface ForkStep {
+  readonly type: 'fork'
+  readonly id: number
+  readonly fork: Omit<StreamFork, 'previous'>
+}
+
+/** Forgets the newest forks of a deleted stream, unless somebody else has: `lastFork` goes from `from` to `to`. */
+export interface ReleaseStep {
+  readonly type: 'release'
+  readonly from: number
+  readonly to: number | undefined
+}
+
+/** Counts as a use. The answer has chunks only where `from` is no inherited place. */
+export interface ReadStep {
+  readonly type: 'read'
+  readonly from: ReadStart
+  readonly bytesMax: number
+}
+
+/** Reads what a fork has inherited, whatever has become of the stream since. The answer has no `stream`. */
+export interface PartStep {
+  readonly type: 'part'
+  readonly from: StreamPlace
+  readonly end: number
+  readonly bytesMax: number
+}
+
+export type StreamStep =
+  | CreateStep
+  | AppendStep
+  | ForkStep
+  | ReleaseStep
+  | ReadStep
+  | PartStep
+  | { readonly type: 'delete' }
+  | { readonly type: 'describe' }
+  /** The newest forks of a stream, also of a deleted one. */
+  | { readonly type: 'forks' }
+
+export interface StreamView {
+  readonly state: StreamState
+  /** Of a fork, unless retention has removed the record that created it. */
+  readonly origin: StreamOrigin | undefined
+  /** Its newest record, and the time of that. */
+  readonly newest: number
+  readonly updateTimeMs: number
+}
+
+/** A record with data. */
+export interface StoredChunk {
+  readonly offset: number
+  readonly timestamp: number
+  readonly data: Uint8Array
+  readonly isPacked: boolean
+  /** The next record belongs to the same change. */
+  readonly continues: boolean
+}
+
+export interface StepAnswer {
+  /** After the step. Undefined: there is none. */
+  readonly stream?: StreamView | undefined
+  /** Records that the step has stored. */
+  readonly stored: number
+  /** The highest number of the producer of an append. */
+  readonly producerSequence?: number | undefined
+  readonly chunks?: readonly StoredChunk[] | undefined
+  readonly forks?: readonly StreamFork[] | undefined
+}
+
+/** Whether a step may be sent again when it is not known what has become of it. */
+export function isRepeatable(step: StreamStep): boolean {
+  if (step.type === 'append') return step.producer !== undefined || step.body.length === 0
+  return step.type !== 'delete'
+}
+
+/** Checks all but the content of a body. @throws MillraceError INVALID_NAME, INVALID_ARGUMENT, RECORD_TOO_LARGE */
+export function checkStep(name: string, step: StreamStep): void {
+  validateStreamName(name)
+  if (step.type === 'create') checkCreate(step)
+  else if (step.type === 'append') checkAppend(step)
+  else if (step.type === 'fork') validateStreamName(step.fork.name)
+}
+
+function checkCreate({ id, contentType, ttlSeconds, expireTimeMs, body, origin }: CreateStep): void {
+  if (!(Number.isInteger(id) && id >= 1 && id <= STREAM_ID_MAX)) throw invalid(`${id} is no id of a stream`)
+  checkContentType(contentType)
+  checkBody(body)
+  if (ttlSeconds !== undefined && expireTimeMs !== undefined)
+    throw invalid('a stream has a time to live or a time at which it expires, not both')
+  if (ttlSeconds !== undefined) checkWhole('the time to live', ttlSeconds)
+  if (expireTimeMs !== undefined && !(Number.isInteger(expireTimeMs) && Math.abs(expireTimeMs) <= 8.64e15))
+    throw invalid(`the time at which the stream expires: ${expireTimeMs} is no whole number of ms since 1970`)
+  if (origin === undefined) return
+  if (origin.parts.length > LIMITS.streamSourcesMax)
+    throw invalid(`a fork can inherit from ${LIMITS.streamSourcesMax} streams at most (streamSourcesMax)`)
+  for (const name of [origin.source, ...origin.parts.map(part => part.name)]) validateStreamName(name)
+  checkToken('the offset of the fork', origin.offset)
+}
+
+function checkAppend({ contentType, body, closes, producer, order }: AppendStep): void {
+  checkBody(body)
+  if (body.length === 0 && !closes) throw invalid('nothing to append: the body is empty')
+  if (body.length > 0) checkContentType(contentType)
+  if (order !== undefined) checkToken('Stream-Seq', order)
+  if (producer === undefined) return
+  if (producer.id === '') throw invalid('the id of a producer must not be empty')
+  checkToken('the id of the producer', producer.id)
+  checkWhole('the epoch of the producer', producer.epoch)
+  checkWhole('the number of the append', producer.sequence)
+}
+
+function checkContentType(contentType: string): void {
+  if (contentType === '') throw invalid('the content type is missing')
+  if (contentType.length > LIMITS.contentTypeBytesMax)
+    throw invalid(`the content type is above ${LIMITS.contentTypeBytesMax} bytes (contentTypeBytesMax)`)
+  if (!/^[\w!#$&^.+-]+\/[\w!#$&^.+-]+ *(;[\x20-\x7e]*)?$/.test(contentType))
+    throw invalid(`${JSON.stringify(contentType)} is no content type, such as application/json`)
+}
+
+function checkBody({ length }: Uint8Array): void {
+  const max = LIMITS.streamAppendBytesMax
+  if (length <= max) return
+  const message = `body bytes: ${length} is above the limit of ${max} (streamAppendBytesMax)`
+  throw new MillraceError('RECORD_TOO_LARGE', message, {
+    details: { limit: 'streamAppendBytesMax', size: length, max },
+  })
+}
+
+function checkToken(what: string, text: string): void {
+  const max = LIMITS.streamTokenBytesMax
+  if (Buffer.byteLength(text) > max) throw invalid(`${what} is above ${max} bytes (streamTokenBytesMax)`)
+  // It would be another text after it was stored.
+  if (!text.isWellFormed()) throw invalid(`${what} contains half of a surrogate pair`)
+}
+
+function checkWhole(what: string, value: number): void {
+  if (!Number.isSafeInteger(value) || value < 0)
+    throw invalid(`${what}: ${value} is no whole number from 0 to 2^53 - 1`)
+}
+
+function invalid(message: string): MillraceError {
+  return new MillraceError('INVALID_ARGUMENT', message)
+}
