@@ -81,7 +81,7 @@ export interface TopicsOptions {
   readonly holdFeatureLevel: boolean
   /** Called with the feature level of the cluster, at the start and when it rises. */
   readonly onFeatureLevel: (level: number) => void
-  readonly clock: Pick<Clock, 'setTimer'> & NodeClocks
+  readonly clock: Pick<Clock, 'setTimer' | 'nextTurn'> & NodeClocks
   /** The time that this node uses for timestamps of records. It is compared with `peerSkewsMs`. */
   readonly time: ClusterTime
   /** Stores the notes about the age of records. Undefined where no record survives a restart either. */

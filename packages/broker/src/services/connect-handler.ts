@@ -16,7 +16,14 @@ import {
 import type { Compression, UniversalServerResponse } from '@connectrpc/connect/protocol'
 import { universalRequestFromNodeRequest, universalResponseToNodeResponse } from '@connectrpc/connect-node'
 import { PIECE_BYTES } from '@millrace/connect-stream'
-import { ClusterService, ConsoleService, GroupService, LogService, StreamLeaderService, StreamService } from '@millrace/proto'
+import {
+  ClusterService,
+  ConsoleService,
+  GroupService,
+  LogService,
+  StreamLeaderService,
+  StreamService,
+} from '@millrace/proto'
 import { LIMITS } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { CallAccess } from '../access/call-access.ts'
@@ -29,8 +36,8 @@ import { consumeStream } from '../consumers/consume-stream.ts'
 import { backUpGroup } from '../members/backup-stream.ts'
 import { JSON_OPTIONS } from '../pieces/encode-in-pieces.ts'
 import { readPartitions } from '../read/read-partitions.ts'
-import { serveStreamRead } from '../streams/stream-service.ts'
 import { runSteps } from '../streams/local-steps.ts'
+import { serveStreamRead } from '../streams/stream-service.ts'
 import { handlerError, toConnectError } from '../support/connect-error.ts'
 import { header, type NodeRequest, type NodeResponse, piecesOf, whenLost } from '../support/node-http.ts'
 import { dropLongLimits } from './call-limit.ts'

@@ -20,6 +20,10 @@ export class MovableClock implements Required<typeof processClock> {
     return processClock.uptimeMs() + this.#aheadMs
   }
 
+  nextTurn(run: () => void): void {
+    processClock.nextTurn(run)
+  }
+
   /** Timers take the time that they say. */
   setTimer(delayMs: number, run: () => void): { cancel(): void } {
     return processClock.setTimer(delayMs, run)

@@ -1,7 +1,7 @@
 /** Waits that end: each wait of the broker has a time limit, a signal, or both. */
 import { uptime } from 'node:os'
 import type { Clock } from '@millrace/raft-node'
-import { clearTimeout, performance, setTimeout, wallMs } from '@millrace/record/real-timers'
+import { clearTimeout, performance, setImmediate, setTimeout, wallMs } from '@millrace/record/real-timers'
 import type { NodeClocks } from '@millrace/topics'
 
 /** Whether the promise was fulfilled within `ms`. False if it was rejected; a later rejection is ignored. */
@@ -20,10 +20,11 @@ export function within(ms: number, promise: Promise<unknown>): Promise<boolean> 
 }
 
 /** Timers and clocks of this process, for packages to which they are injected. */
-export const processClock: Pick<Clock, 'setTimer'> & Required<NodeClocks> = {
+export const processClock: Clock & Required<NodeClocks> = {
   wallMs: () => wallMs(),
   monotonicMs: () => performance.now(),
   uptimeMs: () => uptime() * 1_000,
+  nextTurn: run => void setImmediate(run),
   setTimer: (delayMs, run) => {
     const timer = setTimeout(run, delayMs)
     return { cancel: () => clearTimeout(timer) }

@@ -71,7 +71,7 @@ async function start(): Promise<void> {
   const timing = { retentionIntervalMs: 20 }
   const stores = { node, logStore, stateStore, snapshots }
   topics = await openTopics(
-    topicsOptions({ ...stores, nodeId: 1, nodes, clock: { wallMs, monotonicMs, setTimer }, timing, log }),
+    topicsOptions({ ...stores, nodeId: 1, nodes, clock: { wallMs, monotonicMs, setTimer, nextTurn }, timing, log }),
   )
   await until(() => topics.catalogue.leading)
 }

@@ -8,6 +8,7 @@ type Own = 'node' | 'logStore' | 'stateStore' | 'snapshots' | 'nodeId' | 'nodes'
 const CLOCK: TopicsOptions['clock'] = {
   wallMs: () => Date.now(),
   monotonicMs: () => performance.now(),
+  nextTurn: run => void setImmediate(run),
   setTimer(delayMs, run) {
     const timer = setTimeout(run, delayMs)
     return { cancel: () => clearTimeout(timer) }

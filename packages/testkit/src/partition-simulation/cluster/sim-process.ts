@@ -85,6 +85,7 @@ export class SimProcess {
       wallMs: () => START_MS + world.nowMs + host.aheadMs,
       monotonicMs: () => world.readClock() - originMs,
       setTimer: (delayMs: number, run: () => void) => this.#setTimer(delayMs, run),
+      nextTurn: (run: () => void) => void this.#setTimer(0, run),
     }
     const time = new ClusterTime(clock)
     const log = (event: NodeEvent): void => this.#log(event)
