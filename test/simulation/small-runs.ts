@@ -14,6 +14,7 @@ const TITLES: Readonly<Record<SmallSimulation, string>> = {
   'moved-keys': 'moved keys',
   schedules: 'scheduled records',
   keys: 'keys',
+  streams: 'streams',
   mixed: 'all clients at once',
   changes: 'changes',
   elections: 'elections',

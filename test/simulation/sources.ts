@@ -27,6 +27,7 @@ export const SMALL_SIMULATIONS = [
   'moved-keys',
   'schedules',
   'keys',
+  'streams',
   'mixed',
   'changes',
   'elections',

@@ -14,6 +14,7 @@ import { PARTITIONS } from './partitions.ts'
 import { RAFT_NODE } from './raft-node.ts'
 import { REPLICATION } from './replication.ts'
 import { SCHEDULES } from './schedules.ts'
+import { STREAMS } from './streams.ts'
 
 export const MUTANTS: readonly Mutant[] = [
   ...ELECTION,
@@ -28,6 +29,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...MOVED_KEYS,
   ...SCHEDULES,
   ...KEYS,
+  ...STREAMS,
   ...CHANGES,
   ...MANY_ELECTIONS,
 ]

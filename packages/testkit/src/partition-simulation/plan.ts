@@ -12,10 +12,11 @@ import { KafkaPositions } from './workloads/kafka-positions.ts'
 import { KeyReaders } from './workloads/key-readers.ts'
 import { KeyedRecords } from './workloads/keyed-records.ts'
 import { Reminders } from './workloads/reminders.ts'
+import { Sessions } from './workloads/sessions.ts'
 import { Workers, type WorkersFault } from './workloads/workers.ts'
 import type { Workload } from './workloads/workload.ts'
 
-export const FOCUSES = ['appends', 'consumers', 'moved-keys', 'schedules', 'keys', 'mixed'] as const
+export const FOCUSES = ['appends', 'consumers', 'moved-keys', 'schedules', 'keys', 'streams', 'mixed'] as const
 
 /** What a run is mostly about. */
 export type Focus = (typeof FOCUSES)[number]
@@ -173,6 +174,25 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
           new KeyReaders(cluster, log, { keys: [...names, ...otherKeys], liveReaders: 3, pauseMs: 80 }),
         ]
       },
+    }
+  },
+
+  streams(random) {
+    const others = some(random, ['stall', 'throttle', 'removed old records', 'damaged tables'])
+    const names = keyNames(random, random.between(1, 3))
+    const plan = { names, writers: random.between(2, 6), pauseMs: 400, closingShare: random.pick([0, 0.05]) }
+    return {
+      partitions: 1,
+      level: FEATURE_LEVEL,
+      hasKeys: true,
+      commitMs: random.pick([10, 150]),
+      diskMs: random.pick([0, 3]),
+      lostAnswersShare: 0.1,
+      limits: [[WORK_SIZES, keySizes(random)]],
+      faults: [...LEADER_FAULTS, 'deposed busy leader', ...others],
+      faultsEndMs: 12_000,
+      faultPauseMs: random.pick([800, 2_000]),
+      workloads: cluster => [new Sessions(cluster, plan)],
     }
   },
 

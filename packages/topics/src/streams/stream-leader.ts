@@ -208,16 +208,17 @@ export class StreamLeader {
     return problem
   }
 
-  /** On a full disk, reads and repeated appends are still answered. */
+  /** Reads and repeated appends are still answered. On a full disk also those whose use or expiry should be written down. */
   #decideWithoutWriting(steps: readonly Decided[], error: unknown, nowMs: number): void {
     const answerable: Decided[] = []
     const failed = new Set<KnownStream<Asked>>()
+    const isFull = error instanceof MillraceError && error.code === 'DISK_FULL'
     for (const { asked } of steps) {
       const { known, step } = asked
       const decision = this.#decide(asked, known, this.#log.acceptedOffset(), nowMs)
       // The cause of its refusal may be that the step before it has failed.
-      const isFollower = failed.has(known) && step.type === 'append' && decision.refusal !== undefined
-      if (decision.stored > 0 || isFollower) {
+      const isConsequence = failed.has(known) && step.type === 'append' && decision.refusal !== undefined
+      if (isConsequence || (isFull ? decision.stored : decision.records.length) > 0) {
         failed.add(known)
         this.#fail(asked, error)
         continue

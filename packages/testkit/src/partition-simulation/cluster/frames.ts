@@ -91,7 +91,7 @@ export function recordsIn(frame: Frame, partition: number): readonly StoredRecor
       partition,
       offset: baseOffset + i,
       timestamp,
-      value: textOf(value!),
+      value: textOf(value ?? new Uint8Array(0)),
       key: key === null ? undefined : textOf(key),
       lock: key === null ? 0 : keyHash(key),
       id: id && idWithKey(textOf(id), key),
