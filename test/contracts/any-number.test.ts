@@ -20,7 +20,7 @@ let client: Client
 let demo: Topic<string>
 let made = 0
 beforeAll(async () => {
-  broker = await startBroker({ topics: { demo: { partitions: 1 } } })
+  broker = await startBroker({ topics: { demo: { partitions: 1 }, chats: { partitions: 1, keys: true } } })
   client = connect(broker)
   demo = client.topic('demo', { value: text })
   await demo.append({ value: 'one' })
@@ -41,6 +41,8 @@ const connected = (name: string, value: number) => async (): Promise<void> => {
   await using own = connect(broker, { appendTimeoutMs: 500, closeTimeoutMs: 500, [name]: value })
   await own.topic('demo', { value: text }).append({ value: 'x' })
 }
+
+const newStream = () => client.topic('chats', { value: text }).stream(`s${made++}`)
 
 const CALLS: Readonly<Record<string, (n: number) => unknown>> = {
   'append partition': n => demo.append({ value: 'x', partition: n }),
@@ -67,6 +69,12 @@ const CALLS: Readonly<Record<string, (n: number) => unknown>> = {
         take(1),
       ),
     ),
+  'stream create ttlMs': n => newStream().create({ ttlMs: n }),
+  'stream create expireTime': n => newStream().create({ expireTime: n }),
+  'stream read waitMs': n => {
+    const stream = newStream()
+    return stream.close().then(() => stream.read({ waitMs: n }).next())
+  },
   'consume window': n => firstValueFrom(demo.consume({ group: `g${made++}`, window: n })),
   'consume attemptsMax': n => firstValueFrom(demo.consume({ group: `g${made++}`, attemptsMax: n })),
   'consume backoffMinMs': n => firstValueFrom(demo.consume({ group: `g${made++}`, backoffMinMs: n })),

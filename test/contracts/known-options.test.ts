@@ -61,6 +61,7 @@ describe.for([
       connect: () => entry.connect(broker, WRONG),
       processEach: () => entry.processEach(() => {}, WRONG),
       values: () => entry.values(WRONG),
+      signStreamToken: () => sdk.signStreamToken(WRONG),
     }
     await walk(entry, calls, 'json protobuf nullable defaultPartitioner')
     expect(() => entry.connect({ url: broker.url, token: 'abc' } as never)).toThrow('option token: connect() takes it')
@@ -95,11 +96,25 @@ describe.for([
       'observe window': () => topic.observe({ window: WRONG }),
       'observe from': () => topic.observe({ from: wrongWith({ time: 0 }) }),
     }
-    await walk(topic, calls, 'consume')
+    await walk(topic, calls, 'consume stream')
     const { schedules } = topic
     await walk(schedules, {
       cancel: () => schedules.cancel(wrongWith({ id: 'a' })),
       list: () => schedules.list(WRONG).next(),
+    })
+  })
+
+  test('a stream', async () => {
+    const stream = topic.stream('s')
+    await walk(stream, {
+      create: () => stream.create(WRONG),
+      append: () => stream.append('x', WRONG),
+      close: () => stream.close(undefined, WRONG),
+      delete: () => stream.delete(WRONG),
+      describe: () => stream.describe(WRONG),
+      fork: () => stream.fork('f', WRONG),
+      read: () => stream.read(WRONG),
+      observe: () => stream.observe(WRONG),
     })
   })
 
@@ -227,5 +242,6 @@ test('the types take undefined for every option', () => {
   expectTypeOf<StrictIn<Pick<typeof sdk, 'connect' | 'processEach' | 'values'>> | StrictIn<typeof traces>>().toBeNever()
   expectTypeOf<StrictIn<sdk.Client> | StrictIn<sdk.Client['topics']> | StrictIn<sdk.Client['groups']>>().toBeNever()
   expectTypeOf<StrictIn<Topic> | StrictIn<Topic['schedules']> | StrictIn<sdk.GroupDelivery<string>>>().toBeNever()
+  expectTypeOf<StrictIn<sdk.Stream<string>>>().toBeNever()
   expectTypeOf<Strict<Omit<brokerEntry.StartBrokerOptions, 'log'> | brokerEntry.CreateBackupOptions>>().toBeNever()
 })

@@ -15,13 +15,14 @@ import {
   ConsoleService,
   GroupService,
   LogService,
+  StreamService,
   TopicService,
 } from '../../packages/proto/src/index.ts'
 import { configureCluster, startCluster, TestCluster, temporaryFolder, waitFor } from './testkit.ts'
 
 const isSecure = process.env.SECURE === '1'
 const NODES = [1, 2, 3]
-const SERVICES = [TopicService, GroupService, LogService, ClusterService, AccessService, ConsoleService]
+const SERVICES = [TopicService, GroupService, LogService, ClusterService, AccessService, ConsoleService, StreamService]
 
 /** Only nodes may call it, and without authentication everybody is taken for one. */
 const forNodes = isSecure ? 'permission_denied' : 'ok'
@@ -32,6 +33,7 @@ type Calls = readonly (readonly [method: string, request: object, outcome?: stri
 /** @param own a name that no other calls have */
 function callsOf(own: string): Calls {
   const group = { topic: own, group: 'billing' }
+  const stream = { topic: 'sessions', stream: own }
   const identity = { name: own, grants: [{ permission: 'PERMISSION_READ', topics: own }] }
   return [
     ['TopicService/CreateTopic', { name: own, config: { partitions: 3, replication: 3 } }],
@@ -76,6 +78,10 @@ function callsOf(own: string): Calls {
     ['GroupService/DeleteGroup', group],
     ['TopicService/TrimPartition', { topic: own, partition: 1, beforeOffset: '1' }],
     ['TopicService/DeleteTopic', { name: own }],
+    ['StreamService/CreateStream', { ...stream, contentType: 'text/plain' }],
+    ['StreamService/AppendToStream', { ...stream, contentType: 'text/plain', body: 'YQ==' }],
+    ['StreamService/DescribeStream', stream],
+    ['StreamService/DeleteStream', stream],
     ['ClusterService/DescribeCluster', {}],
     ['ClusterService/NodeStatus', {}],
     ['ClusterService/DescribeMembers', {}],
@@ -116,6 +122,7 @@ const NEWER = [
   'GroupService/CommittedOffsets',
   'ClusterService/AnnounceStop',
   ...ConsoleService.methods.map(({ name }) => `ConsoleService/${name}`),
+  ...StreamService.methods.map(({ name }) => `StreamService/${name}`),
   'LogService/CancelScheduled',
   'LogService/ListScheduled',
   'LogService/FindIds',
@@ -156,7 +163,7 @@ it('the calls of this test name every unary method', () => {
 async function moveLeaders(cluster: TestCluster, signal: AbortSignal): Promise<number> {
   let moves = 0
   for (let turn = 0; !signal.aborted; turn++) {
-    for (const topic of ['', 'kept']) {
+    for (const topic of ['', 'kept', 'sessions']) {
       const response = await cluster.fetch('/millrace.v1alpha1.ClusterService/TransferLeadership', {
         method: 'POST',
         headers: { 'content-type': 'application/json' },
@@ -171,6 +178,8 @@ async function moveLeaders(cluster: TestCluster, signal: AbortSignal): Promise<n
 async function testCluster(cluster: TestCluster, without: readonly string[] = []): Promise<void> {
   await using client = cluster.connect()
   await client.topics.create('kept', { partitions: 3 })
+  if (!without.includes('StreamService/CreateStream'))
+    await client.topics.create('sessions', { partitions: 1, keys: true })
   for (const node of NODES) expect(await wrongAnswers(cluster, node, `still-${node}`, without)).toEqual([])
   const stop = new AbortController()
   const moving = moveLeaders(cluster, stop.signal)

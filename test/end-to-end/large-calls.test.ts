@@ -12,6 +12,7 @@ import { ROUTES } from '../../packages/broker/src/http/routes/route-table.ts'
 import {
   emptyRecords,
   LARGE,
+  LARGE_STREAMS,
   type LargeRequest,
   largeRequests,
   METHODS,
@@ -41,6 +42,8 @@ beforeAll(async () => {
     const body = JSON.stringify({ group: LARGE.group })
     await node.cluster.fetch(`/v1/topics/${topic}/groups`, { method: 'POST', headers: JSON_TYPE, body })
   }
+  const body = JSON.stringify({ name: LARGE_STREAMS, partitions: 1, keys: true })
+  await node.cluster.fetch('/v1/topics', { method: 'POST', headers: JSON_TYPE, body })
   const value = JSON.stringify({ total: 7, numbers: Array.from({ length: 150_000 }, (_, at) => at) })
   for (let i = 0; i < RECORDS; i++) await appendOne(node.cluster, LARGE.topic, value)
 }, 180_000)

@@ -1,11 +1,19 @@
-import { AccessService, ClusterService, GroupService, LogService, Permission, TopicService } from '@millrace/proto'
+import {
+  AccessService,
+  ClusterService,
+  GroupService,
+  LogService,
+  Permission,
+  StreamService,
+  TopicService,
+} from '@millrace/proto'
 import type { GrantInfo } from '@millrace/topics'
 import { describe, expect, test } from 'vitest'
 import { needOf, topicIn } from './needs.ts'
 import { ANY, isGranted, NO_TARGET } from './permissions.ts'
 
 const { APPEND, READ, CONSUME, MANAGE, MONITOR, ADMINISTER, KNOW_TOPIC, KNOWN, NODE, JOIN } = Permission
-const SERVICES = [AccessService, ClusterService, GroupService, LogService, TopicService]
+const SERVICES = [AccessService, ClusterService, GroupService, LogService, StreamService, TopicService]
 const METHODS = SERVICES.flatMap(({ methods }) => methods)
 const PER_TOPIC: readonly Permission[] = [APPEND, READ, CONSUME, MANAGE, KNOW_TOPIC]
 

@@ -12,7 +12,7 @@ import {
   ScalarType,
   toBinary,
 } from '@bufbuild/protobuf'
-import { AccessService, ClusterService, GroupService, LogService, TopicService } from '@millrace/proto'
+import { AccessService, ClusterService, GroupService, LogService, StreamService, TopicService } from '@millrace/proto'
 import { crc32, encodeRecordSet } from '@millrace/record'
 import fc from 'fast-check'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
@@ -27,8 +27,9 @@ type Answer = { readonly status: number; readonly text: string }
 let broker: Broker
 let session: ClientHttp2Session
 beforeAll(async () => {
-  broker = await startBroker()
+  broker = await startBroker({ topics: { keyed: { partitions: 1, keys: true } } })
   session = connect(broker.url)
+  await call('PUT', '/v1/streams/keyed/source', 'text/plain', 'one')
 })
 afterAll(async () => {
   session.close()
@@ -73,8 +74,8 @@ function expectAnswer({ status, text }: Answer, what: string): void {
 }
 
 describe('in calls', () => {
-  const methods = [LogService, TopicService, ClusterService, GroupService, AccessService].flatMap(service =>
-    service.methods.map((method): [string, DescMethod] => [`${service.name}/${method.name}`, method]),
+  const methods = [LogService, TopicService, ClusterService, GroupService, AccessService, StreamService].flatMap(
+    service => service.methods.map((method): [string, DescMethod] => [`${service.name}/${method.name}`, method]),
   )
 
   test.each(methods.filter(([, { input }]) => paths(input).length > 0))(
@@ -219,6 +220,15 @@ const NEEDED: Readonly<Record<string, () => Json>> = {
     payloadCrc: crc32(ONE.bytes),
     count: 1,
   }),
+  AppendToStream: () => ({
+    topic: 'keyed',
+    stream: 's',
+    producerId: `p${made++}`,
+    contentType: 'text/plain',
+    body: 'YQ==',
+    creates: true,
+  }),
+  CreateStream: () => ({ topic: 'keyed', stream: `s${made++}`, fork: { source: 'source' } }),
   Consume: () => ({ hello: { protocolMin: 1, protocolMax: 1 }, member: 1, joins: [{ partition: 0 }] }),
   CreateGroup: () => ({ group: `g${made++}` }),
   CreateTopic: () => ({ name: `t${made++}` }),

@@ -10,7 +10,15 @@ import {
   toBinary,
 } from '@bufbuild/protobuf'
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
-import { AccessService, ClusterService, ConsoleService, GroupService, LogService, TopicService } from '@millrace/proto'
+import {
+  AccessService,
+  ClusterService,
+  ConsoleService,
+  GroupService,
+  LogService,
+  StreamService,
+  TopicService,
+} from '@millrace/proto'
 import { LIMITS } from '@millrace/record'
 import { isList, itemsMaxOf } from '../access/request-limits.ts'
 
@@ -21,10 +29,13 @@ export const METHODS: readonly DescMethod[] = [
   ClusterService,
   AccessService,
   ConsoleService,
+  StreamService,
 ].flatMap(service => service.methods as DescMethod[])
 
 /** The requests name this topic, with one partition, and this group. */
 export const LARGE: { readonly topic: string; readonly group: string } = { topic: 'large', group: 'readers' }
+/** Those about streams name this one, which has `keys`. */
+export const LARGE_STREAMS = 'large-streams'
 
 export interface LargeRequest {
   readonly name: string
@@ -125,6 +136,17 @@ const USUAL: Readonly<Record<string, (at: number) => JsonObject>> = {
   RecordAddress: at => ({ offset: at }),
   ReadPartitionsRequest: () => ({ partitions: [{ from: { latest: true } }] }),
   ReadRequest: () => ({ from: { latest: true } }),
+  CreateStreamRequest: () => ({ topic: LARGE_STREAMS, stream: 'created' }),
+  AppendToStreamRequest: () => ({
+    topic: LARGE_STREAMS,
+    stream: 'appended',
+    contentType: 'text/plain',
+    body: 'eA==',
+    creates: true,
+  }),
+  DeleteStreamRequest: () => ({ topic: LARGE_STREAMS, stream: 'created' }),
+  DescribeStreamRequest: () => ({ topic: LARGE_STREAMS, stream: 'appended' }),
+  ReadStreamRequest: () => ({ topic: LARGE_STREAMS, stream: 'appended' }),
   SeekGroupRequest: () => ({ to: { earliest: true } }),
   Identity: () => ({ name: 'large', usesCertificate: true }),
   Grant: at => ({ permission: 'PERMISSION_READ', topics: `topic-${at}` }),

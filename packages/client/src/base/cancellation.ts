@@ -34,3 +34,15 @@ export async function sleep(ms: number, signal?: AbortSignal): Promise<void> {
     clearTimeout(timer)
   }
 }
+
+/** Aborts `controller` when one of the signals fires. @returns what removes the listeners */
+export function abortWith(controller: AbortController, signals: readonly (AbortSignal | undefined)[]): () => void {
+  const abort = (): void => controller.abort(signals.find(signal => signal?.aborted)?.reason)
+  for (const signal of signals) {
+    if (signal?.aborted) abort()
+    signal?.addEventListener('abort', abort)
+  }
+  return () => {
+    for (const signal of signals) signal?.removeEventListener('abort', abort)
+  }
+}

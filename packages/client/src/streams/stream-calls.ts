@@ -4,11 +4,12 @@
  */
 import { ERRORS, MillraceError, type Outcome } from '@millrace/record'
 import { type BackoffConfig, backoffMs } from '../base/backoff.ts'
-import { cancelled, sleep } from '../base/cancellation.ts'
+import { abortWith, cancelled, sleep } from '../base/cancellation.ts'
 import { timeLimit } from '../base/running-clock.ts'
 import { CallQueues } from '../cluster/call-queues.ts'
 import { defaultPartitioner } from '../producer/route.ts'
 import type { ReaderContext } from '../reader/reader-context.ts'
+import { unanswered } from '../reader/until-answered.ts'
 import type { Connection } from '../transport/connection.ts'
 import { isFromBroker, isTransient, rpcError } from '../transport/rpc-error.ts'
 
@@ -33,7 +34,7 @@ export interface StreamCall<R> {
     limits: { readonly signal: AbortSignal; readonly timeoutMs: number },
     isInDoubt: boolean,
   ): Promise<R>
-  readonly signal: AbortSignal
+  readonly signal: AbortSignal | undefined
   /** By `runningMs`. */
   readonly deadline: number
   /** The error at the deadline. @param last why the last attempt failed, if one did */
@@ -65,9 +66,10 @@ export class StreamCalls {
     const { connections, status, now } = this.#context
     let last: MillraceError | undefined
     let outcome: Outcome = 'not_stored'
-    const late = new AbortController()
-    const limit = timeLimit(call.deadline - now(), () => late.abort(call.late(last)))
-    const signal = AbortSignal.any([call.signal, late.signal])
+    const ended = new AbortController()
+    const { signal } = ended
+    const limit = timeLimit(call.deadline - now(), () => ended.abort(call.late(last)))
+    const stop = abortWith(ended, [call.signal])
     const attempt = async (): Promise<{ readonly answer: R } | undefined> => {
       const route = this.route(name)
       try {
@@ -97,6 +99,7 @@ export class StreamCalls {
     } catch (reason) {
       throw withOutcome(rpcError(reason, 'not-sent'), outcome)
     } finally {
+      stop()
       limit.cancel()
       status.remove(call)
     }
@@ -154,6 +157,15 @@ export function streamError(reason: unknown, { url }: StreamRoute): MillraceErro
   if (error.code !== 'UNSUPPORTED' || isFromBroker(reason)) return error
   const message = `${url} does not know streams: upgrade all nodes of the cluster, or check that this is the URL of a node`
   return new MillraceError('UNSUPPORTED', message, { cause: reason })
+}
+
+/** The error of a call that only reads, when `connectTimeoutMs` is over. @param last why its last attempt failed, if one did */
+export function unansweredError(context: ReaderContext, last: MillraceError | undefined): MillraceError {
+  const error = unanswered(context)
+  if (last === undefined) return error
+  return isFromBroker(last.cause)
+    ? last
+    : new MillraceError(error.code, `${error.message} (${last.message})`, { cause: last })
 }
 
 export function withOutcome(error: MillraceError, outcome: Outcome): MillraceError {

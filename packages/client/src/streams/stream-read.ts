@@ -6,13 +6,20 @@ import type { ReadStreamResponse } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { backoffMs } from '../base/backoff.ts'
 import { toCaller } from '../base/caller-error.ts'
-import { cancelled, sleep } from '../base/cancellation.ts'
+import { abortWith, cancelled, sleep } from '../base/cancellation.ts'
 import type { Codec } from '../base/codec.ts'
 import { within } from '../base/running-clock.ts'
 import type { ReaderContext } from '../reader/reader-context.ts'
-import { BACKOFF, unanswered } from '../reader/until-answered.ts'
+import { BACKOFF } from '../reader/until-answered.ts'
 import { isFromBroker, isTransient } from '../transport/rpc-error.ts'
-import { described, type StreamCalls, type StreamName, type StreamRoute, streamError } from './stream-calls.ts'
+import {
+  described,
+  type StreamCalls,
+  type StreamName,
+  type StreamRoute,
+  streamError,
+  unansweredError,
+} from './stream-calls.ts'
 import { type StreamItem, StreamItems } from './stream-items.ts'
 import { BEGINNING, END, type ReadPlan } from './stream-options.ts'
 
@@ -37,6 +44,8 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
   /** A node has said whether the stream exists. */
   #wasAnswered = false
   #hasExisted = false
+  /** Says more than the end of an attempt that had only the rest of `connectTimeoutMs`. */
+  #lastError: MillraceError | undefined
   /** Calls in a row that brought no message. */
   #failures = 0
   /** Those of them that were given up as silent. Each doubles the time limit, since the link may only be slow. */
@@ -67,7 +76,7 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
   async *#read(): AsyncGenerator<StreamItem<T>, undefined> {
     const { closed, status } = this.#source.reader
     const { signal } = this.#ended
-    const stop = follow(this.#ended, [closed, this.#plan.signal])
+    const stop = abortWith(this.#ended, [closed, this.#plan.signal])
     try {
       for await (const { chunks, offset, isClosed } of this.#pages()) {
         for (const chunk of chunks) {
@@ -112,7 +121,7 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
     const { live } = this.#plan
     const { connection, release } = reader.connections.read(route.url)
     const call = new AbortController()
-    const stop = follow(call, [this.#ended.signal])
+    const stop = abortWith(call, [this.#ended.signal])
     try {
       const request = { ...name, from: this.#items.offset, live }
       const responses = connection.streams.readStream(request, { signal: call.signal })[Symbol.asyncIterator]()
@@ -120,10 +129,10 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
       for (let isFirst = true; ; isFirst = false) {
         const silenceMs = (calls.attemptTimeoutMs + 2 * idleMs) * 2 ** this.#silences
         const leftMs = this.#wasAnswered ? silenceMs : startedAt + reader.connectTimeoutMs - reader.now()
-        const { done, value: page } = await within(Math.min(silenceMs, leftMs), responses.next(), () => {
-          if (leftMs < silenceMs) return unanswered(reader)
+        const limitMs = Math.max(0, Math.min(silenceMs, leftMs))
+        const { done, value: page } = await within(limitMs, responses.next(), () => {
           this.#silences = Math.min(this.#silences + 1, SILENCES_MAX)
-          return new MillraceError('CONNECTION_LOST', `${route.url} has been silent for ${silenceMs} ms`)
+          return new MillraceError('CONNECTION_LOST', `${route.url} has been silent for ${Math.ceil(limitMs)} ms`)
         })
         if (done) throw new MillraceError('CONNECTION_LOST', `${route.url} has ended the read`)
         if (isFirst) {
@@ -167,20 +176,11 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
       const message = `${described(name)} was deleted while it was read, and another one has its name`
       throw new MillraceError('UNKNOWN_STREAM', message, { cause: error, details: { ...name } })
     }
-    if (!isTransient(error) || (!this.#wasAnswered && elapsedMs >= reader.connectTimeoutMs)) throw error
+    if (!isTransient(error)) throw error
+    if (!this.#wasAnswered && elapsedMs >= reader.connectTimeoutMs)
+      throw unansweredError(reader, this.#lastError ?? error)
+    this.#lastError = error
     calls.failed(route, reason)
     reader.status.report(this, { state: 'reconnecting', what: `read of ${described(name)}`, reason: error.message })
-  }
-}
-
-/** Aborts `controller` when one of the signals fires. @returns what removes the listeners */
-function follow(controller: AbortController, signals: readonly (AbortSignal | undefined)[]): () => void {
-  const abort = (): void => controller.abort(signals.find(signal => signal?.aborted)?.reason)
-  for (const signal of signals) {
-    if (signal?.aborted) abort()
-    signal?.addEventListener('abort', abort)
-  }
-  return () => {
-    for (const signal of signals) signal?.removeEventListener('abort', abort)
   }
 }

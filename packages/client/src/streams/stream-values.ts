@@ -31,13 +31,13 @@ export function formatOf(codec: Codec<unknown>): StreamFormat {
  *
  * @throws INVALID_ARGUMENT, RECORD_TOO_LARGE
  */
-export function encodeValue<T>(codec: Codec<T>, framing: Framing, value: T, stream: string): Uint8Array {
+export function encodeValue<T>(codec: Codec<T>, framing: Framing, value: T): Uint8Array {
   const encoded = value == null ? encodeNull(codec, framing, value) : encode(codec, value, 'value')
   const data = typeof encoded === 'string' ? utf8.encode(encoded) : new Uint8Array(encoded)
   if (framing === 'pieces') checkSize('streamAppendBytesMax', data.length)
   else if (data.length === 0)
     throw new MillraceError('INVALID_ARGUMENT', 'value: the codec makes no bytes of it, which a stream cannot hold')
-  else checkSize('recordBytesMax', data.length + utf8.encode(stream).length)
+  else checkSize('streamMessageBytesMax', data.length)
   return data
 }
 

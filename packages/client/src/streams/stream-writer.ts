@@ -45,8 +45,7 @@ export class StreamWriter {
   readonly #onIdle: () => void
   /** Not sent yet, in order. */
   readonly #waiting = new Set<Waiter>()
-  /** Ends the call that is under way. */
-  #call: AbortController | undefined
+  readonly #closed = new AbortController()
   #sent: readonly Waiter[] = []
   /** Those who wait for results, each with the changes that have none yet. */
   readonly #flushes = new Map<Set<Waiter>, () => void>()
@@ -96,7 +95,7 @@ export class StreamWriter {
   /** Fails all that is left. */
   close(error: MillraceError): void {
     this.#failWaiting(error, () => true)
-    this.#call?.abort(error)
+    this.#closed.abort(error)
   }
 
   async #run(): Promise<void> {
@@ -125,10 +124,9 @@ export class StreamWriter {
     const { calls, appendTimeoutMs } = this.#context
     const { change, deadline } = waiters[0]!
     const appends = waiters.flatMap(waiter => (waiter.change.type === 'append' ? [waiter.change] : []))
-    this.#call = new AbortController()
     const answer = await calls.make(this.name, {
       send: change.type === 'append' ? this.#appendCall(appends) : change.send,
-      signal: this.#call.signal,
+      signal: this.#closed.signal,
       deadline,
       late: cause => {
         const message = `${described(this.name)}: no acknowledgement within appendTimeoutMs (${appendTimeoutMs})`

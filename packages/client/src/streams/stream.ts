@@ -7,9 +7,8 @@ import type { Codec } from '../base/codec.ts'
 import type { Tracing } from '../base/tracing.ts'
 import type { CallOptions } from '../cluster/topic-admin.ts'
 import type { ReaderContext } from '../reader/reader-context.ts'
-import { unanswered } from '../reader/until-answered.ts'
 import { rpcError } from '../transport/rpc-error.ts'
-import type { StreamCalls, StreamName } from './stream-calls.ts'
+import { type StreamCalls, type StreamName, unansweredError } from './stream-calls.ts'
 import type { OtherChange, StreamHandle } from './stream-change.ts'
 import type { StreamItem } from './stream-items.ts'
 import {
@@ -103,7 +102,7 @@ export class Stream<T> {
    */
   async append(value: T, options: CallOptions = {}): Promise<StreamEnd> {
     checkOptions('append()', options, ['signal'])
-    return await this.#append(encodeValue(this.#codec, this.#handle.framing, value, this.name), false, options)
+    return await this.#append(encodeValue(this.#codec, this.#handle.framing, value), false, options)
   }
 
   /**
@@ -118,7 +117,7 @@ export class Stream<T> {
     // Otherwise options in its place would be stored as a value.
     if (last instanceof Object && 'signal' in last && last.signal instanceof AbortSignal)
       throw new MillraceError('INVALID_ARGUMENT', 'option signal: close() takes it in its second argument')
-    const data = last === undefined ? undefined : encodeValue(this.#codec, this.#handle.framing, last, this.name)
+    const data = last === undefined ? undefined : encodeValue(this.#codec, this.#handle.framing, last)
     return await this.#append(data, true, options)
   }
 
@@ -152,9 +151,9 @@ export class Stream<T> {
     const answer = await calls
       .make(this.#name, {
         send: (streams, limits) => streams.describeStream(this.#name, limits),
-        signal: options.signal ?? new AbortController().signal,
+        signal: options.signal,
         deadline: reader.now() + reader.connectTimeoutMs,
-        late: last => last ?? unanswered(reader),
+        late: last => unansweredError(reader, last),
       })
       .catch(toCaller)
     this.#handle.hasExisted = true

@@ -29,6 +29,8 @@ export const LIMITS = {
   streamNameBytesMax: 512,
   /** The body of one append to a stream. With the state of the stream it has to fit into one record set. */
   streamAppendBytesMax: 1_572_864,
+  /** One message of a JSON stream. Leaves room in a record for the name of the stream, a header and two brackets. */
+  streamMessageBytesMax: 1_047_550,
   /** Ids of the producers of a stream, and values of `Stream-Seq`, as UTF-8. */
   streamTokenBytesMax: 256,
   /** Producers that a stream remembers; the one that has been silent longest is forgotten first. */

@@ -15,8 +15,8 @@ export interface StreamData {
 
 export const NO_DATA: StreamData = { values: [], isPacked: false }
 
-/** Leaves room for the name of the stream and a header. */
-const VALUE_BYTES_MAX = LIMITS.recordBytesMax - 1_024
+/** The largest message, packed. */
+const VALUE_BYTES_MAX = LIMITS.streamMessageBytesMax + 2
 const MESSAGES_MAX = 16_384
 /** What a record takes in a set beside its key and value, at most, if it is not the last of its change. */
 const RECORD_BYTES = 40
@@ -46,10 +46,12 @@ export function dataOf(name: string, contentType: string, body: Uint8Array): Str
   if (body.length === 0) return NO_DATA
   if (!isJsonType(contentType)) return { values: piecesOf(body), isPacked: false }
   const messages = jsonMessages(body)
-  const large = messages.find(({ length }) => length > VALUE_BYTES_MAX - 2)
+  const large = messages.find(({ length }) => length > LIMITS.streamMessageBytesMax)
   if (large !== undefined) {
-    const message = `a message of ${large.length} bytes does not fit into a record of ${LIMITS.recordBytesMax} (recordBytesMax)`
-    throw new MillraceError('RECORD_TOO_LARGE', message, { details: { limit: 'recordBytesMax', size: large.length } })
+    const message = `a message of ${large.length} bytes is above the limit of ${LIMITS.streamMessageBytesMax} (streamMessageBytesMax)`
+    throw new MillraceError('RECORD_TOO_LARGE', message, {
+      details: { limit: 'streamMessageBytesMax', size: large.length },
+    })
   }
   const bytes = body.length + messages.length * (Buffer.byteLength(name) + RECORD_BYTES)
   if (messages.length <= MESSAGES_MAX && bytes <= SINGLE_RECORDS_BYTES_MAX) return { values: messages, isPacked: false }
