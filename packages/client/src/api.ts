@@ -63,6 +63,7 @@ export type { RecordList } from './reader/record-list.ts'
 export type { ReadBatch } from './reader/topic-read.ts'
 export type { Stream } from './streams/stream.ts'
 export type { StreamItem } from './streams/stream-items.ts'
+export type { ListStreamsOptions } from './streams/stream-list.ts'
 export type {
   CreateStreamOptions,
   ForkStreamOptions,

@@ -19,6 +19,7 @@ export const LIST_LIMITS: Readonly<Record<string, number | keyof typeof LIMITS>>
   'RunStepsRequest.steps': 256,
   'StreamOrigin.parts': LIMITS.streamSourcesMax,
   'FindIdsRequest.hashes': LIMITS.recordsPerSetMax,
+  'FindCreationsRequest.ends': PARTITIONS,
 
   'ConsumeRequest.joins': PARTITIONS,
   'ConsumeRequest.settlements': 65_536,

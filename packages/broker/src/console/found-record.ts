@@ -12,6 +12,7 @@ export interface PlacedData {
   readonly offset: number
   readonly timestamp: number
   readonly data: RecordData
+  readonly isInStream?: boolean
 }
 
 /**
@@ -19,7 +20,7 @@ export interface PlacedData {
  * @param matchAt where the value matches first
  */
 export function foundRecord(
-  { partition, offset, timestamp, data }: PlacedData,
+  { partition, offset, timestamp, data, isInStream = false }: PlacedData,
   bytesMax: number,
   matchAt: number = 0,
 ): FoundRecord {
@@ -33,6 +34,7 @@ export function foundRecord(
     record: recordMessage(copyOf({ ...data, value: shown }), offset, timestamp),
     valueBytes: length,
     valueFrom: from,
+    isInStream,
   })
 }
 

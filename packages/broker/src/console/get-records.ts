@@ -24,7 +24,9 @@ export const getRecords: PartitionMethod<typeof ConsoleService.method.getRecords
     const there = found.filter(record => record !== undefined)
     if (asLines)
       return {
-        lines: there.map(({ data, ...place }) => renderRecord({ topic: partition.topic, ...place, record: data })),
+        lines: there.map(({ offset, timestamp, data }) =>
+          renderRecord({ topic: partition.topic, partition: partition.partition, offset, timestamp, record: data }),
+        ),
       }
     return { records: there.map(record => foundRecord(record, valueBytesMax || Number.POSITIVE_INFINITY)) }
   },
@@ -38,6 +40,7 @@ async function recordAt(partition: Partition, offset: number): Promise<PlacedDat
   if (offset < partition.logStartOffset || offset >= partition.highWatermark) return undefined
   const { frames } = await partition.read(offset, 1)
   const { baseOffset, timestamp } = frames[0]!.header
-  const data = new RecordSetReader(framePayload(frames[0]!)).record(offset - baseOffset)
-  return { partition: partition.partition, offset, timestamp, data }
+  const set = new RecordSetReader(framePayload(frames[0]!))
+  const data = set.record(offset - baseOffset)
+  return { partition: partition.partition, offset, timestamp, data, isInStream: set.index.hasStreams }
 }

@@ -224,7 +224,8 @@ export class PartitionSearch {
   }
 
   async #lookAtRecord({ partition }: Partition, record: KeyRecord): Promise<void> {
-    const { key, value, headers } = record.data
+    const { key, value, headers, isControl } = record.data
+    if (isControl && !this.#request.withControl) return
     const parts = { key: () => key, value: () => value, headers: () => headers }
     // Without terms there is no work to rest from.
     const matchAt = this.#terms.length === 0 ? 0 : await this.#pace.run(matchAll(this.#terms, parts))
@@ -244,6 +245,7 @@ export class PartitionSearch {
         const i = offset - baseOffset
         this.#lookedAt++
         yield
+        if (set.index.isControl(i) && !this.#request.withControl) continue
         if (this.#keyHash !== undefined && !this.#hasKey(set, i)) continue
         const parts = { key: () => set.key(i), value: () => set.value(i), headers: () => set.headers(i) }
         const matchAt = yield* matchAll(this.#terms, parts)

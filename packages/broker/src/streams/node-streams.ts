@@ -216,8 +216,18 @@ function endOf({ parts }: StreamOrigin): string | undefined {
   return last && streamOffset({ generation: parts.length - 1, id: last.id }, last.end)
 }
 
-function infoOf({ state, updateTimeMs }: StreamView): StreamInfo {
+function infoOf({ state, origin, updateTimeMs }: StreamView): StreamInfo {
   const { id, contentType, isClosed, ttlSeconds, expireTimeMs, createTimeMs } = state
   const offset = streamOffset(state, state.end)
-  return { id, contentType, offset, isClosed, ttlSeconds, expireTimeMs, createTimeMs, updateTimeMs }
+  return {
+    id,
+    contentType,
+    offset,
+    isClosed,
+    ttlSeconds,
+    expireTimeMs,
+    createTimeMs,
+    updateTimeMs,
+    source: origin?.source,
+  }
 }

@@ -28,6 +28,8 @@ export interface StreamInfo {
   readonly createTimeMs: number
   /** Of its newest record. */
   readonly updateTimeMs: number
+  /** The stream that it was forked from, until retention removes the record that created it. */
+  readonly source: string | undefined
 }
 
 export interface ForkPoint {

@@ -29,7 +29,12 @@ function renderKey(key: Uint8Array | null): string {
   return text === undefined ? `"key":"${base64(key)}","keyEncoding":"base64"` : `"key":${JSON.stringify(text)}`
 }
 
-function renderValue({ value, contentType, isControl }: PlacedRecord['record']): string {
+/** The members of a line that hold the value. */
+export function renderValue({
+  value,
+  contentType,
+  isControl,
+}: Pick<RecordData, 'value' | 'contentType' | 'isControl'>): string {
   if (value === null) return `"value":null,"tombstone":true${isControl ? ',"control":true' : ''}`
   const text = decodeText(value)
   if (text === undefined) return `"value":"${base64(value)}","encoding":"base64"`

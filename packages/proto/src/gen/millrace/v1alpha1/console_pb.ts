@@ -12,6 +12,8 @@ import type { ConsumerGroup, FindRecordResponse } from "./groups_pb.ts";
 import { file_millrace_v1alpha1_groups } from "./groups_pb.ts";
 import type { ReadRecord, ScheduledRecord } from "./log_pb.ts";
 import { file_millrace_v1alpha1_log } from "./log_pb.ts";
+import type { StreamChunk, StreamInfo } from "./streams_pb.ts";
+import { file_millrace_v1alpha1_streams } from "./streams_pb.ts";
 import type { TopicConfig } from "./topics_pb.ts";
 import { file_millrace_v1alpha1_topics } from "./topics_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
@@ -20,7 +22,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/console.proto.
  */
 export const file_millrace_v1alpha1_console: GenFile = /*@__PURE__*/
-  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9jb25zb2xlLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSI1ChVEZXNjcmliZUNhbGxlclJlcXVlc3QSDQoFdG9waWMYASABKAkSDQoFZ3JvdXAYAiABKAkiwQEKFkRlc2NyaWJlQ2FsbGVyUmVzcG9uc2USEAoIaWRlbnRpdHkYASABKAkSMgoLcGVybWlzc2lvbnMYAiADKA4yHS5taWxscmFjZS52MWFscGhhMS5QZXJtaXNzaW9uEg0KBWxhYmVsGAMgASgJEhEKCXRyYWNlX3VybBgEIAEoCRILCgNub3cYBSABKAMSDAoEbm9kZRgGIAEoDRIPCgd2ZXJzaW9uGAcgASgJEhMKC2NsaWVudF91cmxzGAggAygJIhYKFERlc2NyaWJlTm9kZXNSZXF1ZXN0IvEBChVEZXNjcmliZU5vZGVzUmVzcG9uc2USKQoFbm9kZXMYASADKAsyGi5taWxscmFjZS52MWFscGhhMS5Ob2RlUm93EhIKCnBhcnRpdGlvbnMYAiABKA0SIQoZcGFydGl0aW9uc193aXRob3V0X2xlYWRlchgDIAEoDRIjChtwYXJ0aXRpb25zX3VuZGVyX3JlcGxpY2F0ZWQYBCABKA0SLwoEbG9zdBgFIAMoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkxvc3RQYXJ0aXRpb25zEiAKGGNhdGFsb2d1ZV93aXRob3V0X2xlYWRlchgGIAEoCCJKCg5Mb3N0UGFydGl0aW9ucxINCgV0b3BpYxgBIAEoCRISCgpwYXJ0aXRpb25zGAIgAygNEhUKDW5vZGVzX21pc3NpbmcYAyADKA0i4QMKB05vZGVSb3cSDAoEbm9kZRgBIAEoDRISCgpjbGllbnRfdXJsGAIgASgJEg8KB2Fuc3dlcnMYAyABKAgSDwoHdmVyc2lvbhgEIAEoCRISCgpzdGFydF90aW1lGAUgASgDEg0KBWxlYWRzGAYgASgNEhAKCHJlcGxpY2FzGAcgASgNEhcKD2Rpc2tfZnJlZV9ieXRlcxgIIAEoBBIXCg9kaXNrX3NpemVfYnl0ZXMYCSABKAQSFwoPYWNjZXB0c19hcHBlbmRzGAogASgIEhYKDnJlc2lkZW50X2J5dGVzGAsgASgEEhwKD2NlcnRpZmljYXRlX2VuZBgMIAEoA0gAiAEBEg8KB2RyYWluZWQYDSABKAgSMAoIcHJvYmxlbXMYDiADKAsyHi5taWxscmFjZS52MWFscGhhMS5Ob2RlUHJvYmxlbRIhChlwYXJ0aXRpb25zX3dpdGhvdXRfbGVhZGVyGA8gASgNEiMKG3BhcnRpdGlvbnNfdW5kZXJfcmVwbGljYXRlZBgQIAEoDRIQCghhcHBlbmRlZBgRIAEoBBIMCgRyZWFkGBIgASgEEh0KFWdyb3Vwc193aXRob3V0X2xlYWRlchgTIAMoBEISChBfY2VydGlmaWNhdGVfZW5kIkYKB1Jvd1BhZ2USDgoGZmlsdGVyGAEgASgJEg0KBW9yZGVyGAIgASgJEg4KBm9mZnNldBgDIAEoDRIMCgRzaXplGAQgASgNIk8KFExpc3RUb3BpY1Jvd3NSZXF1ZXN0EigKBHBhZ2UYASABKAsyGi5taWxscmFjZS52MWFscGhhMS5Sb3dQYWdlEg0KBXRvcGljGAIgASgJIlMKFUxpc3RUb3BpY1Jvd3NSZXNwb25zZRIrCgZ0b3BpY3MYASADKAsyGy5taWxscmFjZS52MWFscGhhMS5Ub3BpY1JvdxINCgV0b3RhbBgCIAEoDSLxAQoIVG9waWNSb3cSDAoEbmFtZRgBIAEoCRIuCgZjb25maWcYAiABKAsyHi5taWxscmFjZS52MWFscGhhMS5Ub3BpY0NvbmZpZxIPCgdyZWNvcmRzGAMgASgEEg0KBWJ5dGVzGAQgASgEEhAKCGFwcGVuZGVkGAUgASgEEhgKC25ld2VzdF90aW1lGAYgASgDSACIAQESDgoGZ3JvdXBzGAcgASgNEhEKCXNjaGVkdWxlZBgIIAEoBBIaChJwYXJ0aXRpb25zX21pc3NpbmcYCSABKA0SDAoEcmF0ZRgKIAEoAkIOCgxfbmV3ZXN0X3RpbWUiaAoUTGlzdEdyb3VwUm93c1JlcXVlc3QSKAoEcGFnZRgBIAEoCzIaLm1pbGxyYWNlLnYxYWxwaGExLlJvd1BhZ2USDQoFdG9waWMYAiABKAkSFwoPbmVlZHNfYXR0ZW50aW9uGAMgASgIIlMKFUxpc3RHcm91cFJvd3NSZXNwb25zZRIrCgZncm91cHMYASADKAsyGy5taWxscmFjZS52MWFscGhhMS5Hcm91cFJvdxINCgV0b3RhbBgCIAEoDSLxAgoIR3JvdXBSb3cSLwoFZ3JvdXAYASABKAsyIC5taWxscmFjZS52MWFscGhhMS5Db25zdW1lckdyb3VwEgwKBG9wZW4YAiABKAQSGAoLb2xkZXN0X3RpbWUYAyABKANIAIgBARISCgpoYW5kZWRfb3V0GAQgASgNEhcKCmhlbGRfc2luY2UYBSABKANIAYgBARIPCgd3YWl0aW5nGAYgASgNEg4KBnBhcmtlZBgHIAEoDRIPCgdyZW1vdmVkGAggASgEEg8KB21lbWJlcnMYCSABKA0SEQoJaGVsZF9iYWNrGAogASgNEg8KB3N0b3BwZWQYCyABKA0SEAoIYXBwZW5kZWQYDCABKAQSDAoEZG9uZRgNIAEoBBIaChJwYXJ0aXRpb25zX21pc3NpbmcYDiABKA0SDAoEcmF0ZRgUIAEoAhIPCgdkZWxheWVkGBUgASgNQg4KDF9vbGRlc3RfdGltZUINCgtfaGVsZF9zaW5jZSIyChJSZWFkSGlzdG9yeVJlcXVlc3QSDgoGc2VyaWVzGAEgAygJEgwKBGZyb20YAiABKAMifAoTUmVhZEhpc3RvcnlSZXNwb25zZRISCgpmaXJzdF90aW1lGAEgASgDEg8KB3N0ZXBfbXMYAiABKA0SMAoGc2VyaWVzGAMgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuSGlzdG9yeVNlcmllcxIOCgZpc19jdXQYBCABKAgiLQoNSGlzdG9yeVNlcmllcxIMCgRuYW1lGAEgASgJEg4KBnZhbHVlcxgCIAMoAiKuAgoUU2VhcmNoUmVjb3Jkc1JlcXVlc3QSDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQSLgoGcmFuZ2VzGAMgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuT2Zmc2V0UmFuZ2USFgoJcGFydGl0aW9uGAQgASgNSACIAQESEgoFc2luY2UYBSABKANIAYgBARIQCgNrZXkYBiABKAxIAogBARINCgV0ZXJtcxgHIAMoCRIMCgRsaXZlGAggASgIEhMKC3JlY29yZHNfbWF4GAkgASgNEhcKD3ZhbHVlX2J5dGVzX21heBgKIAEoDRISCgV1bnRpbBgLIAEoA0gDiAEBQgwKCl9wYXJ0aXRpb25CCAoGX3NpbmNlQgYKBF9rZXlCCAoGX3VudGlsIlgKC09mZnNldFJhbmdlEhEKCXBhcnRpdGlvbhgBIAEoDRISCgVmaXJzdBgCIAEoBEgAiAEBEhAKA2VuZBgDIAEoBEgBiAEBQggKBl9maXJzdEIGCgRfZW5kIqgCChVTZWFyY2hSZWNvcmRzUmVzcG9uc2USLwoHcmVjb3JkcxgBIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkZvdW5kUmVjb3JkEhEKCWxvb2tlZF9hdBgCIAEoBBIMCgRsZWZ0GAMgASgEEhAKCGxlZnRfb3V0GAQgASgEEi4KBnJhbmdlcxgFIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLk9mZnNldFJhbmdlEhEKBHRpbWUYBiABKANIAIgBARIPCgdyZW1vdmVkGAcgASgEEhUKDW5vZGVzX21pc3NpbmcYCCADKA0SGgoScGFydGl0aW9uc19taXNzaW5nGAkgAygNEhsKE3BhcnRpdGlvbnNfaW5kZXhpbmcYCiADKA1CBwoFX3RpbWUieAoLRm91bmRSZWNvcmQSEQoJcGFydGl0aW9uGAEgASgNEi0KBnJlY29yZBgCIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLlJlYWRSZWNvcmQSEwoLdmFsdWVfYnl0ZXMYAyABKA0SEgoKdmFsdWVfZnJvbRgEIAEoDSKSAQoRR2V0UmVjb3Jkc1JlcXVlc3QSDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQSMQoHcmVjb3JkcxgDIAMoCzIgLm1pbGxyYWNlLnYxYWxwaGExLlJlY29yZEFkZHJlc3MSFwoPdmFsdWVfYnl0ZXNfbWF4GAQgASgNEhAKCGFzX2xpbmVzGAUgASgIIjIKDVJlY29yZEFkZHJlc3MSEQoJcGFydGl0aW9uGAEgASgNEg4KBm9mZnNldBgCIAEoBCJUChJHZXRSZWNvcmRzUmVzcG9uc2USLwoHcmVjb3JkcxgBIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkZvdW5kUmVjb3JkEg0KBWxpbmVzGAIgAygJIkkKFURlc2NyaWJlUmVjb3JkUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SDgoGb2Zmc2V0GAMgASgEIkoKFkRlc2NyaWJlUmVjb3JkUmVzcG9uc2USMAoGZ3JvdXBzGAEgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuUmVjb3JkSW5Hcm91cCJUCg1SZWNvcmRJbkdyb3VwEg0KBWdyb3VwGAEgASgJEjQKBWZvdW5kGAIgASgLMiUubWlsbHJhY2UudjFhbHBoYTEuRmluZFJlY29yZFJlc3BvbnNlImwKGExpc3ROZXh0U2NoZWR1bGVkUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SEQoJYWZ0ZXJfZHVlGAMgASgDEg0KBWFmdGVyGAQgASgEEgwKBHNpemUYBSABKA0iXgoZTGlzdE5leHRTY2hlZHVsZWRSZXNwb25zZRIzCgdyZWNvcmRzGAEgAygLMiIubWlsbHJhY2UudjFhbHBoYTEuU2NoZWR1bGVkUmVjb3JkEgwKBG1vcmUYAiABKAgiZgoPUmV0cnlOb3dSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg0KBWdyb3VwGAIgASgJEhYKCXBhcnRpdGlvbhgDIAEoDUgAiAEBEg8KB29mZnNldHMYBCADKARCDAoKX3BhcnRpdGlvbiIjChBSZXRyeU5vd1Jlc3BvbnNlEg8KB3JldHJpZWQYASABKA0iIwoRTGlzdEV2ZW50c1JlcXVlc3QSDgoGZmlsdGVyGAEgASgJIlQKEkxpc3RFdmVudHNSZXNwb25zZRIvCgZldmVudHMYASADKAsyHy5taWxscmFjZS52MWFscGhhMS5DbHVzdGVyRXZlbnQSDQoFbm9kZXMYAiADKA0iigEKDENsdXN0ZXJFdmVudBIMCgR0aW1lGAEgASgDEgwKBG5vZGUYAiABKA0SDAoEY29kZRgDIAEoCRIPCgdtZXNzYWdlGAQgASgJEhAKCGlkZW50aXR5GAUgASgJEg8KB2FkZHJlc3MYBiABKAkSDQoFdG9waWMYByABKAkSDQoFZ3JvdXAYCCABKAkyiQkKDkNvbnNvbGVTZXJ2aWNlEmsKDkRlc2NyaWJlQ2FsbGVyEigubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVDYWxsZXJSZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVDYWxsZXJSZXNwb25zZSIE4OAYZRJoCg1EZXNjcmliZU5vZGVzEicubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVOb2Rlc1JlcXVlc3QaKC5taWxscmFjZS52MWFscGhhMS5EZXNjcmliZU5vZGVzUmVzcG9uc2UiBODgGAUSaAoNTGlzdFRvcGljUm93cxInLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RUb3BpY1Jvd3NSZXF1ZXN0GigubWlsbHJhY2UudjFhbHBoYTEuTGlzdFRvcGljUm93c1Jlc3BvbnNlIgTg4BhlEmgKDUxpc3RHcm91cFJvd3MSJy5taWxscmFjZS52MWFscGhhMS5MaXN0R3JvdXBSb3dzUmVxdWVzdBooLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RHcm91cFJvd3NSZXNwb25zZSIE4OAYZRJiCgtSZWFkSGlzdG9yeRIlLm1pbGxyYWNlLnYxYWxwaGExLlJlYWRIaXN0b3J5UmVxdWVzdBomLm1pbGxyYWNlLnYxYWxwaGExLlJlYWRIaXN0b3J5UmVzcG9uc2UiBODgGGUSaAoNU2VhcmNoUmVjb3JkcxInLm1pbGxyYWNlLnYxYWxwaGExLlNlYXJjaFJlY29yZHNSZXF1ZXN0GigubWlsbHJhY2UudjFhbHBoYTEuU2VhcmNoUmVjb3Jkc1Jlc3BvbnNlIgTg4BgCEl8KCkdldFJlY29yZHMSJC5taWxscmFjZS52MWFscGhhMS5HZXRSZWNvcmRzUmVxdWVzdBolLm1pbGxyYWNlLnYxYWxwaGExLkdldFJlY29yZHNSZXNwb25zZSIE4OAYAhJrCg5EZXNjcmliZVJlY29yZBIoLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlUmVjb3JkUmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlUmVjb3JkUmVzcG9uc2UiBODgGGQSdAoRTGlzdE5leHRTY2hlZHVsZWQSKy5taWxscmFjZS52MWFscGhhMS5MaXN0TmV4dFNjaGVkdWxlZFJlcXVlc3QaLC5taWxscmFjZS52MWFscGhhMS5MaXN0TmV4dFNjaGVkdWxlZFJlc3BvbnNlIgTg4BgCElkKCFJldHJ5Tm93EiIubWlsbHJhY2UudjFhbHBoYTEuUmV0cnlOb3dSZXF1ZXN0GiMubWlsbHJhY2UudjFhbHBoYTEuUmV0cnlOb3dSZXNwb25zZSIE4OAYBBJfCgpMaXN0RXZlbnRzEiQubWlsbHJhY2UudjFhbHBoYTEuTGlzdEV2ZW50c1JlcXVlc3QaJS5taWxscmFjZS52MWFscGhhMS5MaXN0RXZlbnRzUmVzcG9uc2UiBODgGAViBnByb3RvMw", [file_millrace_v1alpha1_access, file_millrace_v1alpha1_cluster, file_millrace_v1alpha1_groups, file_millrace_v1alpha1_log, file_millrace_v1alpha1_topics]);
+  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9jb25zb2xlLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSI1ChVEZXNjcmliZUNhbGxlclJlcXVlc3QSDQoFdG9waWMYASABKAkSDQoFZ3JvdXAYAiABKAkiwQEKFkRlc2NyaWJlQ2FsbGVyUmVzcG9uc2USEAoIaWRlbnRpdHkYASABKAkSMgoLcGVybWlzc2lvbnMYAiADKA4yHS5taWxscmFjZS52MWFscGhhMS5QZXJtaXNzaW9uEg0KBWxhYmVsGAMgASgJEhEKCXRyYWNlX3VybBgEIAEoCRILCgNub3cYBSABKAMSDAoEbm9kZRgGIAEoDRIPCgd2ZXJzaW9uGAcgASgJEhMKC2NsaWVudF91cmxzGAggAygJIhYKFERlc2NyaWJlTm9kZXNSZXF1ZXN0IvEBChVEZXNjcmliZU5vZGVzUmVzcG9uc2USKQoFbm9kZXMYASADKAsyGi5taWxscmFjZS52MWFscGhhMS5Ob2RlUm93EhIKCnBhcnRpdGlvbnMYAiABKA0SIQoZcGFydGl0aW9uc193aXRob3V0X2xlYWRlchgDIAEoDRIjChtwYXJ0aXRpb25zX3VuZGVyX3JlcGxpY2F0ZWQYBCABKA0SLwoEbG9zdBgFIAMoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkxvc3RQYXJ0aXRpb25zEiAKGGNhdGFsb2d1ZV93aXRob3V0X2xlYWRlchgGIAEoCCJKCg5Mb3N0UGFydGl0aW9ucxINCgV0b3BpYxgBIAEoCRISCgpwYXJ0aXRpb25zGAIgAygNEhUKDW5vZGVzX21pc3NpbmcYAyADKA0i4QMKB05vZGVSb3cSDAoEbm9kZRgBIAEoDRISCgpjbGllbnRfdXJsGAIgASgJEg8KB2Fuc3dlcnMYAyABKAgSDwoHdmVyc2lvbhgEIAEoCRISCgpzdGFydF90aW1lGAUgASgDEg0KBWxlYWRzGAYgASgNEhAKCHJlcGxpY2FzGAcgASgNEhcKD2Rpc2tfZnJlZV9ieXRlcxgIIAEoBBIXCg9kaXNrX3NpemVfYnl0ZXMYCSABKAQSFwoPYWNjZXB0c19hcHBlbmRzGAogASgIEhYKDnJlc2lkZW50X2J5dGVzGAsgASgEEhwKD2NlcnRpZmljYXRlX2VuZBgMIAEoA0gAiAEBEg8KB2RyYWluZWQYDSABKAgSMAoIcHJvYmxlbXMYDiADKAsyHi5taWxscmFjZS52MWFscGhhMS5Ob2RlUHJvYmxlbRIhChlwYXJ0aXRpb25zX3dpdGhvdXRfbGVhZGVyGA8gASgNEiMKG3BhcnRpdGlvbnNfdW5kZXJfcmVwbGljYXRlZBgQIAEoDRIQCghhcHBlbmRlZBgRIAEoBBIMCgRyZWFkGBIgASgEEh0KFWdyb3Vwc193aXRob3V0X2xlYWRlchgTIAMoBEISChBfY2VydGlmaWNhdGVfZW5kIkYKB1Jvd1BhZ2USDgoGZmlsdGVyGAEgASgJEg0KBW9yZGVyGAIgASgJEg4KBm9mZnNldBgDIAEoDRIMCgRzaXplGAQgASgNIk8KFExpc3RUb3BpY1Jvd3NSZXF1ZXN0EigKBHBhZ2UYASABKAsyGi5taWxscmFjZS52MWFscGhhMS5Sb3dQYWdlEg0KBXRvcGljGAIgASgJIlMKFUxpc3RUb3BpY1Jvd3NSZXNwb25zZRIrCgZ0b3BpY3MYASADKAsyGy5taWxscmFjZS52MWFscGhhMS5Ub3BpY1JvdxINCgV0b3RhbBgCIAEoDSLxAQoIVG9waWNSb3cSDAoEbmFtZRgBIAEoCRIuCgZjb25maWcYAiABKAsyHi5taWxscmFjZS52MWFscGhhMS5Ub3BpY0NvbmZpZxIPCgdyZWNvcmRzGAMgASgEEg0KBWJ5dGVzGAQgASgEEhAKCGFwcGVuZGVkGAUgASgEEhgKC25ld2VzdF90aW1lGAYgASgDSACIAQESDgoGZ3JvdXBzGAcgASgNEhEKCXNjaGVkdWxlZBgIIAEoBBIaChJwYXJ0aXRpb25zX21pc3NpbmcYCSABKA0SDAoEcmF0ZRgKIAEoAkIOCgxfbmV3ZXN0X3RpbWUiaAoUTGlzdEdyb3VwUm93c1JlcXVlc3QSKAoEcGFnZRgBIAEoCzIaLm1pbGxyYWNlLnYxYWxwaGExLlJvd1BhZ2USDQoFdG9waWMYAiABKAkSFwoPbmVlZHNfYXR0ZW50aW9uGAMgASgIIlMKFUxpc3RHcm91cFJvd3NSZXNwb25zZRIrCgZncm91cHMYASADKAsyGy5taWxscmFjZS52MWFscGhhMS5Hcm91cFJvdxINCgV0b3RhbBgCIAEoDSLxAgoIR3JvdXBSb3cSLwoFZ3JvdXAYASABKAsyIC5taWxscmFjZS52MWFscGhhMS5Db25zdW1lckdyb3VwEgwKBG9wZW4YAiABKAQSGAoLb2xkZXN0X3RpbWUYAyABKANIAIgBARISCgpoYW5kZWRfb3V0GAQgASgNEhcKCmhlbGRfc2luY2UYBSABKANIAYgBARIPCgd3YWl0aW5nGAYgASgNEg4KBnBhcmtlZBgHIAEoDRIPCgdyZW1vdmVkGAggASgEEg8KB21lbWJlcnMYCSABKA0SEQoJaGVsZF9iYWNrGAogASgNEg8KB3N0b3BwZWQYCyABKA0SEAoIYXBwZW5kZWQYDCABKAQSDAoEZG9uZRgNIAEoBBIaChJwYXJ0aXRpb25zX21pc3NpbmcYDiABKA0SDAoEcmF0ZRgUIAEoAhIPCgdkZWxheWVkGBUgASgNQg4KDF9vbGRlc3RfdGltZUINCgtfaGVsZF9zaW5jZSIyChJSZWFkSGlzdG9yeVJlcXVlc3QSDgoGc2VyaWVzGAEgAygJEgwKBGZyb20YAiABKAMifAoTUmVhZEhpc3RvcnlSZXNwb25zZRISCgpmaXJzdF90aW1lGAEgASgDEg8KB3N0ZXBfbXMYAiABKA0SMAoGc2VyaWVzGAMgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuSGlzdG9yeVNlcmllcxIOCgZpc19jdXQYBCABKAgiLQoNSGlzdG9yeVNlcmllcxIMCgRuYW1lGAEgASgJEg4KBnZhbHVlcxgCIAMoAiLEAgoUU2VhcmNoUmVjb3Jkc1JlcXVlc3QSDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQSLgoGcmFuZ2VzGAMgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuT2Zmc2V0UmFuZ2USFgoJcGFydGl0aW9uGAQgASgNSACIAQESEgoFc2luY2UYBSABKANIAYgBARIQCgNrZXkYBiABKAxIAogBARINCgV0ZXJtcxgHIAMoCRIMCgRsaXZlGAggASgIEhMKC3JlY29yZHNfbWF4GAkgASgNEhcKD3ZhbHVlX2J5dGVzX21heBgKIAEoDRISCgV1bnRpbBgLIAEoA0gDiAEBEhQKDHdpdGhfY29udHJvbBgMIAEoCEIMCgpfcGFydGl0aW9uQggKBl9zaW5jZUIGCgRfa2V5QggKBl91bnRpbCJYCgtPZmZzZXRSYW5nZRIRCglwYXJ0aXRpb24YASABKA0SEgoFZmlyc3QYAiABKARIAIgBARIQCgNlbmQYAyABKARIAYgBAUIICgZfZmlyc3RCBgoEX2VuZCKoAgoVU2VhcmNoUmVjb3Jkc1Jlc3BvbnNlEi8KB3JlY29yZHMYASADKAsyHi5taWxscmFjZS52MWFscGhhMS5Gb3VuZFJlY29yZBIRCglsb29rZWRfYXQYAiABKAQSDAoEbGVmdBgDIAEoBBIQCghsZWZ0X291dBgEIAEoBBIuCgZyYW5nZXMYBSADKAsyHi5taWxscmFjZS52MWFscGhhMS5PZmZzZXRSYW5nZRIRCgR0aW1lGAYgASgDSACIAQESDwoHcmVtb3ZlZBgHIAEoBBIVCg1ub2Rlc19taXNzaW5nGAggAygNEhoKEnBhcnRpdGlvbnNfbWlzc2luZxgJIAMoDRIbChNwYXJ0aXRpb25zX2luZGV4aW5nGAogAygNQgcKBV90aW1lIo4BCgtGb3VuZFJlY29yZBIRCglwYXJ0aXRpb24YASABKA0SLQoGcmVjb3JkGAIgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuUmVhZFJlY29yZBITCgt2YWx1ZV9ieXRlcxgDIAEoDRISCgp2YWx1ZV9mcm9tGAQgASgNEhQKDGlzX2luX3N0cmVhbRgFIAEoCCKSAQoRR2V0UmVjb3Jkc1JlcXVlc3QSDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQSMQoHcmVjb3JkcxgDIAMoCzIgLm1pbGxyYWNlLnYxYWxwaGExLlJlY29yZEFkZHJlc3MSFwoPdmFsdWVfYnl0ZXNfbWF4GAQgASgNEhAKCGFzX2xpbmVzGAUgASgIIjIKDVJlY29yZEFkZHJlc3MSEQoJcGFydGl0aW9uGAEgASgNEg4KBm9mZnNldBgCIAEoBCJUChJHZXRSZWNvcmRzUmVzcG9uc2USLwoHcmVjb3JkcxgBIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkZvdW5kUmVjb3JkEg0KBWxpbmVzGAIgAygJIkkKFURlc2NyaWJlUmVjb3JkUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SDgoGb2Zmc2V0GAMgASgEIkoKFkRlc2NyaWJlUmVjb3JkUmVzcG9uc2USMAoGZ3JvdXBzGAEgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuUmVjb3JkSW5Hcm91cCJUCg1SZWNvcmRJbkdyb3VwEg0KBWdyb3VwGAEgASgJEjQKBWZvdW5kGAIgASgLMiUubWlsbHJhY2UudjFhbHBoYTEuRmluZFJlY29yZFJlc3BvbnNlIkwKEVZpZXdTdHJlYW1SZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg4KBnN0cmVhbRgCIAEoCRIMCgRmcm9tGAMgASgJEgoKAmlkGAQgASgEIsUBChJWaWV3U3RyZWFtUmVzcG9uc2USKwoEaW5mbxgBIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLlN0cmVhbUluZm8SCgoCaWQYAiABKAQSLgoGY2h1bmtzGAMgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuVmlld2VkQ2h1bmsSDgoGb2Zmc2V0GAQgASgJEhUKDWlzX3VwX3RvX2RhdGUYBSABKAgSDgoGc291cmNlGAYgASgJEg8KB2hhc19nYXAYByABKAgiZgoLVmlld2VkQ2h1bmsSLQoFY2h1bmsYASABKAsyHi5taWxscmFjZS52MWFscGhhMS5TdHJlYW1DaHVuaxISCgpkYXRhX2J5dGVzGAIgASgNEhQKDGlzX2luaGVyaXRlZBgDIAEoCCJsChhMaXN0TmV4dFNjaGVkdWxlZFJlcXVlc3QSDQoFdG9waWMYASABKAkSEQoJcGFydGl0aW9uGAIgASgNEhEKCWFmdGVyX2R1ZRgDIAEoAxINCgVhZnRlchgEIAEoBBIMCgRzaXplGAUgASgNIl4KGUxpc3ROZXh0U2NoZWR1bGVkUmVzcG9uc2USMwoHcmVjb3JkcxgBIAMoCzIiLm1pbGxyYWNlLnYxYWxwaGExLlNjaGVkdWxlZFJlY29yZBIMCgRtb3JlGAIgASgIImYKD1JldHJ5Tm93UmVxdWVzdBINCgV0b3BpYxgBIAEoCRINCgVncm91cBgCIAEoCRIWCglwYXJ0aXRpb24YAyABKA1IAIgBARIPCgdvZmZzZXRzGAQgAygEQgwKCl9wYXJ0aXRpb24iIwoQUmV0cnlOb3dSZXNwb25zZRIPCgdyZXRyaWVkGAEgASgNIiMKEUxpc3RFdmVudHNSZXF1ZXN0Eg4KBmZpbHRlchgBIAEoCSJUChJMaXN0RXZlbnRzUmVzcG9uc2USLwoGZXZlbnRzGAEgAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuQ2x1c3RlckV2ZW50Eg0KBW5vZGVzGAIgAygNIooBCgxDbHVzdGVyRXZlbnQSDAoEdGltZRgBIAEoAxIMCgRub2RlGAIgASgNEgwKBGNvZGUYAyABKAkSDwoHbWVzc2FnZRgEIAEoCRIQCghpZGVudGl0eRgFIAEoCRIPCgdhZGRyZXNzGAYgASgJEg0KBXRvcGljGAcgASgJEg0KBWdyb3VwGAggASgJMuoJCg5Db25zb2xlU2VydmljZRJrCg5EZXNjcmliZUNhbGxlchIoLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlQ2FsbGVyUmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlQ2FsbGVyUmVzcG9uc2UiBODgGGUSaAoNRGVzY3JpYmVOb2RlcxInLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlTm9kZXNSZXF1ZXN0GigubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVOb2Rlc1Jlc3BvbnNlIgTg4BgFEmgKDUxpc3RUb3BpY1Jvd3MSJy5taWxscmFjZS52MWFscGhhMS5MaXN0VG9waWNSb3dzUmVxdWVzdBooLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RUb3BpY1Jvd3NSZXNwb25zZSIE4OAYZRJoCg1MaXN0R3JvdXBSb3dzEicubWlsbHJhY2UudjFhbHBoYTEuTGlzdEdyb3VwUm93c1JlcXVlc3QaKC5taWxscmFjZS52MWFscGhhMS5MaXN0R3JvdXBSb3dzUmVzcG9uc2UiBODgGGUSYgoLUmVhZEhpc3RvcnkSJS5taWxscmFjZS52MWFscGhhMS5SZWFkSGlzdG9yeVJlcXVlc3QaJi5taWxscmFjZS52MWFscGhhMS5SZWFkSGlzdG9yeVJlc3BvbnNlIgTg4BhlEmgKDVNlYXJjaFJlY29yZHMSJy5taWxscmFjZS52MWFscGhhMS5TZWFyY2hSZWNvcmRzUmVxdWVzdBooLm1pbGxyYWNlLnYxYWxwaGExLlNlYXJjaFJlY29yZHNSZXNwb25zZSIE4OAYAhJfCgpHZXRSZWNvcmRzEiQubWlsbHJhY2UudjFhbHBoYTEuR2V0UmVjb3Jkc1JlcXVlc3QaJS5taWxscmFjZS52MWFscGhhMS5HZXRSZWNvcmRzUmVzcG9uc2UiBODgGAISawoORGVzY3JpYmVSZWNvcmQSKC5taWxscmFjZS52MWFscGhhMS5EZXNjcmliZVJlY29yZFJlcXVlc3QaKS5taWxscmFjZS52MWFscGhhMS5EZXNjcmliZVJlY29yZFJlc3BvbnNlIgTg4BhkEl8KClZpZXdTdHJlYW0SJC5taWxscmFjZS52MWFscGhhMS5WaWV3U3RyZWFtUmVxdWVzdBolLm1pbGxyYWNlLnYxYWxwaGExLlZpZXdTdHJlYW1SZXNwb25zZSIE4OAYAhJ0ChFMaXN0TmV4dFNjaGVkdWxlZBIrLm1pbGxyYWNlLnYxYWxwaGExLkxpc3ROZXh0U2NoZWR1bGVkUmVxdWVzdBosLm1pbGxyYWNlLnYxYWxwaGExLkxpc3ROZXh0U2NoZWR1bGVkUmVzcG9uc2UiBODgGAISWQoIUmV0cnlOb3cSIi5taWxscmFjZS52MWFscGhhMS5SZXRyeU5vd1JlcXVlc3QaIy5taWxscmFjZS52MWFscGhhMS5SZXRyeU5vd1Jlc3BvbnNlIgTg4BgEEl8KCkxpc3RFdmVudHMSJC5taWxscmFjZS52MWFscGhhMS5MaXN0RXZlbnRzUmVxdWVzdBolLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RFdmVudHNSZXNwb25zZSIE4OAYBWIGcHJvdG8z", [file_millrace_v1alpha1_access, file_millrace_v1alpha1_cluster, file_millrace_v1alpha1_groups, file_millrace_v1alpha1_log, file_millrace_v1alpha1_streams, file_millrace_v1alpha1_topics]);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeCallerRequest
@@ -815,6 +817,13 @@ export type SearchRecordsRequest = Message<"millrace.v1alpha1.SearchRecordsReque
    * @generated from field: optional int64 until = 11;
    */
   until?: bigint | undefined;
+
+  /**
+   * Also find the control records of streams.
+   *
+   * @generated from field: bool with_control = 12;
+   */
+  withControl: boolean;
 };
 
 /**
@@ -954,6 +963,13 @@ export type FoundRecord = Message<"millrace.v1alpha1.FoundRecord"> & {
    * @generated from field: uint32 value_from = 4;
    */
   valueFrom: number;
+
+  /**
+   * Its key is the name of its stream. Only GetRecords says so.
+   *
+   * @generated from field: bool is_in_stream = 5;
+   */
+  isInStream: boolean;
 };
 
 /**
@@ -1123,6 +1139,126 @@ export const RecordInGroupSchema: GenMessage<RecordInGroup> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_console, 25);
 
 /**
+ * @generated from message millrace.v1alpha1.ViewStreamRequest
+ */
+export type ViewStreamRequest = Message<"millrace.v1alpha1.ViewStreamRequest"> & {
+  /**
+   * @generated from field: string topic = 1;
+   */
+  topic: string;
+
+  /**
+   * @generated from field: string stream = 2;
+   */
+  stream: string;
+
+  /**
+   * `offset` of the answer before; `now` for the end of the stream. Empty: its beginning.
+   *
+   * @generated from field: string from = 3;
+   */
+  from: string;
+
+  /**
+   * `id` of the answer before. If the name belongs to another stream now, that one is read from its beginning.
+   *
+   * @generated from field: uint64 id = 4;
+   */
+  id: bigint;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.ViewStreamRequest.
+ * Use `create(ViewStreamRequestSchema)` to create a new message.
+ */
+export const ViewStreamRequestSchema: GenMessage<ViewStreamRequest> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_console, 26);
+
+/**
+ * @generated from message millrace.v1alpha1.ViewStreamResponse
+ */
+export type ViewStreamResponse = Message<"millrace.v1alpha1.ViewStreamResponse"> & {
+  /**
+   * @generated from field: millrace.v1alpha1.StreamInfo info = 1;
+   */
+  info?: StreamInfo | undefined;
+
+  /**
+   * @generated from field: uint64 id = 2;
+   */
+  id: bigint;
+
+  /**
+   * @generated from field: repeated millrace.v1alpha1.ViewedChunk chunks = 3;
+   */
+  chunks: ViewedChunk[];
+
+  /**
+   * Where to go on.
+   *
+   * @generated from field: string offset = 4;
+   */
+  offset: string;
+
+  /**
+   * @generated from field: bool is_up_to_date = 5;
+   */
+  isUpToDate: boolean;
+
+  /**
+   * The stream that it was forked from. Empty: none.
+   *
+   * @generated from field: string source = 6;
+   */
+  source: string;
+
+  /**
+   * Retention has removed data between `from` and `chunks`.
+   *
+   * @generated from field: bool has_gap = 7;
+   */
+  hasGap: boolean;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.ViewStreamResponse.
+ * Use `create(ViewStreamResponseSchema)` to create a new message.
+ */
+export const ViewStreamResponseSchema: GenMessage<ViewStreamResponse> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_console, 27);
+
+/**
+ * @generated from message millrace.v1alpha1.ViewedChunk
+ */
+export type ViewedChunk = Message<"millrace.v1alpha1.ViewedChunk"> & {
+  /**
+   * Its data may be cut.
+   *
+   * @generated from field: millrace.v1alpha1.StreamChunk chunk = 1;
+   */
+  chunk?: StreamChunk | undefined;
+
+  /**
+   * @generated from field: uint32 data_bytes = 2;
+   */
+  dataBytes: number;
+
+  /**
+   * It was appended to a stream that this one is a fork of.
+   *
+   * @generated from field: bool is_inherited = 3;
+   */
+  isInherited: boolean;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.ViewedChunk.
+ * Use `create(ViewedChunkSchema)` to create a new message.
+ */
+export const ViewedChunkSchema: GenMessage<ViewedChunk> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_console, 28);
+
+/**
  * @generated from message millrace.v1alpha1.ListNextScheduledRequest
  */
 export type ListNextScheduledRequest = Message<"millrace.v1alpha1.ListNextScheduledRequest"> & {
@@ -1161,7 +1297,7 @@ export type ListNextScheduledRequest = Message<"millrace.v1alpha1.ListNextSchedu
  * Use `create(ListNextScheduledRequestSchema)` to create a new message.
  */
 export const ListNextScheduledRequestSchema: GenMessage<ListNextScheduledRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 26);
+  messageDesc(file_millrace_v1alpha1_console, 29);
 
 /**
  * @generated from message millrace.v1alpha1.ListNextScheduledResponse
@@ -1183,7 +1319,7 @@ export type ListNextScheduledResponse = Message<"millrace.v1alpha1.ListNextSched
  * Use `create(ListNextScheduledResponseSchema)` to create a new message.
  */
 export const ListNextScheduledResponseSchema: GenMessage<ListNextScheduledResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 27);
+  messageDesc(file_millrace_v1alpha1_console, 30);
 
 /**
  * @generated from message millrace.v1alpha1.RetryNowRequest
@@ -1219,7 +1355,7 @@ export type RetryNowRequest = Message<"millrace.v1alpha1.RetryNowRequest"> & {
  * Use `create(RetryNowRequestSchema)` to create a new message.
  */
 export const RetryNowRequestSchema: GenMessage<RetryNowRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 28);
+  messageDesc(file_millrace_v1alpha1_console, 31);
 
 /**
  * @generated from message millrace.v1alpha1.RetryNowResponse
@@ -1236,7 +1372,7 @@ export type RetryNowResponse = Message<"millrace.v1alpha1.RetryNowResponse"> & {
  * Use `create(RetryNowResponseSchema)` to create a new message.
  */
 export const RetryNowResponseSchema: GenMessage<RetryNowResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 29);
+  messageDesc(file_millrace_v1alpha1_console, 32);
 
 /**
  * @generated from message millrace.v1alpha1.ListEventsRequest
@@ -1255,7 +1391,7 @@ export type ListEventsRequest = Message<"millrace.v1alpha1.ListEventsRequest"> &
  * Use `create(ListEventsRequestSchema)` to create a new message.
  */
 export const ListEventsRequestSchema: GenMessage<ListEventsRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 30);
+  messageDesc(file_millrace_v1alpha1_console, 33);
 
 /**
  * @generated from message millrace.v1alpha1.ListEventsResponse
@@ -1281,7 +1417,7 @@ export type ListEventsResponse = Message<"millrace.v1alpha1.ListEventsResponse">
  * Use `create(ListEventsResponseSchema)` to create a new message.
  */
 export const ListEventsResponseSchema: GenMessage<ListEventsResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 31);
+  messageDesc(file_millrace_v1alpha1_console, 34);
 
 /**
  * @generated from message millrace.v1alpha1.ClusterEvent
@@ -1339,7 +1475,7 @@ export type ClusterEvent = Message<"millrace.v1alpha1.ClusterEvent"> & {
  * Use `create(ClusterEventSchema)` to create a new message.
  */
 export const ClusterEventSchema: GenMessage<ClusterEvent> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_console, 32);
+  messageDesc(file_millrace_v1alpha1_console, 35);
 
 /**
  * What people look at in the console. Any node takes these calls, asks the others where it has to, and names those that did
@@ -1421,6 +1557,16 @@ export const ConsoleService: GenService<{
     methodKind: "unary";
     input: typeof DescribeRecordRequestSchema;
     output: typeof DescribeRecordResponseSchema;
+  },
+  /**
+   * The state of a stream, and some of its data. Counts as a use of the stream only if there is something to read.
+   *
+   * @generated from rpc millrace.v1alpha1.ConsoleService.ViewStream
+   */
+  viewStream: {
+    methodKind: "unary";
+    input: typeof ViewStreamRequestSchema;
+    output: typeof ViewStreamResponseSchema;
   },
   /**
    * The scheduled records of one partition by the time at which they are due, and then by their numbers.

@@ -11,7 +11,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/streams.proto.
  */
 export const file_millrace_v1alpha1_streams: GenFile = /*@__PURE__*/
-  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9zdHJlYW1zLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSLkAQoKU3RyZWFtSW5mbxIMCgRuYW1lGAEgASgJEhQKDGNvbnRlbnRfdHlwZRgCIAEoCRIOCgZvZmZzZXQYAyABKAkSEQoJaXNfY2xvc2VkGAQgASgIEhgKC3R0bF9zZWNvbmRzGAUgASgESACIAQESGAoLZXhwaXJlX3RpbWUYBiABKANIAYgBARITCgtjcmVhdGVfdGltZRgHIAEoAxITCgt1cGRhdGVfdGltZRgIIAEoAxIRCglwYXJ0aXRpb24YCSABKA1CDgoMX3R0bF9zZWNvbmRzQg4KDF9leHBpcmVfdGltZSLrAQoTQ3JlYXRlU3RyZWFtUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIOCgZzdHJlYW0YAiABKAkSFAoMY29udGVudF90eXBlGAMgASgJEhgKC3R0bF9zZWNvbmRzGAQgASgESACIAQESGAoLZXhwaXJlX3RpbWUYBSABKANIAYgBARIRCglpc19jbG9zZWQYBiABKAgSDAoEYm9keRgHIAEoDBIqCgRmb3JrGAggASgLMhwubWlsbHJhY2UudjFhbHBoYTEuRm9ya1BvaW50Qg4KDF90dGxfc2Vjb25kc0IOCgxfZXhwaXJlX3RpbWUiPwoJRm9ya1BvaW50Eg4KBnNvdXJjZRgBIAEoCRIOCgZvZmZzZXQYAiABKAkSEgoKc3ViX29mZnNldBgDIAEoDSJXChRDcmVhdGVTdHJlYW1SZXNwb25zZRIrCgRpbmZvGAEgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtSW5mbxISCgppc19jcmVhdGVkGAIgASgIIsMBChVBcHBlbmRUb1N0cmVhbVJlcXVlc3QSDQoFdG9waWMYASABKAkSDgoGc3RyZWFtGAIgASgJEhQKDGNvbnRlbnRfdHlwZRgDIAEoCRIMCgRib2R5GAQgASgMEg4KBmNsb3NlcxgFIAEoCBITCgtwcm9kdWNlcl9pZBgGIAEoCRIWCg5wcm9kdWNlcl9lcG9jaBgHIAEoBBIZChFwcm9kdWNlcl9zZXF1ZW5jZRgIIAEoBBIPCgdjcmVhdGVzGAkgASgIIncKFkFwcGVuZFRvU3RyZWFtUmVzcG9uc2USDgoGb2Zmc2V0GAEgASgJEhEKCWlzX2Nsb3NlZBgCIAEoCBIUCgxpc19kdXBsaWNhdGUYAyABKAgSFgoJaXNfbGVhZGVyGAQgASgISACIAQFCDAoKX2lzX2xlYWRlciI0ChNEZWxldGVTdHJlYW1SZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg4KBnN0cmVhbRgCIAEoCSIWChREZWxldGVTdHJlYW1SZXNwb25zZSI2ChVEZXNjcmliZVN0cmVhbVJlcXVlc3QSDQoFdG9waWMYASABKAkSDgoGc3RyZWFtGAIgASgJIkUKFkRlc2NyaWJlU3RyZWFtUmVzcG9uc2USKwoEaW5mbxgBIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLlN0cmVhbUluZm8iTgoRUmVhZFN0cmVhbVJlcXVlc3QSDQoFdG9waWMYASABKAkSDgoGc3RyZWFtGAIgASgJEgwKBGZyb20YAyABKAkSDAoEbGl2ZRgEIAEoCCLLAQoSUmVhZFN0cmVhbVJlc3BvbnNlEi4KBmNodW5rcxgBIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLlN0cmVhbUNodW5rEg4KBm9mZnNldBgCIAEoCRIVCg1pc191cF90b19kYXRlGAMgASgIEhEKCWlzX2Nsb3NlZBgEIAEoCBIUCgxjb250ZW50X3R5cGUYBSABKAkSDwoHaWRsZV9tcxgGIAEoDRIWCglpc19sZWFkZXIYByABKAhIAIgBAUIMCgpfaXNfbGVhZGVyIlEKC1N0cmVhbUNodW5rEgwKBGRhdGEYASABKAwSDgoGb2Zmc2V0GAIgASgJEhEKCXRpbWVzdGFtcBgDIAEoAxIRCglpc19wYWNrZWQYBCABKAgymgQKDVN0cmVhbVNlcnZpY2USZQoMQ3JlYXRlU3RyZWFtEiYubWlsbHJhY2UudjFhbHBoYTEuQ3JlYXRlU3RyZWFtUmVxdWVzdBonLm1pbGxyYWNlLnYxYWxwaGExLkNyZWF0ZVN0cmVhbVJlc3BvbnNlIgTg4BgBEmsKDkFwcGVuZFRvU3RyZWFtEigubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kVG9TdHJlYW1SZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kVG9TdHJlYW1SZXNwb25zZSIE4OAYARJlCgxEZWxldGVTdHJlYW0SJi5taWxscmFjZS52MWFscGhhMS5EZWxldGVTdHJlYW1SZXF1ZXN0GicubWlsbHJhY2UudjFhbHBoYTEuRGVsZXRlU3RyZWFtUmVzcG9uc2UiBODgGAESawoORGVzY3JpYmVTdHJlYW0SKC5taWxscmFjZS52MWFscGhhMS5EZXNjcmliZVN0cmVhbVJlcXVlc3QaKS5taWxscmFjZS52MWFscGhhMS5EZXNjcmliZVN0cmVhbVJlc3BvbnNlIgTg4BgCEmEKClJlYWRTdHJlYW0SJC5taWxscmFjZS52MWFscGhhMS5SZWFkU3RyZWFtUmVxdWVzdBolLm1pbGxyYWNlLnYxYWxwaGExLlJlYWRTdHJlYW1SZXNwb25zZSIE4OAYAjABYgZwcm90bzM", [file_millrace_v1alpha1_access]);
+  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9zdHJlYW1zLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSLkAQoKU3RyZWFtSW5mbxIMCgRuYW1lGAEgASgJEhQKDGNvbnRlbnRfdHlwZRgCIAEoCRIOCgZvZmZzZXQYAyABKAkSEQoJaXNfY2xvc2VkGAQgASgIEhgKC3R0bF9zZWNvbmRzGAUgASgESACIAQESGAoLZXhwaXJlX3RpbWUYBiABKANIAYgBARITCgtjcmVhdGVfdGltZRgHIAEoAxITCgt1cGRhdGVfdGltZRgIIAEoAxIRCglwYXJ0aXRpb24YCSABKA1CDgoMX3R0bF9zZWNvbmRzQg4KDF9leHBpcmVfdGltZSLrAQoTQ3JlYXRlU3RyZWFtUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIOCgZzdHJlYW0YAiABKAkSFAoMY29udGVudF90eXBlGAMgASgJEhgKC3R0bF9zZWNvbmRzGAQgASgESACIAQESGAoLZXhwaXJlX3RpbWUYBSABKANIAYgBARIRCglpc19jbG9zZWQYBiABKAgSDAoEYm9keRgHIAEoDBIqCgRmb3JrGAggASgLMhwubWlsbHJhY2UudjFhbHBoYTEuRm9ya1BvaW50Qg4KDF90dGxfc2Vjb25kc0IOCgxfZXhwaXJlX3RpbWUiPwoJRm9ya1BvaW50Eg4KBnNvdXJjZRgBIAEoCRIOCgZvZmZzZXQYAiABKAkSEgoKc3ViX29mZnNldBgDIAEoDSJXChRDcmVhdGVTdHJlYW1SZXNwb25zZRIrCgRpbmZvGAEgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtSW5mbxISCgppc19jcmVhdGVkGAIgASgIIsMBChVBcHBlbmRUb1N0cmVhbVJlcXVlc3QSDQoFdG9waWMYASABKAkSDgoGc3RyZWFtGAIgASgJEhQKDGNvbnRlbnRfdHlwZRgDIAEoCRIMCgRib2R5GAQgASgMEg4KBmNsb3NlcxgFIAEoCBITCgtwcm9kdWNlcl9pZBgGIAEoCRIWCg5wcm9kdWNlcl9lcG9jaBgHIAEoBBIZChFwcm9kdWNlcl9zZXF1ZW5jZRgIIAEoBBIPCgdjcmVhdGVzGAkgASgIIncKFkFwcGVuZFRvU3RyZWFtUmVzcG9uc2USDgoGb2Zmc2V0GAEgASgJEhEKCWlzX2Nsb3NlZBgCIAEoCBIUCgxpc19kdXBsaWNhdGUYAyABKAgSFgoJaXNfbGVhZGVyGAQgASgISACIAQFCDAoKX2lzX2xlYWRlciI0ChNEZWxldGVTdHJlYW1SZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg4KBnN0cmVhbRgCIAEoCSIWChREZWxldGVTdHJlYW1SZXNwb25zZSI2ChVEZXNjcmliZVN0cmVhbVJlcXVlc3QSDQoFdG9waWMYASABKAkSDgoGc3RyZWFtGAIgASgJIkUKFkRlc2NyaWJlU3RyZWFtUmVzcG9uc2USKwoEaW5mbxgBIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLlN0cmVhbUluZm8iTgoRUmVhZFN0cmVhbVJlcXVlc3QSDQoFdG9waWMYASABKAkSDgoGc3RyZWFtGAIgASgJEgwKBGZyb20YAyABKAkSDAoEbGl2ZRgEIAEoCCLLAQoSUmVhZFN0cmVhbVJlc3BvbnNlEi4KBmNodW5rcxgBIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLlN0cmVhbUNodW5rEg4KBm9mZnNldBgCIAEoCRIVCg1pc191cF90b19kYXRlGAMgASgIEhEKCWlzX2Nsb3NlZBgEIAEoCBIUCgxjb250ZW50X3R5cGUYBSABKAkSDwoHaWRsZV9tcxgGIAEoDRIWCglpc19sZWFkZXIYByABKAhIAIgBAUIMCgpfaXNfbGVhZGVyIlEKC1N0cmVhbUNodW5rEgwKBGRhdGEYASABKAwSDgoGb2Zmc2V0GAIgASgJEhEKCXRpbWVzdGFtcBgDIAEoAxIRCglpc19wYWNrZWQYBCABKAgibwoSTGlzdFN0cmVhbXNSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg4KBnByZWZpeBgCIAEoCRISCgVzaW5jZRgDIAEoA0gAiAEBEg4KBmN1cnNvchgEIAEoDBIMCgRzaXplGAUgASgNQggKBl9zaW5jZSJ6ChNMaXN0U3RyZWFtc1Jlc3BvbnNlEi4KB3N0cmVhbXMYASADKAsyHS5taWxscmFjZS52MWFscGhhMS5TdHJlYW1JbmZvEg4KBmN1cnNvchgCIAEoDBIMCgRsZWZ0GAMgASgEEhUKDWlzX2luY29tcGxldGUYBCABKAgiUwoQU3RyZWFtTGlzdEN1cnNvchIQCgh0b3BpY19pZBgBIAEoBBItCgRlbmRzGAIgAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuUGFydGl0aW9uRW5kIjsKDFBhcnRpdGlvbkVuZBIRCglwYXJ0aXRpb24YASABKA0SEAoDZW5kGAIgASgESACIAQFCBgoEX2VuZCK+AQoURmluZENyZWF0aW9uc1JlcXVlc3QSDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQSLQoEZW5kcxgDIAMoCzIfLm1pbGxyYWNlLnYxYWxwaGExLlBhcnRpdGlvbkVuZBIOCgZwcmVmaXgYBCABKAkSEgoFc2luY2UYBSABKANIAIgBARIVCg1jcmVhdGlvbnNfbWF4GAYgASgNEhEKCWJ5dGVzX21heBgHIAEoDUIICgZfc2luY2UiUgoVRmluZENyZWF0aW9uc1Jlc3BvbnNlEjkKCnBhcnRpdGlvbnMYASADKAsyJS5taWxscmFjZS52MWFscGhhMS5QYXJ0aXRpb25DcmVhdGlvbnMiogEKElBhcnRpdGlvbkNyZWF0aW9ucxIRCglwYXJ0aXRpb24YASABKA0SNAoJY3JlYXRpb25zGAIgAygLMiEubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtQ3JlYXRpb24SDQoFZmlyc3QYAyABKAQSCwoDZW5kGAQgASgEEhAKCGVuZF90aW1lGAUgASgDEhUKDWlzX2luY29tcGxldGUYBiABKAgiTQoOU3RyZWFtQ3JlYXRpb24SDAoEbmFtZRgBIAEoCRIKCgJpZBgCIAEoBBIOCgZvZmZzZXQYAyABKAQSEQoJdGltZXN0YW1wGAQgASgDMugFCg1TdHJlYW1TZXJ2aWNlEmUKDENyZWF0ZVN0cmVhbRImLm1pbGxyYWNlLnYxYWxwaGExLkNyZWF0ZVN0cmVhbVJlcXVlc3QaJy5taWxscmFjZS52MWFscGhhMS5DcmVhdGVTdHJlYW1SZXNwb25zZSIE4OAYARJrCg5BcHBlbmRUb1N0cmVhbRIoLm1pbGxyYWNlLnYxYWxwaGExLkFwcGVuZFRvU3RyZWFtUmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLkFwcGVuZFRvU3RyZWFtUmVzcG9uc2UiBODgGAESZQoMRGVsZXRlU3RyZWFtEiYubWlsbHJhY2UudjFhbHBoYTEuRGVsZXRlU3RyZWFtUmVxdWVzdBonLm1pbGxyYWNlLnYxYWxwaGExLkRlbGV0ZVN0cmVhbVJlc3BvbnNlIgTg4BgBEmsKDkRlc2NyaWJlU3RyZWFtEigubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVTdHJlYW1SZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVTdHJlYW1SZXNwb25zZSIE4OAYAhJhCgpSZWFkU3RyZWFtEiQubWlsbHJhY2UudjFhbHBoYTEuUmVhZFN0cmVhbVJlcXVlc3QaJS5taWxscmFjZS52MWFscGhhMS5SZWFkU3RyZWFtUmVzcG9uc2UiBODgGAIwARJiCgtMaXN0U3RyZWFtcxIlLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RTdHJlYW1zUmVxdWVzdBomLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RTdHJlYW1zUmVzcG9uc2UiBODgGAISaAoNRmluZENyZWF0aW9ucxInLm1pbGxyYWNlLnYxYWxwaGExLkZpbmRDcmVhdGlvbnNSZXF1ZXN0GigubWlsbHJhY2UudjFhbHBoYTEuRmluZENyZWF0aW9uc1Jlc3BvbnNlIgTg4BhmYgZwcm90bzM", [file_millrace_v1alpha1_access]);
 
 /**
  * @generated from message millrace.v1alpha1.StreamInfo
@@ -496,6 +496,290 @@ export const StreamChunkSchema: GenMessage<StreamChunk> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_streams, 12);
 
 /**
+ * @generated from message millrace.v1alpha1.ListStreamsRequest
+ */
+export type ListStreamsRequest = Message<"millrace.v1alpha1.ListStreamsRequest"> & {
+  /**
+   * @generated from field: string topic = 1;
+   */
+  topic: string;
+
+  /**
+   * Only streams whose names begin with it.
+   *
+   * @generated from field: string prefix = 2;
+   */
+  prefix: string;
+
+  /**
+   * Only streams that were created at this time or later. The older part of the log is not read.
+   *
+   * @generated from field: optional int64 since = 3;
+   */
+  since?: bigint | undefined;
+
+  /**
+   * Of the answer before. Empty: the list begins.
+   *
+   * @generated from field: bytes cursor = 4;
+   */
+  cursor: Uint8Array;
+
+  /**
+   * Streams in the answer at most. 0: 100. At most 1,000.
+   *
+   * @generated from field: uint32 size = 5;
+   */
+  size: number;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.ListStreamsRequest.
+ * Use `create(ListStreamsRequestSchema)` to create a new message.
+ */
+export const ListStreamsRequestSchema: GenMessage<ListStreamsRequest> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_streams, 13);
+
+/**
+ * @generated from message millrace.v1alpha1.ListStreamsResponse
+ */
+export type ListStreamsResponse = Message<"millrace.v1alpha1.ListStreamsResponse"> & {
+  /**
+   * @generated from field: repeated millrace.v1alpha1.StreamInfo streams = 1;
+   */
+  streams: StreamInfo[];
+
+  /**
+   * Empty: the list ends here.
+   *
+   * @generated from field: bytes cursor = 2;
+   */
+  cursor: Uint8Array;
+
+  /**
+   * Records of the topic that are still to be looked at.
+   *
+   * @generated from field: uint64 left = 3;
+   */
+  left: bigint;
+
+  /**
+   * Retention has removed records of the time that is asked for. Streams that were created in them are not listed. It holds for
+   * the whole list if one page says so.
+   *
+   * @generated from field: bool is_incomplete = 4;
+   */
+  isIncomplete: boolean;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.ListStreamsResponse.
+ * Use `create(ListStreamsResponseSchema)` to create a new message.
+ */
+export const ListStreamsResponseSchema: GenMessage<ListStreamsResponse> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_streams, 14);
+
+/**
+ * What `cursor` holds. Only nodes read it.
+ *
+ * @generated from message millrace.v1alpha1.StreamListCursor
+ */
+export type StreamListCursor = Message<"millrace.v1alpha1.StreamListCursor"> & {
+  /**
+   * @generated from field: uint64 topic_id = 1;
+   */
+  topicId: bigint;
+
+  /**
+   * @generated from field: repeated millrace.v1alpha1.PartitionEnd ends = 2;
+   */
+  ends: PartitionEnd[];
+};
+
+/**
+ * Describes the message millrace.v1alpha1.StreamListCursor.
+ * Use `create(StreamListCursorSchema)` to create a new message.
+ */
+export const StreamListCursorSchema: GenMessage<StreamListCursor> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_streams, 15);
+
+/**
+ * The records of a partition below an offset.
+ *
+ * @generated from message millrace.v1alpha1.PartitionEnd
+ */
+export type PartitionEnd = Message<"millrace.v1alpha1.PartitionEnd"> & {
+  /**
+   * @generated from field: uint32 partition = 1;
+   */
+  partition: number;
+
+  /**
+   * Absent: all.
+   *
+   * @generated from field: optional uint64 end = 2;
+   */
+  end?: bigint | undefined;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.PartitionEnd.
+ * Use `create(PartitionEndSchema)` to create a new message.
+ */
+export const PartitionEndSchema: GenMessage<PartitionEnd> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_streams, 16);
+
+/**
+ * @generated from message millrace.v1alpha1.FindCreationsRequest
+ */
+export type FindCreationsRequest = Message<"millrace.v1alpha1.FindCreationsRequest"> & {
+  /**
+   * @generated from field: string topic = 1;
+   */
+  topic: string;
+
+  /**
+   * @generated from field: uint64 topic_id = 2;
+   */
+  topicId: bigint;
+
+  /**
+   * @generated from field: repeated millrace.v1alpha1.PartitionEnd ends = 3;
+   */
+  ends: PartitionEnd[];
+
+  /**
+   * @generated from field: string prefix = 4;
+   */
+  prefix: string;
+
+  /**
+   * @generated from field: optional int64 since = 5;
+   */
+  since?: bigint | undefined;
+
+  /**
+   * Both for each partition.
+   *
+   * @generated from field: uint32 creations_max = 6;
+   */
+  creationsMax: number;
+
+  /**
+   * @generated from field: uint32 bytes_max = 7;
+   */
+  bytesMax: number;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.FindCreationsRequest.
+ * Use `create(FindCreationsRequestSchema)` to create a new message.
+ */
+export const FindCreationsRequestSchema: GenMessage<FindCreationsRequest> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_streams, 17);
+
+/**
+ * @generated from message millrace.v1alpha1.FindCreationsResponse
+ */
+export type FindCreationsResponse = Message<"millrace.v1alpha1.FindCreationsResponse"> & {
+  /**
+   * @generated from field: repeated millrace.v1alpha1.PartitionCreations partitions = 1;
+   */
+  partitions: PartitionCreations[];
+};
+
+/**
+ * Describes the message millrace.v1alpha1.FindCreationsResponse.
+ * Use `create(FindCreationsResponseSchema)` to create a new message.
+ */
+export const FindCreationsResponseSchema: GenMessage<FindCreationsResponse> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_streams, 18);
+
+/**
+ * @generated from message millrace.v1alpha1.PartitionCreations
+ */
+export type PartitionCreations = Message<"millrace.v1alpha1.PartitionCreations"> & {
+  /**
+   * @generated from field: uint32 partition = 1;
+   */
+  partition: number;
+
+  /**
+   * The newest first.
+   *
+   * @generated from field: repeated millrace.v1alpha1.StreamCreation creations = 2;
+   */
+  creations: StreamCreation[];
+
+  /**
+   * The offsets from `first` up to the one before `end` are still to be looked at.
+   *
+   * @generated from field: uint64 first = 3;
+   */
+  first: bigint;
+
+  /**
+   * @generated from field: uint64 end = 4;
+   */
+  end: bigint;
+
+  /**
+   * When the record at `end` was appended.
+   *
+   * @generated from field: int64 end_time = 5;
+   */
+  endTime: bigint;
+
+  /**
+   * As in ListStreamsResponse.
+   *
+   * @generated from field: bool is_incomplete = 6;
+   */
+  isIncomplete: boolean;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.PartitionCreations.
+ * Use `create(PartitionCreationsSchema)` to create a new message.
+ */
+export const PartitionCreationsSchema: GenMessage<PartitionCreations> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_streams, 19);
+
+/**
+ * A record that created a stream.
+ *
+ * @generated from message millrace.v1alpha1.StreamCreation
+ */
+export type StreamCreation = Message<"millrace.v1alpha1.StreamCreation"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * @generated from field: uint64 id = 2;
+   */
+  id: bigint;
+
+  /**
+   * @generated from field: uint64 offset = 3;
+   */
+  offset: bigint;
+
+  /**
+   * @generated from field: int64 timestamp = 4;
+   */
+  timestamp: bigint;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.StreamCreation.
+ * Use `create(StreamCreationSchema)` to create a new message.
+ */
+export const StreamCreationSchema: GenMessage<StreamCreation> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_streams, 20);
+
+/**
  * Streams: one for each key of a topic with `keys` (docs/concepts/streams.md). Any node takes these calls. Each of them needs
  * its permission for the topic, or for the stream that it names; a fork also needs to read its source. Offsets are those of the
  * Durable Streams protocol.
@@ -551,6 +835,27 @@ export const StreamService: GenService<{
     methodKind: "server_streaming";
     input: typeof ReadStreamRequestSchema;
     output: typeof ReadStreamResponseSchema;
+  },
+  /**
+   * The streams of a topic, the newest first. There is no index of names: each call looks through a part of the log for the
+   * records that created streams, so a page may be short or empty before the list ends.
+   *
+   * @generated from rpc millrace.v1alpha1.StreamService.ListStreams
+   */
+  listStreams: {
+    methodKind: "unary";
+    input: typeof ListStreamsRequestSchema;
+    output: typeof ListStreamsResponseSchema;
+  },
+  /**
+   * Asked by nodes, for ListStreams.
+   *
+   * @generated from rpc millrace.v1alpha1.StreamService.FindCreations
+   */
+  findCreations: {
+    methodKind: "unary";
+    input: typeof FindCreationsRequestSchema;
+    output: typeof FindCreationsResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_millrace_v1alpha1_streams, 0);
