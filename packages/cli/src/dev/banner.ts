@@ -43,5 +43,10 @@ export function printBanner(terminal: Terminal, { layouts, folder, topic, comman
   ])
     terminal.print(`  ${terminal.paint('cyan', line)}`)
   terminal.print('')
+  terminal.print('Or a stream for each chat session, order or device:')
+  terminal.print('')
+  for (const line of ['topics create chats --keys', 'streams append chats chat/1 hello', 'streams tail chats chat/1'])
+    terminal.print(`  ${terminal.paint('cyan', `${command} ${line}${url}`)}`)
+  terminal.print('')
   terminal.print(terminal.paint('dim', `Ctrl-C stops all nodes. Logs: ${folder}/node-*/node.log`))
 }

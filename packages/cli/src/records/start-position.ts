@@ -31,11 +31,11 @@ export function parseFrom(text: string, now: Date = new Date(), option = '--from
 }
 
 /** A time or an age, as in {@link parseFrom}. @throws CliError */
-export function parseUntil(text: string, now: Date = new Date()): Date {
+export function parseUntil(text: string, now: Date = new Date(), option = '--until'): Date {
   const timeMs = timeOf(text, now)
   if (timeMs !== undefined) return new Date(timeMs)
   const forms = 'a time such as 2026-11-21T08:00:00Z or 07:40 nor an age such as 90m'
-  throw new CliError(`--until: "${text}" is neither ${forms}`, EXIT.usage)
+  throw new CliError(`${option}: "${text}" is neither ${forms}`, EXIT.usage)
 }
 
 function timeOf(text: string, now: Date): number | undefined {
