@@ -11,6 +11,7 @@ export const TURNS: readonly (readonly string[])[] = [
     'test/end-to-end/kv.test.ts',
     'test/end-to-end/bench.test.ts',
     'test/end-to-end/disaster.test.ts',
+    'test/console/streams.test.ts',
   ],
   [
     'test/end-to-end/growing-cluster.test.ts',

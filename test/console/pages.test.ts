@@ -4,23 +4,15 @@
  * Every page in both colour schemes and on a telephone: axe-core finds nothing, nothing scrolls sideways, and texts that are
  * meant to break a page stay texts. `SHOTS=1` also takes the pictures in `shots`, for people to compare.
  */
-import { join } from 'node:path'
 import type { Client } from '@millrace/client'
 import { text } from '@millrace/client'
 import { dailyShare } from '@millrace/log-store/testing'
-import axe, { type AxeResults } from 'axe-core'
-import type { Browser, Page } from 'playwright-core'
+import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { startCluster, type TestCluster } from '../end-to-end/testkit.ts'
 import { hasChromium, startBrowser, type Visit, visit } from './browser.ts'
+import { look, VIEWS } from './look.ts'
 import { appendOrders, HOSTILE, packOrders } from './sample-data.ts'
-
-const SHOTS = join(import.meta.dirname, 'shots')
-const VIEWS = {
-  light: { colorScheme: 'light', viewport: { width: 1280, height: 915 } },
-  dark: { colorScheme: 'dark', viewport: { width: 1280, height: 915 } },
-  phone: { colorScheme: 'light', viewport: { width: 390, height: 844 } },
-} as const
 
 /** Each with a text that says that it is there. `open`: the button of a dialog. */
 const PAGES: Readonly<Record<string, { address: string; shows: string; open?: string }>> = {
@@ -41,16 +33,6 @@ const PAGES: Readonly<Record<string, { address: string; shows: string; open?: st
   activity: { address: '#/activity', shows: 'serves' },
   access: { address: '#/access', shows: 'administer' },
   find: { address: '#/find?filter=or', shows: 'packing' },
-}
-
-async function look(page: Page, name: string): Promise<void> {
-  await page.evaluate(axe.source)
-  const { violations } = (await page.evaluate('axe.run()')) as AxeResults
-  const found = violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html.slice(0, 200)}`))
-  expect(found, name).toEqual([])
-  const isWide = await page.evaluate('document.documentElement.scrollWidth > document.documentElement.clientWidth')
-  expect(isWide, `${name} scrolls sideways`).toBe(false)
-  if (process.env.SHOTS === '1') await page.screenshot({ path: join(SHOTS, `${name}.png`) })
 }
 
 describe.runIf(hasChromium)('the pages of the console (needs Chromium)', () => {

@@ -14,7 +14,7 @@ export interface Polled<T> {
 const NOTHING = { data: undefined, error: undefined, atMs: 0 }
 /** After an error that may pass, however seldom the answer is needed otherwise. */
 const AGAIN_MS = 2_000
-const GONE_CODES: readonly string[] = ['UNKNOWN_TOPIC', 'UNKNOWN_GROUP']
+const GONE_CODES: readonly string[] = ['UNKNOWN_TOPIC', 'UNKNOWN_GROUP', 'UNKNOWN_STREAM', 'STREAM_GONE']
 
 /**
  * @param subject what is asked for: another one starts from nothing

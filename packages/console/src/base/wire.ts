@@ -1,6 +1,13 @@
 /** The types of messages as JSON: what `fetch` gets from the services of a node. */
 import type { DescMessage, MessageShape } from '@bufbuild/protobuf'
-import type { AccessService, ClusterService, ConsoleService, GroupService, LogService } from '@millrace/proto'
+import type {
+  AccessService,
+  ClusterService,
+  ConsoleService,
+  GroupService,
+  LogService,
+  StreamService,
+} from '@millrace/proto'
 
 export interface Services {
   readonly AccessService: typeof AccessService
@@ -8,6 +15,7 @@ export interface Services {
   readonly ConsoleService: typeof ConsoleService
   readonly GroupService: typeof GroupService
   readonly LogService: typeof LogService
+  readonly StreamService: typeof StreamService
 }
 
 export type Name = keyof Services & string

@@ -14,7 +14,7 @@ import { ActionButton, Button } from '../parts/button.tsx'
 import { type Missing, useCaller } from '../parts/session.tsx'
 import { Freshness } from '../parts/sheet.tsx'
 import { AppendDialog } from './append-dialog.tsx'
-import { type FoundRecord, headersOf, keyText } from './record-text.ts'
+import { controlText, type FoundRecord, headersOf, keyText } from './record-text.ts'
 import { saveFile } from './save-file.ts'
 
 /** Longer values open in parts: a megabyte of text takes browsers seconds. */
@@ -52,7 +52,7 @@ export function RecordPanel({ topic, name, place, missing }: RecordPanelProps): 
           {topic}/{partition} : {count(offset)}
         </h2>
         <div class="end inline">
-          {found !== undefined && (
+          {found !== undefined && !found.record!.isControl && (
             <Button missing={missing('append')} onClick={() => setCopying(true)}>
               Append a copy…
             </Button>
@@ -68,7 +68,7 @@ export function RecordPanel({ topic, name, place, missing }: RecordPanelProps): 
         <>
           <Value found={found} name={name} onWhole={() => setWhole(true)} />
           <Details found={found} place={place} />
-          <Fate topic={topic} partition={partition} offset={offset} missing={missing} />
+          {!found.record!.isControl && <Fate topic={topic} partition={partition} offset={offset} missing={missing} />}
         </>
       )}
       {isCopying && <AppendDialog topic={topic} copied={found} onClose={() => setCopying(false)} />}
@@ -82,7 +82,10 @@ interface ValueProps {
   readonly onWhole: () => void
 }
 
-function Value({ found: { record, valueBytes }, name, onWhole }: ValueProps): VNode {
+function Value({ found, name, onWhole }: ValueProps): VNode {
+  const { record, valueBytes } = found
+  if (found.record!.isControl)
+    return <p class="empty">{controlText(found)}. Consumer groups skip this control record.</p>
   if (record!.value === undefined) return <p class="empty">It has no value: a tombstone for its key.</p>
   const bytes = bytesOf(record!.value)
   const isCut = bytes.length < valueBytes
@@ -135,6 +138,14 @@ function Details({ found, place }: { readonly found: FoundRecord; readonly place
         {key === undefined ? 'none' : keyText(key)}{' '}
         {text !== undefined && <a href={link(place.path.slice(0, 2), { key: text })}>all with this key</a>}
       </dd>
+      {found.isInStream && text !== undefined && (
+        <>
+          <dt>Stream</dt>
+          <dd class="code">
+            <a href={link([...place.path.slice(0, 2), 'streams'], { stream: text })}>{oneLine(text)}</a>
+          </dd>
+        </>
+      )}
       {contentType !== '' && (
         <>
           <dt>Type</dt>

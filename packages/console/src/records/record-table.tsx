@@ -33,7 +33,7 @@ export function RecordTable({ records, terms, chosen, onChoose }: RecordTablePro
                 </button>
               </td>
               <td class="code cut minor">{keyText(record!.key)}</td>
-              <td class="code cut wide">
+              <td class={found.record!.isControl ? 'soft cut wide' : 'code cut wide'}>
                 <Marked text={valueText(found)} terms={terms} />
               </td>
             </tr>

@@ -24,8 +24,23 @@ export function headersOf({
   return headerList.length > 0 ? headerList : Object.entries(headers).map(([name, value]) => ({ name, value }))
 }
 
+const EVENTS: ReadonlyMap<string, string> = new Map([
+  ['used', 'was read, which renews its time to live'],
+  ['released', 'lost a fork'],
+  ['expired', 'expired'],
+])
+
+/** What has happened to the stream of a control record. */
+export function controlText({ record }: FoundRecord): string {
+  const header = headersOf(record!).find(({ name }) => name === 'millrace-stream')
+  const event = oneLine(textOf(bytesOf(header?.value ?? '')) || 'changed')
+  return `The stream ${EVENTS.get(event) ?? `was ${event}`}`
+}
+
 /** The value on one line, or what it is. */
-export function valueText({ record, valueBytes, valueFrom }: FoundRecord): string {
+export function valueText(found: FoundRecord): string {
+  if (found.record!.isControl) return controlText(found)
+  const { record, valueBytes, valueFrom } = found
   const { value, contentType } = record!
   if (value === undefined) return 'no value'
   const bytes = bytesOf(value)

@@ -27,7 +27,7 @@ interface RecordsViewProps {
 export function RecordsView({ topic, partitions, hasIndex, place, missing }: RecordsViewProps): VNode {
   const { query } = place
   const asked = JSON.stringify(
-    ['since', 'until', 'key', 'text', 'partition', 'live'].map(name => query.get(name) ?? ''),
+    ['since', 'until', 'key', 'text', 'partition', 'live', 'control'].map(name => query.get(name) ?? ''),
   )
   const [turn, setTurn] = useState(0)
   const [state, setState] = useState<SearchState>(NO_SEARCH)
@@ -50,7 +50,13 @@ export function RecordsView({ topic, partitions, hasIndex, place, missing }: Rec
   return (
     <>
       <section class="sheet" aria-label="Search">
-        <SearchForm key={asked} place={place} partitions={partitions} onAgain={() => setTurn(turn + 1)} />
+        <SearchForm
+          key={asked}
+          place={place}
+          partitions={partitions}
+          hasIndex={hasIndex}
+          onAgain={() => setTurn(turn + 1)}
+        />
         {typeof read === 'string' ? (
           <p class="head bad" role="alert">
             {read}
@@ -103,11 +109,13 @@ function useQuiet(
 interface SearchFormProps {
   readonly place: Place
   readonly partitions: number
+  /** Only then can the topic have streams. */
+  readonly hasIndex: boolean
   /** Somebody wants the same again. */
   readonly onAgain: () => void
 }
 
-function SearchForm({ place, partitions, onAgain }: SearchFormProps): VNode {
+function SearchForm({ place, partitions, hasIndex, onAgain }: SearchFormProps): VNode {
   const { query, path } = place
   const search = (form: HTMLFormElement, live: string): void => {
     const values = Object.fromEntries([...new FormData(form)].map(([name, value]) => [name, String(value).trim()]))
@@ -171,6 +179,18 @@ function SearchForm({ place, partitions, onAgain }: SearchFormProps): VNode {
       >
         Live
       </button>
+      {hasIndex && (
+        <label class="check">
+          <input
+            type="checkbox"
+            name="control"
+            value="yes"
+            defaultChecked={field('control') === 'yes'}
+            onChange={event => search(event.currentTarget.form!, field('live'))}
+          />
+          Control records: when streams were created, closed or deleted
+        </label>
+      )}
     </form>
   )
 }

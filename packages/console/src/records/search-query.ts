@@ -23,5 +23,6 @@ export function queryOf(topic: string, query: URLSearchParams, present: Present)
       .filter(Boolean),
     partition: field('partition') === '' ? undefined : Number(field('partition')),
     isLive,
+    withControl: field('control') === 'yes',
   }
 }

@@ -19,6 +19,8 @@ export interface SearchQuery {
   readonly terms: readonly string[]
   readonly partition: number | undefined
   readonly isLive: boolean
+  /** Also the records that say what has happened to streams. */
+  readonly withControl: boolean
 }
 
 export interface SearchState {
@@ -119,13 +121,14 @@ export class Search {
   }
 
   #request(): Request<'ConsoleService', 'searchRecords'> {
-    const { topic, sinceMs, untilMs, key, terms, partition, isLive } = this.#query
+    const { topic, sinceMs, untilMs, key, terms, partition, isLive, withControl } = this.#query
     return {
       topic,
       ranges: this.#ranges,
       terms,
       live: isLive,
       recordsMax: isLive ? LIVE_RECORDS : ENOUGH,
+      ...(withControl && { withControl }),
       ...(key !== '' && { key: base64OfText(key) }),
       ...(partition !== undefined && { partition }),
       ...(sinceMs !== undefined && { since: String(Math.floor(sinceMs)) }),

@@ -12,13 +12,14 @@ import { useMissing } from '../parts/session.tsx'
 import { Freshness, Title } from '../parts/sheet.tsx'
 import { AppendDialog } from '../records/append-dialog.tsx'
 import { RecordsView } from '../records/records-view.tsx'
+import { StreamsView } from '../streams/streams-view.tsx'
 import { LaterView } from './later-view.tsx'
 import { PartitionsView } from './partitions-view.tsx'
 import { keptText } from './retention.tsx'
 import { TopicSettingsDialog } from './topic-settings.tsx'
 import { LostLink } from './topics-page.tsx'
 
-const VIEWS = { '': 'Records', partitions: 'Partitions', groups: 'Groups', later: 'Later' } as const
+const VIEWS = { '': 'Records', streams: 'Streams', partitions: 'Partitions', groups: 'Groups', later: 'Later' } as const
 
 export function TopicPage({ place }: { readonly place: Place }): VNode {
   const [, topic = '', view = ''] = place.path
@@ -54,17 +55,19 @@ export function TopicPage({ place }: { readonly place: Place }): VNode {
       {row !== undefined && (
         <>
           <nav class="tabs" aria-label="Parts of the topic">
-            {Object.entries(VIEWS).map(([name, title]) => (
-              <a
-                key={name}
-                href={link(name === '' ? ['topics', topic] : ['topics', topic, name])}
-                aria-current={name === view ? 'page' : undefined}
-              >
-                {title}
-                {name === 'groups' && ` ${row.groups}`}
-                {name === 'later' && row.scheduled !== '0' && ` ${about(row.scheduled)}`}
-              </a>
-            ))}
+            {Object.entries(VIEWS)
+              .filter(([name]) => name !== 'streams' || row.config!.keys)
+              .map(([name, title]) => (
+                <a
+                  key={name}
+                  href={link(name === '' ? ['topics', topic] : ['topics', topic, name])}
+                  aria-current={name === view ? 'page' : undefined}
+                >
+                  {title}
+                  {name === 'groups' && ` ${row.groups}`}
+                  {name === 'later' && row.scheduled !== '0' && ` ${about(row.scheduled)}`}
+                </a>
+              ))}
           </nav>
           {view === '' &&
             (missing('read') === undefined ? (
@@ -79,6 +82,7 @@ export function TopicPage({ place }: { readonly place: Place }): VNode {
             ) : (
               <p class="soft">Records: {missing('read')}</p>
             ))}
+          {view === 'streams' && <StreamsView topic={topic} place={place} missing={missing} />}
           {view === 'partitions' && <PartitionsView topic={topic} missing={missing} />}
           {view === 'groups' && (
             <section class="sheet" aria-label="Groups of the topic">

@@ -1,0 +1,61 @@
+/** Asks for pages of streams until it has enough, the list ends, or somebody stops it. */
+import { useEffect, useState } from 'preact/hooks'
+import { CallError, call } from '../base/call.ts'
+import type { StreamInfo } from './stream-text.ts'
+
+interface ListState {
+  /** The newest first. */
+  readonly streams: readonly StreamInfo[]
+  readonly cursor: string
+  /** Records that are still to be looked at; undefined before the first answer. */
+  readonly left: number | undefined
+  readonly isFinished: boolean
+  readonly isIncomplete: boolean
+}
+
+export interface StreamList extends ListState {
+  readonly isRunning: boolean
+  readonly error: CallError | undefined
+  readonly goOn: () => void
+  readonly stop: () => void
+}
+
+/** Streams after which the list rests until somebody wants more. */
+const ENOUGH = 100
+export const STREAMS_MAX = 2_000
+
+const NOTHING: ListState = { streams: [], cursor: '', left: undefined, isFinished: false, isIncomplete: false }
+
+/** For another topic or prefix, the component needs another key. */
+export function useStreamList(topic: string, prefix: string): StreamList {
+  const [state, setState] = useState(NOTHING)
+  const [wanted, setWanted] = useState(ENOUGH)
+  const [error, setError] = useState<CallError>()
+  const isRunning = !state.isFinished && state.streams.length < wanted && error === undefined
+  useEffect(() => {
+    if (!isRunning) return
+    const stop = new AbortController()
+    call('StreamService', 'listStreams', { topic, prefix, cursor: state.cursor, size: ENOUGH }, stop.signal).then(
+      ({ streams, cursor, left, isIncomplete }) => {
+        if (stop.signal.aborted) return
+        setState({
+          streams: [...state.streams, ...streams],
+          cursor,
+          left: Number(left),
+          isFinished: cursor === '',
+          isIncomplete: state.isIncomplete || isIncomplete,
+        })
+      },
+      (reason: unknown) => {
+        if (!stop.signal.aborted)
+          setError(reason instanceof CallError ? reason : new CallError('INTERNAL', String(reason)))
+      },
+    )
+    return () => stop.abort()
+  }, [state, isRunning])
+  const goOn = (): void => {
+    setError(undefined)
+    setWanted(state.streams.length + ENOUGH)
+  }
+  return { ...state, isRunning, error, goOn, stop: () => setWanted(0) }
+}
