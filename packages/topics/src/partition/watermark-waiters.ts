@@ -9,7 +9,7 @@ import { queueMicrotask } from '@millrace/record/real-timers'
 import { TOPIC_LIMITS } from '../base/topic-limits.ts'
 
 interface Waiter {
-  readonly offset: number
+  offset: number
   readonly wake: () => void
 }
 
@@ -42,9 +42,13 @@ export class WatermarkWaiters {
     if (highWatermark > this.#lowest) this.#schedule()
   }
 
-  /** Wakes all readers, whatever offset they wait for. */
+  /**
+   * Wakes the readers that wait now, whatever offset they wait for. One that waits again is not woken by this: it would run
+   * in microtasks without end, and stop the process.
+   */
   wakeAll(): void {
-    this.advance(Number.POSITIVE_INFINITY)
+    for (const waiter of this.#waiters) waiter.offset = Number.NEGATIVE_INFINITY
+    this.#schedule()
   }
 
   #schedule(): void {
