@@ -15,6 +15,10 @@ catalog:
   '@connectrpc/connect': 2.2.0
   '@connectrpc/connect-node': 2.2.0
   '@connectrpc/connect-web': 2.2.0
+  '@durable-streams/client': 0.2.6
+  '@durable-streams/server-conformance-tests': 0.3.6
+  '@durable-streams/state': 0.3.1
+  '@durable-streams/tanstack-ai-transport': 0.0.9
   # Exact: flow-control.ts works around two private names of this version.
   '@grpc/grpc-js': 1.14.7
   '@opentelemetry/api': 1.9.1
@@ -23,6 +27,7 @@ catalog:
   '@opentelemetry/sdk-trace-base': 2.12.2
   '@peculiar/x509': 3.1.0
   '@platformatic/kafka': 2.12.1
+  '@tanstack/db': 0.15.2
   '@types/node': 24.19.2
   '@vitest/coverage-v8': 5.1.0
   axe-core: 4.14.1
@@ -51,6 +56,10 @@ catalog:
   # vitest and its coverage provider move together.
   vitest: 5.1.0
   yaml: 2.9.1
+
+# The suite has to register its tests with the Vitest that runs them, which is hoisted, and not with a copy of its own.
+overrides:
+  '@durable-streams/server-conformance-tests>vitest': '-'
 
 # `node` has to place its binary. The others work without their install scripts: they ship prebuilt binaries.
 allowBuilds:

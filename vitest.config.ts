@@ -16,6 +16,7 @@ const UNIT_TESTS = [
   'test/docs/**/*.test.ts',
   'test/linearizability/**/*.test.ts',
   'test/log-reader/**/*.test.ts',
+  'test/streams/**/*.test.ts',
 ]
 
 /** What replaces a module has to come before everything that imports it: such files have a process of their own. */

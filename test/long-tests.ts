@@ -48,3 +48,8 @@ export function outOfTurn(): readonly string[] {
   if (process.env.LONG_TESTS === 'all') return []
   return TURNS.filter((_, turn) => turn !== testDay() % TURNS.length).flat()
 }
+
+/** Of the ways to run one long test, the one whose turn it is today. */
+export function inTurn<T>(ways: readonly T[]): readonly T[] {
+  return process.env.LONG_TESTS === 'all' ? ways : [ways[testDay() % ways.length]!]
+}
