@@ -202,7 +202,7 @@ export class RecordSetBuilder {
   }
 
   #measure(): number {
-    let bytes = FIXED_BYTES_MAX
+    let bytes = FIXED_BYTES_MAX + this.#contentType.length
     for (const column of this.#columns) bytes += column.length
     return bytes
   }

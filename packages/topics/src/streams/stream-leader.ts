@@ -153,6 +153,7 @@ export class StreamLeader {
     const entry = new StreamEntry(this.#log.acceptedOffset(), nowMs)
     const newest = new Map<KnownStream<Asked>, Decision>()
     const steps: Decided[] = []
+    let set: EncodedRecordSet | undefined
     try {
       while (this.#queue.length > 0 && steps.length < STEPS_PER_TURN) {
         const asked = this.#queue.first!
@@ -162,12 +163,13 @@ export class StreamLeader {
         newest.set(asked.known, decision)
         steps.push({ asked, decision })
       }
+      set = entry.build()
     } catch (error) {
-      // A defect. It must not stop the node, nor the steps behind it.
-      for (const asked of [...steps.map(step => step.asked), this.#queue.shift()!]) this.#fail(asked, error)
+      // A defect. It must not stop the node, nor come again in every turn.
+      for (const { asked } of steps) this.#fail(asked, error)
+      if (this.#queue.length > 0) this.#fail(this.#queue.shift()!, error)
       return
     }
-    const set = entry.build()
     const problem = set === undefined ? undefined : this.#propose(set, steps)
     if (problem !== undefined) {
       this.#decideWithoutWriting(steps, problem.error, nowMs)
