@@ -1,5 +1,6 @@
 /** How far consumer groups are, in all partitions together that this node leads, and their Kafka consumers if it coordinates them. */
 import type { GroupProgress, Topics } from '@millrace/topics'
+import { hasOnlyControl } from '../read/control-records.ts'
 import { type LookedAtRecord, RecordTimes } from '../read/record-times.ts'
 
 export interface GroupTotals {
@@ -35,7 +36,7 @@ export interface GroupTotals {
 }
 
 export class GroupTotalsReader {
-  readonly #topics: Pick<Topics, 'consumers' | 'list'>
+  readonly #topics: Pick<Topics, 'consumers' | 'list' | 'partition'>
   readonly #times: RecordTimes
 
   constructor(topics: Pick<Topics, 'consumers' | 'list' | 'partition'>) {
@@ -60,10 +61,18 @@ export class GroupTotalsReader {
         totals = nothing(one, consumers)
         groups.set(one.id, totals)
       }
-      add(totals, one, times.get(nameOf(one)))
+      if (this.#times.isControl(nameOf(one)) && (await this.#isAtEnd(one)))
+        add(totals, { ...one, unsettled: one.parked })
+      else add(totals, one, times.get(nameOf(one)))
     }
     this.#addKafkaMembers(groups)
     return groups
+  }
+
+  /** Whether only control records of streams are left. Some Kafka clients never commit those. */
+  async #isAtEnd({ topic, partition, firstOpen, highWatermark }: GroupProgress): Promise<boolean> {
+    const local = this.#topics.partition(topic, partition)
+    return local !== undefined && firstOpen !== undefined && (await hasOnlyControl(local, firstOpen, highWatermark))
   }
 
   /** Also for groups of which this node leads no partition. */

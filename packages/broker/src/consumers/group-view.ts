@@ -11,11 +11,13 @@ import {
   type OpenRecord as OpenRecordMessage,
   OpenRecordState,
 } from '@millrace/proto'
+import type { Frame } from '@millrace/record'
 import type { ConsumerHost, Partition, PartitionInfo } from '@millrace/topics'
 import { type ConsumerGroupInfo, fenceTimeMs } from '@millrace/topics/consumers'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { SharedMethod } from '../cluster/node-call.ts'
 import { otherNodes } from '../cluster/other-nodes.ts'
+import { hasOnlyControl, isControlAt } from '../read/control-records.ts'
 import { giveWay } from '../support/give-way.ts'
 import { findGroup } from './group-admin.ts'
 import { groupMessage } from './group-message.ts'
@@ -89,15 +91,7 @@ async function partitionView(
     members: [...members.values()],
   })
   const oldest = state?.firstUnsettled ?? startOf(group, partition)
-  if (oldest < highWatermark) {
-    const time = await timeOf(partition, oldest)
-    if (time !== undefined) view.oldestTime = BigInt(time)
-  }
-  const oldestOpen = state?.firstOpen ?? oldest
-  if (oldestOpen < highWatermark) {
-    const time = oldestOpen === oldest ? view.oldestTime : await timeOf(partition, oldestOpen)
-    if (time !== undefined) view.oldestOpenTime = BigInt(time)
-  }
+  await addOldest(view, partition, oldest, state?.firstOpen ?? oldest, state?.listed.size ?? 0)
   if (state === undefined) return view
   const open = openRecords(state).sort((a, b) => a.offset - b.offset)
   const of = (wanted: OpenRecordState): readonly OpenRecord[] => open.filter(record => record.state === wanted)
@@ -116,6 +110,27 @@ async function partitionView(
   view.parkedRecords = shown(parked)
   view.failed = shown(open.filter(({ state: of }) => of !== HANDED_OUT)).map(({ record }) => record!)
   return view
+}
+
+/**
+ * Adds the times of the first record that is not done, and of the first one that is not parked either. Where only control
+ * records of streams are left to do, they are no lag: some Kafka clients never commit those.
+ */
+async function addOldest(
+  view: GroupPartition,
+  partition: Partition,
+  oldest: number,
+  oldestOpen: number,
+  listed: number,
+): Promise<void> {
+  const end = Number(view.highWatermark)
+  const open = oldestOpen < end ? await frameOf(partition, oldestOpen) : undefined
+  const isAtEnd =
+    open !== undefined && isControlAt(open, oldestOpen) && (await hasOnlyControl(partition, oldestOpen, end))
+  if (isAtEnd) view.unsettled = BigInt(listed)
+  else if (open !== undefined) view.oldestOpenTime = BigInt(open.header.timestamp)
+  const timeMs = oldest === oldestOpen ? view.oldestOpenTime : (await frameOf(partition, oldest))?.header.timestamp
+  if (timeMs !== undefined) view.oldestTime = BigInt(timeMs)
 }
 
 /** Those that are connected, or have records. */
@@ -146,11 +161,11 @@ export function membersOf(host: ConsumerHost, group: number): ReadonlyMap<number
   return views
 }
 
-/** When a record was appended; undefined if it cannot be read now. */
-async function timeOf(partition: Partition, offset: number): Promise<number | undefined> {
+/** The frame with a record; undefined if it cannot be read now. */
+async function frameOf(partition: Partition, offset: number): Promise<Frame | undefined> {
   try {
     const { frames } = await partition.read(Math.max(offset, partition.logStartOffset), 1)
-    return frames[0]?.header.timestamp
+    return frames[0]
   } catch {
     // Retention removes it just now, or a part of the log is being repaired. The rest of the view is right without it.
     return undefined

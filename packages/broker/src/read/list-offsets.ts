@@ -1,16 +1,13 @@
 /** The offsets of partitions: where their logs begin and end, and the first record from a time on, and control records. */
 import { create } from '@bufbuild/protobuf'
 import { type LogService, type PartitionOffsets, PartitionOffsetsSchema } from '@millrace/proto'
-import { type ControlPage, framePayload, MillraceError, recordSetIndex } from '@millrace/record'
+import { MillraceError } from '@millrace/record'
 import type { Partition } from '@millrace/topics'
 import { checkPartition, findTopic } from '../catalogue/topic-lookup.ts'
 import type { PartitionMethod } from '../cluster/node-call.ts'
 import { endOffset } from '../cluster/serves-reads.ts'
-import { giveWay } from '../support/give-way.ts'
+import { controlIn } from './control-records.ts'
 import { confirmLeadership } from './leader-confirmation.ts'
-
-/** Bytes of frames that one call searches for control records. */
-const SEARCH_BYTES = 1_048_576
 
 /** Without partitions in the request: all. */
 export const listOffsets: PartitionMethod<typeof LogService.method.listOffsets> = {
@@ -47,21 +44,4 @@ async function offsetsOf(partition: Partition, time: bigint | undefined): Promis
   })
   if (time !== undefined) offsets.timeOffset = BigInt(await partition.offsetAtTime(Number(time)))
   return offsets
-}
-
-/** Records that are not in the log, any more or yet, count as none. */
-async function controlIn(partition: Partition, from: number, end: number): Promise<ControlPage> {
-  await giveWay()
-  const start = Math.max(from, partition.logStartOffset)
-  if (start >= Math.min(end, partition.highWatermark)) return { offsets: [], nextOffset: end }
-  const { frames, nextOffset } = await partition.read(start, SEARCH_BYTES)
-  const offsets: number[] = []
-  for (const frame of frames) {
-    const { baseOffset } = frame.header
-    const set = recordSetIndex(framePayload(frame))
-    if (!set.hasStreams) continue
-    const count = Math.min(set.count, end - baseOffset)
-    for (let i = Math.max(0, start - baseOffset); i < count; i++) if (set.isControl(i)) offsets.push(baseOffset + i)
-  }
-  return { offsets, nextOffset: Math.min(nextOffset, end) }
 }

@@ -4,6 +4,7 @@
  */
 import { MillraceError } from '@millrace/record'
 import type { Topics } from '@millrace/topics'
+import { isControlAt } from './control-records.ts'
 
 export interface LookedAtRecord {
   readonly topic: string
@@ -15,6 +16,7 @@ interface KnownTime {
   readonly offset: number
   /** Undefined: it cannot be read here, which metrics say. */
   readonly timeMs: number | undefined
+  readonly isControl: boolean
 }
 
 /** Records that are read at the same time: each may have a megabyte. */
@@ -39,7 +41,7 @@ export class RecordTimes {
     const look = async ([name, record]: readonly [string, LookedAtRecord]): Promise<void> => {
       const { offset } = record
       let time = before.get(name)
-      if (time?.offset !== offset) time = { offset, timeMs: await this.#timeAt(record) }
+      if (time?.offset !== offset) time = await this.#timeAt(record)
       known.set(name, time)
       if (time.timeMs !== undefined) times.set(name, time.timeMs)
     }
@@ -49,12 +51,18 @@ export class RecordTimes {
     return times
   }
 
-  async #timeAt({ topic, partition, offset }: LookedAtRecord): Promise<number | undefined> {
+  /** Whether a record of the last look is a control record of a stream. */
+  isControl(name: string): boolean {
+    return this.#known.get(name)?.isControl === true
+  }
+
+  async #timeAt({ topic, partition, offset }: LookedAtRecord): Promise<KnownTime> {
     try {
       const read = await this.#topics.partition(topic, partition)?.read(offset, 1)
-      return read?.frames[0]?.header.timestamp
+      const frame = read?.frames[0]
+      return { offset, timeMs: frame?.header.timestamp, isControl: frame !== undefined && isControlAt(frame, offset) }
     } catch (error) {
-      if (error instanceof MillraceError) return undefined
+      if (error instanceof MillraceError) return { offset, timeMs: undefined, isControl: false }
       throw error
     }
   }
