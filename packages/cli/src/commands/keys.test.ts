@@ -211,3 +211,18 @@ test('the sample of the reference does what it says', async () => {
   }
   expect(runs).toMatchObject([{ exitCode: 0 }, { stdout: '0:0\n1\n' }, { exitCode: 0 }, failure(7, '(0:1)')])
 })
+
+test('tail and get leave out the control records of a stream, unless tail is asked for them', async () => {
+  const stream = `${broker.url}/v1/streams/orders/session`
+  await fetch(stream, { method: 'PUT', body: 'hello' })
+  await fetch(stream, { method: 'POST', headers: { 'stream-closed': 'true' } })
+  expect(await tail('session', '--last', '1')).toBe('hello\n')
+  expect(await get('session')).toMatchObject({ exitCode: 0, stdout: 'hello\n' })
+  const lines = (await tail('session', '--streams', 'all', '--json')).trim().split('\n')
+  expect(lines.map(line => JSON.parse(line))).toMatchObject([
+    { control: true, headers: { 'millrace-stream': 'created' } },
+    { value: 'hello' },
+    { control: true, headers: { 'millrace-stream': 'closed' } },
+  ])
+  expect(await run(['tail', 'orders', '--streams', 'all'])).toMatchObject(failure(2, '--streams all needs --json'))
+})

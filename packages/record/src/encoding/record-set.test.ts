@@ -112,6 +112,63 @@ describe('compatibility with protobuf-es', () => {
   })
 })
 
+describe('states of streams', () => {
+  const inStreams = fc.array(fc.tuple(record, fc.uint8Array({ maxLength: 300 })), { minLength: 1, maxLength: 30 })
+  const input = { key: Uint8Array.of(1), value: null, createTime: 5 }
+
+  function withStates(set: Uint8Array, streamStates: readonly number[]): Uint8Array {
+    return toBinary(RecordSetSchema, {
+      ...fromBinary(RecordSetSchema, set),
+      streamStates: new Uint8Array(streamStates),
+    })
+  }
+
+  test('are written as protobuf-es writes them, within the measured size, and are read back', () => {
+    const builder = new RecordSetBuilder()
+    const lengthOf = ({ length }: Uint8Array) => (length < 128 ? [length] : [(length & 127) | 128, length >> 7])
+    fc.assert(
+      fc.property(inStreams, pairs => {
+        for (const [each, state] of pairs) builder.addToStream(each, state)
+        const bound = builder.byteLength
+        const { bytes: set } = builder.build()
+        expect(set.length).toBeLessThanOrEqual(bound)
+        const column = pairs.flatMap(([, state]) => [...lengthOf(state), ...state])
+        expect([...set]).toEqual([...withStates(asMessage(pairs.map(([each]) => each)), column)])
+        const reader = new RecordSetReader(set)
+        for (const [i, [each, state]] of pairs.entries()) {
+          expect([...reader.index.streamState(i)!]).toEqual([...state])
+          const marked = { ...expected(each), ...(each.value === null && { isControl: true as const }) }
+          expect(plain(reader.record(i))).toEqual(plain(marked))
+        }
+      }),
+    )
+  })
+
+  test('are not in a copy of a record, nor in the next set of the builder', () => {
+    const builder = new RecordSetBuilder()
+    builder.addToStream(input, Uint8Array.of(7))
+    builder.add(new RecordSetReader(builder.build().bytes).record(0))
+    const copy = recordSetIndex(builder.build().bytes)
+    expect([copy.hasStreams, copy.streamState(0), copy.isControl(0)]).toEqual([false, undefined, false])
+  })
+
+  test.for([
+    ['too few', [1, 7]],
+    ['too many', [1, 7, 1, 7, 0]],
+    ['a state that is cut off', [1, 7, 2, 7]],
+    ['a length that is cut off', [1, 7, 128]],
+  ] as const)('%s for two records is corrupt', ([, column]) => {
+    const set = withStates(asMessage([input, input]), column)
+    const error = { code: 'CORRUPT_BATCH', message: expect.stringContaining('stream_states') }
+    expect(() => recordSetIndex(set)).toThrow(expect.objectContaining(error))
+  })
+
+  test('the column must not come twice', () => {
+    const set = withStates(asMessage([input]), [1, 7])
+    expect(() => recordSetIndex(Buffer.concat([set, set.subarray(-5)]))).toThrow('stream_states')
+  })
+})
+
 describe('round trip', () => {
   test('with both codecs', () => {
     fc.assert(

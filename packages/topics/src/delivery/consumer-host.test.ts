@@ -866,3 +866,57 @@ test('a result that comes while its record is being taken away does not count, a
   await settle()
   expect([(await lost).map(({ offset }) => offset), host.state(3)!.isSettled(0)]).toEqual([[0, 1], false])
 })
+
+/** Appends records of one stream: 'c' is a control record, 'd' has data. */
+function appendToStream(kinds: string): void {
+  const set = new RecordSetBuilder()
+  for (const kind of kinds)
+    set.addToStream({ key: Buffer.from('a'), value: kind === 'c' ? null : 'v', createTime: 0 }, Uint8Array.of(8, 1))
+  at.append(batch('', { payload: set.build().bytes, count: kinds.length }))
+}
+
+test.for(['new', 'in the log'])('control records that are %s are over at once, also behind a held one', async where => {
+  const member = new Member(1, 1)
+  if (where === 'new') host.join(GROUP, member, 0, [])
+  await settle()
+  appendToStream('cdccdc')
+  if (where !== 'new') host.join(GROUP, member, 0, [])
+  await settle()
+  expect(member.take()).toEqual([1])
+  expect(host.state(GROUP.id)!.unsettledBelow(6)).toBe(2)
+})
+
+test('control records alone wait for an entry as settlements do, also if it is refused and the member leaves', async () => {
+  const member = new Member(1, 1)
+  host.join(GROUP, member, 0, [])
+  await settle()
+  appendToStream('cc')
+  await settle()
+  expect(host.state(GROUP.id)!.cursor).toBe(0)
+  host.leave(GROUP.id, member, true)
+  at.group.refusal = { type: 'dropped', reason: 'uncommittedBytesMax', message: 'full' }
+  await pass(1_500)
+  at.group.refusal = undefined
+  await pass(500)
+  expect([host.state(GROUP.id)!.cursor, member.take()]).toEqual([2, []])
+})
+
+test('a call that does not wait gets the record behind more control records than one change ends', async () => {
+  appendToStream(`${'c'.repeat(10_000)}d`)
+  await settle()
+  const member = new Member(1, 1)
+  host.join(GROUP, member, 1_000, [])
+  const taken = host.committed(GROUP).then(() => member.take())
+  await settle()
+  expect(await taken).toEqual([10_000])
+})
+
+test('the position of a Kafka client stays before control records', async () => {
+  appendToStream('dcc')
+  await settle()
+  const committed = host.commit(GROUP, { offset: 1, metadata: 'mine', term: 1, generation: 1 })
+  await settle()
+  await committed
+  await pass(2_000)
+  expect(host.position(GROUP.id)).toEqual({ offset: 1, metadata: 'mine' })
+})
