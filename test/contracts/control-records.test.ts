@@ -89,7 +89,8 @@ describe.for([
 
   test('a batch counts its own records, and its position is behind the control records that follow', async () => {
     const topic = await open()
-    const [batch] = await Array.fromAsync(topic.read({ from: 'earliest' }))
+    await using reading = topic.read({ from: 'earliest' })
+    const { value: batch } = await reading.next()
     expect(batch).toMatchObject({ baseOffset: 1, nextOffset: 5, records: { length: 3 } })
     expect([0, 1, 2, 3].map(i => batch!.records.at(i)?.offset)).toEqual([1, 3, 4, undefined])
     expect(await read(topic, { from: batch!.position, streams: 'all' })).toEqual([])

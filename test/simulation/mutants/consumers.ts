@@ -20,12 +20,12 @@ export const CONSUMERS: readonly Mutant[] = [
     edits: [
       {
         file: LEADER,
-        from: 'if (ends.length + releases.length + starts.length === 0)',
+        from: 'if (ends.length + releases.length + starts.length + control.length === 0)',
         to: `for (const { member, offsets, locks } of starts) {
       const records = new Map(offsets.map((offset, i) => [offset, { lock: locks[i]!, attempts: 0, deaths: 0 }]))
       this.#members.tell(member, { type: 'handOut', handOut: { fence: 1000 * this.#members.nowMs, member, leaseMs: 0, records } })
     }
-    if (ends.length + releases.length + starts.length === 0)`,
+    if (ends.length + releases.length + starts.length + control.length === 0)`,
       },
     ],
   },
