@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect, text } from '@millrace/client'
+import type { TestCluster } from '@millrace/testkit'
 import { figure } from '../catch-up/promises.ts'
 import { cpuMsOf } from '../peers/process-figures.ts'
 import type { Probes } from '../profile/probes.ts'
@@ -13,13 +14,16 @@ import { callEach, unlessAborted } from './calls.ts'
 import type { StreamOptions } from './options.ts'
 import { installProbes, scratchFolder } from './scratch.ts'
 import { SessionReader } from './session-reader.ts'
-import { type NodeServer, nodesOf, startNodes, TOPIC } from './systems/millrace.ts'
+import { type NodeServer, nodesOf, PATH, startNodes, TOPIC } from './systems/millrace.ts'
 import { ProtocolWriter } from './systems/protocol-writer.ts'
 
+/** `forgottenMs`: after so long a leader has dropped a stream that nobody uses from its memory. */
 const SIZES = {
-  full: { sessions: 100_000, readers: 10_000, warmUp: 1_000, quietMs: 20_000, forgottenMs: 130_000 },
+  full: { sessions: 100_000, readers: 10_000, warmUp: 1_000, quietMs: 15_000, forgottenMs: 65_000 },
   quick: { sessions: 2_000, readers: 500, warmUp: 100, quietMs: 1_000, forgottenMs: 1_000 },
 }
+type Size = (typeof SIZES)[keyof typeof SIZES]
+
 const IN_FLIGHT = 128
 /** Connections that a node needs beside those of the readers. */
 const SPARE_CONNECTIONS = 20
@@ -29,13 +33,15 @@ const SETTINGS = { 'limits.readStreamsMax': 20_000, 'limits.connectionsMax': 20_
 class WatchedNodes {
   readonly leader: NodeServer
   readonly follower: NodeServer
+  readonly #cluster: TestCluster
   readonly #probes: Probes
   readonly #signal: AbortSignal
   readonly #before = new Map<NodeServer, NodeJS.MemoryUsage>()
 
-  private constructor(nodes: readonly NodeServer[], probes: Probes, signal: AbortSignal) {
+  private constructor(cluster: TestCluster, nodes: readonly NodeServer[], probes: Probes, signal: AbortSignal) {
     this.leader = nodes.find(node => node.leads)!
     this.follower = nodes.find(node => !node.leads)!
+    this.#cluster = cluster
     this.#probes = probes
     this.#signal = signal
   }
@@ -44,11 +50,13 @@ class WatchedNodes {
     const folder = scratchFolder(options.dir, stack)
     const probes = installProbes(stack)
     const cluster = stack.use(await startNodes(folder, 3, 1, SETTINGS))
-    return new WatchedNodes(await nodesOf(cluster), probes, signal)
+    return new WatchedNodes(cluster, await nodesOf(cluster), probes, signal)
   }
 
-  /** Later figures of memory count from here. */
-  async mark(): Promise<void> {
+  /** Later figures of memory count from here. The leader forgets its sessions first, or that would be taken off them. */
+  async mark({ forgottenMs, quietMs }: Size): Promise<void> {
+    await sleep(forgottenMs - quietMs, undefined, { signal: this.#signal })
+    await this.printQuietCost('before', quietMs)
     for (const node of [this.leader, this.follower])
       this.#before.set(node, await this.#probes.ask(node.pid, { type: 'memory' }))
   }
@@ -61,6 +69,8 @@ class WatchedNodes {
       const growth = `heap ${each('heapUsed')}, external ${each('external')}, resident ${each('rss')}`
       figure(`${when}, ${roleOf(node)}`, `${growth} each; ${grouped(now.rss / 1e6)} MB resident in all`)
     }
+    const leader = (await nodesOf(this.#cluster)).find(node => node.leads)
+    if (leader?.pid !== this.leader.pid) figure('disturbed', 'the leader has changed during the measurement')
   }
 
   /** Does nothing for `ms`, and prints the processor time of the nodes meanwhile. */
@@ -95,8 +105,7 @@ export async function measureIdleSessions(options: StreamOptions, signal: AbortS
         signal,
       )
     await makeAll('warm-up', size.warmUp)
-    await nodes.printQuietCost('before', size.quietMs)
-    await nodes.mark()
+    await nodes.mark(size)
     await makeAll('chat', size.sessions)
     await nodes.printGrowth('at once', size.sessions)
     await sleep(size.forgottenMs - size.quietMs, undefined, { signal })
@@ -105,7 +114,7 @@ export async function measureIdleSessions(options: StreamOptions, signal: AbortS
   }
 
   await measure('idle sessions', (url, stack) => {
-    const writer = stack.use(new ProtocolWriter([url], `/v1/streams/${TOPIC}`))
+    const writer = stack.use(new ProtocolWriter([url], PATH))
     return name => writer.create(name)
   })
   await measure('ordinary records with a key each, for comparison', (url, stack) => {
@@ -125,9 +134,8 @@ export async function measureOpenReaders(options: StreamOptions, interrupted: Ab
   const failure = new AbortController()
   const signal = AbortSignal.any([interrupted, failure.signal])
   const nodes = await WatchedNodes.start(options, stack, signal)
-  const path = `/v1/streams/${TOPIC}`
   {
-    using writer = new ProtocolWriter([nodes.leader.url], path)
+    using writer = new ProtocolWriter([nodes.leader.url], PATH)
     await unlessAborted(
       callEach(count, IN_FLIGHT, number => writer.create(`chat-${number}`)),
       signal,
@@ -142,17 +150,14 @@ export async function measureOpenReaders(options: StreamOptions, interrupted: Ab
       onError: (error: Error) => failure.abort(error),
     }
     const open = (number: number): Promise<void> =>
-      owner.use(new SessionReader(`${nodes.follower.url}${path}/chat-${number}`, events)).opened
+      owner.use(new SessionReader(`${nodes.follower.url}${PATH}/chat-${number}`, events)).opened
     await unlessAborted(callEach(readers, IN_FLIGHT, open), signal)
   }
   {
     await using warmUp = new AsyncDisposableStack()
     await openReaders(Math.min(size.warmUp, count), warmUp)
   }
-  // The leader forgets the new sessions first, or that would be taken off what the readers cost.
-  await sleep(size.forgottenMs - size.quietMs, undefined, { signal })
-  await nodes.printQuietCost('before', size.quietMs)
-  await nodes.mark()
+  await nodes.mark(size)
   await openReaders(count, stack)
   await nodes.printQuietCost('with them', size.quietMs)
   await nodes.printGrowth('open', count)

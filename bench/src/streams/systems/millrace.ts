@@ -9,7 +9,7 @@ import { ProtocolWriter } from './protocol-writer.ts'
 import type { Server, System, SystemSetup } from './system.ts'
 
 export const TOPIC = 'chats'
-const PATH = `/v1/streams/${TOPIC}`
+export const PATH: string = `/v1/streams/${TOPIC}`
 
 export interface NodeServer extends Server {
   readonly url: string
