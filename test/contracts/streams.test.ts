@@ -151,12 +151,19 @@ describe.for([
   test('a deleted stream fails its readers, and its writer does not bring it back', async () => {
     const chat = newStream()
     await chat.append(1)
-    const read = chat.read({ live: true })
+    const reader = newStream(chat.name)
+    const read = reader.read({ live: true })
     await read.next()
     const failed = expect(read.next()).rejects.toMatchObject({ code: 'UNKNOWN_STREAM' })
     await newStream(chat.name).delete()
     await failed
-    for (const call of [() => chat.append(2), () => chat.close(), () => chat.describe(), () => chat.delete()])
+    for (const call of [
+      () => chat.append(2),
+      () => reader.append(2),
+      () => chat.close(),
+      () => chat.describe(),
+      () => chat.delete(),
+    ])
       await expect(call()).rejects.toMatchObject({ code: 'UNKNOWN_STREAM', outcome: 'not_stored' })
     await Promise.all([chat.create(), chat.append(3)])
     expect(await valuesOf(chat)).toEqual([3])

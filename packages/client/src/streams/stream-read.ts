@@ -20,6 +20,7 @@ import {
   streamError,
   unansweredError,
 } from './stream-calls.ts'
+import type { StreamHandle } from './stream-change.ts'
 import { type StreamItem, StreamItems } from './stream-items.ts'
 import { BEGINNING, END, type ReadPlan } from './stream-options.ts'
 
@@ -28,6 +29,7 @@ export interface StreamSource<T> {
   readonly calls: StreamCalls
   readonly name: StreamName
   readonly codec: Codec<T>
+  readonly handle: StreamHandle
 }
 
 /** How often the time limit for a message is doubled. */
@@ -154,6 +156,7 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
   #opened(route: StreamRoute, { isLeader }: ReadStreamResponse): void {
     this.#wasAnswered = true
     this.#hasExisted = true
+    this.#source.handle.hasExisted = true
     this.#failures = 0
     this.#silences = 0
     this.#source.calls.answered(route, isLeader)

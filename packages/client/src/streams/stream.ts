@@ -90,8 +90,8 @@ export class Stream<T> {
    * majority. Calls may overlap: they keep their order, and travel together. If one that was accepted fails, all that wait behind
    * it fail too, with the outcome `not_stored`, so the stream has no hole.
    *
-   * Creates a stream that does not exist, unless this handle has written to it, described it or deleted it before: then it fails
-   * with UNKNOWN_STREAM. Keep one handle for a stream that others may delete.
+   * Creates a stream that does not exist, unless any call of this handle has found the stream before: then it fails with
+   * UNKNOWN_STREAM. A new handle knows nothing, so keep one handle for a stream that others may delete.
    *
    * @example
    * for await (const text of answer) await chat.append({ text })
@@ -220,7 +220,7 @@ export class Stream<T> {
 
   #read(plan: ReadPlan): StreamRead<T> {
     const { reader, calls } = this.#context
-    return new StreamRead({ reader, calls, name: this.#name, codec: this.#codec }, plan)
+    return new StreamRead({ reader, calls, name: this.#name, codec: this.#codec, handle: this.#handle }, plan)
   }
 
   async #append(data: Uint8Array | undefined, closes: boolean, { signal }: CallOptions): Promise<StreamEnd> {
