@@ -121,7 +121,9 @@ test('a deletion and a fork succeed when their answers are lost', async () => {
   await expect(fork.describe()).rejects.toMatchObject({ code: 'UNKNOWN_STREAM' })
 })
 
-test('a time-out fails the appends behind it, and its call cannot overtake a later one', async () => {
+test('a time-out fails the appends behind it, and its call cannot overtake a later one', {
+  tags: ['slow'],
+}, async () => {
   const chat = streamOf(newClient({ appendTimeoutMs: 1_500 }))
   await chat.append(0)
   const held = heldCall()
@@ -196,7 +198,7 @@ test('calls that reach no node end after connectTimeoutMs', async () => {
     await expect(call()).rejects.toMatchObject({ code: 'UNREACHABLE', message: expect.stringContaining(broker.url) })
 })
 
-test('appends go to the leader once it is found, also after it has changed', async () => {
+test('appends go to the leader once it is found, also after it has changed', { tags: ['slow'] }, async () => {
   const nodes = await startMemoryNodes(3)
   const client = connect(nodes[0]!.url)
   onTestFinished(async () => {

@@ -16,7 +16,8 @@ const TEXT = { ...CHAT, contentType: 'text/plain', body: Buffer.from('a'), creat
 
 let node: MemoryNode
 beforeEach(async () => {
-  node = (await startMemoryNodes(1, { 'auth.enabled': true }))[0]!
+  // No idle message ends a read in place of what is tested.
+  node = (await startMemoryNodes(1, { 'auth.enabled': true, readIdleMs: 600_000 }))[0]!
   await node.context.call(TopicService.method.createTopic, { name: 'chats', config: { partitions: 1, keys: true } })
   await callerWith('admin', Permission.ADMINISTER)
   await append()
