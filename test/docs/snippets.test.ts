@@ -34,6 +34,7 @@ const PRINTS: Readonly<Record<string, RegExp>> = {
   'docs/start.md': /^12$/m,
   'docs/concepts/browser.md': /^hello$/m,
   'docs/concepts/keys.md': /^left: 10\n\{ balance: 10 \} 1$/m,
+  'docs/concepts/streams.md': /^world\nHello\nagain\n.*^user-7\/answer-1 Hello$.*^user-7\/answer-2 true$/ms,
   'docs/concepts/event-sourcing.md': /^placed\n(paid\ninvoiced|cancelled)\nthe program/,
   'docs/concepts/projections.md': /^caught up: 7$/m,
 }
