@@ -16,7 +16,7 @@ import { connectionOf, presentedOn, remoteAddressOf } from '../support/connectio
 import { header, type NodeRequest } from '../support/node-http.ts'
 import type { Allowance } from './allowance.ts'
 import { CallAccess } from './call-access.ts'
-import { type Caller, callerOf, type SignedCaller, tokenInUrl } from './caller.ts'
+import { type Caller, callerOf, hasExpired, tokenInUrl, unverified } from './caller.ts'
 import type { CatalogueContact } from './catalogue-contact.ts'
 import { FailedLogins, networkOf } from './failed-logins.ts'
 import { HeldBytes } from './held-bytes.ts'
@@ -165,8 +165,7 @@ export class AccessControl {
     if (typeof claims === 'string')
       return this.#lookUp({ type: 'unknown', reason: invalidSignedToken(claims), isAttempt: true }, address, onWrong)
     // Every token ends, so this is no attempt to guess one. The answer only repeats what the token says.
-    if (claims.endMs <= nowMs) return { type: 'unknown', reason: signedTokenEnded(claims.endMs), isAttempt: false }
-    return this.#verify(token, claims, address, onWrong)
+    return claims.endMs <= nowMs ? unverified(claims) : this.#verify(token, claims, address, onWrong)
   }
 
   /** Asks the leader of the catalogue only if the signature does not fit: the signer may be new, or have a new key. */
@@ -179,10 +178,8 @@ export class AccessControl {
       const newer = identities.named(claims.signer)
       if (newer?.signerKey !== signer?.signerKey) caller = await this.#signed.verify(token, claims, newer)
     }
-    if (caller !== undefined) return caller
-    await this.#slowDown(address, onWrong)
-    // No identity has this key, so it is refused as the token of a revoked signer is.
-    return { type: 'signed', ...claims, signerKey: '' }
+    if (caller === undefined) await this.#slowDown(address, onWrong)
+    return caller ?? unverified(claims)
   }
 
   #isWrong(caller: Caller): boolean {
@@ -223,7 +220,7 @@ export class AccessControl {
     if (caller.type === 'anyone' || caller.type === 'node') return true
     const identity = this.#identityOf(caller)
     if (identity === undefined || wallMs() >= (identity.expireTimeMs ?? Infinity)) return false
-    if (caller.type === 'signed' && wallMs() >= caller.endMs) return false
+    if (hasExpired(caller)) return false
     return this.#options.contact.isCurrent || isGranted(identity.grants, Permission.MONITOR, NO_TARGET)
   }
 
@@ -232,6 +229,7 @@ export class AccessControl {
     if (caller.type === 'unknown') throw new MillraceError('UNAUTHENTICATED', caller.reason)
     if (caller.type === 'node') this.#checkNode(caller.node, need)
     if (caller.type === 'anyone' || caller.type === 'node') return
+    if (caller.type === 'signed' && hasExpired(caller)) throw signedTokenEnded(caller)
     const { identities, contact, nodeId } = this.#options
     if (!contact.isCurrent && !(need === Permission.MONITOR && this.isKnown(caller))) {
       const message = `node ${nodeId} has lost touch with the leader of the catalogue, and cannot tell who may do what: try again, or use another node`
@@ -242,7 +240,7 @@ export class AccessControl {
     if (identity === undefined) throw new MillraceError('UNAUTHENTICATED', unknownIdentity(caller, identities))
     const nowMs = wallMs()
     if (identity.expireTimeMs !== undefined && identity.expireTimeMs <= nowMs) throw ended(identity)
-    if (caller.type === 'signed') checkSigned(caller, need, target, nowMs)
+    if (caller.type === 'signed' && !isInScope(caller, need, target)) throw outOfScope(caller, need, target)
     this.#lastUses.note(identity, nowMs)
     if (!isGranted(identity.grants, need, target)) throw denied(identity.name, need, target)
   }
@@ -285,9 +283,4 @@ export class AccessControl {
     if (!this.#options.isMember(node))
       throw denied(`node ${node}, which does not belong to the cluster,`, need, NO_TARGET)
   }
-}
-
-function checkSigned(caller: SignedCaller, need: Permission, target: Target, nowMs: number): void {
-  if (caller.endMs <= nowMs) throw new MillraceError('UNAUTHENTICATED', signedTokenEnded(caller.endMs))
-  if (!isInScope(caller, need, target)) throw outOfScope(caller, need, target)
 }

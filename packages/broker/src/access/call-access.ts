@@ -12,7 +12,7 @@ import type { AccessControl } from './access-control.ts'
 import type { Allowance } from './allowance.ts'
 import { CallHolds } from './call-holds.ts'
 import type { CallRights } from './call-rights.ts'
-import type { Caller } from './caller.ts'
+import { type Caller, hasExpired } from './caller.ts'
 import type { IdentityUse } from './identity-use.ts'
 import { described, NO_TARGET, type Target } from './permissions.ts'
 
@@ -201,10 +201,12 @@ export class CallAccess implements CallRights {
     const code = error instanceof MillraceError ? error.code : ''
     if (code !== 'UNAUTHENTICATED' && code !== 'PERMISSION_DENIED') return
     this.#control.refused[code]++
+    // Every signed token expires. Lines about that would take the place of those that matter.
+    if (hasExpired(this.caller)) return
     const { log } = this.#control
     const who = this.#control.nameOf(this.caller)
     const limitedAs = code === 'UNAUTHENTICATED' ? '' : who
-    const what = withoutTokens(shortened(described(need, target), 2 * NAME_BYTES_MAX))
+    const what = shortened(described(need, target), 2 * NAME_BYTES_MAX)
     if (this.#refused.has(what)) return
     if (this.#refused.size >= LOGGED_REFUSALS_MAX) {
       log.leaveOut(limitedAs)

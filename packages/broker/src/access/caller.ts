@@ -1,6 +1,7 @@
 /** Who calls: what a request says about its sender, before anything is looked up. */
 import { createHash } from 'node:crypto'
 import { looksLikeToken, type Presented } from '@millrace/credentials'
+import { wallMs } from '@millrace/record/real-timers'
 import { isJwt, type SignedClaims } from './signed-token.ts'
 
 export type Caller =
@@ -22,7 +23,7 @@ export interface SignedCaller extends SignedClaims {
 }
 
 /** A JWT, before it is verified. */
-interface Unverified {
+interface Jwt {
   readonly type: 'jwt'
   readonly token: string
 }
@@ -42,7 +43,7 @@ export function callerOf(
   presented: Presented,
   authorization: string | undefined,
   urlToken?: string,
-): Caller | Unverified {
+): Caller | Jwt {
   if (presented.type === 'node') {
     const { clusterId: other, node } = presented.owner
     if (other === clusterId) return { type: 'node', node }
@@ -69,6 +70,16 @@ export function callerOf(
 export function tokenInUrl(url: string): string | undefined {
   const queryAt = url.startsWith('/v1/streams/') ? url.indexOf('?') : -1
   return queryAt === -1 ? undefined : (new URLSearchParams(url.slice(queryAt)).get('token') ?? undefined)
+}
+
+/** No identity has this key, so the caller is refused as one whose signer was revoked. */
+export function unverified(claims: SignedClaims): SignedCaller {
+  return { type: 'signed', ...claims, signerKey: '' }
+}
+
+/** Whether the caller has a signed token whose time is over. */
+export function hasExpired(caller: Caller): boolean {
+  return caller.type === 'signed' && caller.endMs <= wallMs()
 }
 
 function unknown(reason: string): Caller {

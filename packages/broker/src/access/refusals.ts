@@ -52,8 +52,9 @@ export function denied(who: string, need: Permission, target: Target): MillraceE
   )
 }
 
-export function signedTokenEnded(endMs: number): string {
-  return `the signed token expired at ${new Date(endMs).toISOString()}: get a new one from the application that signed it`
+export function signedTokenEnded({ endMs }: SignedCaller): MillraceError {
+  const message = `the signed token expired at ${new Date(endMs).toISOString()}: get a new one from the application that signed it`
+  return new MillraceError('UNAUTHENTICATED', message, { details: { expireTime: endMs } })
 }
 
 export function invalidSignedToken(problem: string): string {

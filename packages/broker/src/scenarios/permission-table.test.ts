@@ -2,6 +2,7 @@
  * Measures who may do what: every call and route of every listener, by callers of each kind. The result is
  * docs/reference/permission-table.md; `vitest -u` writes it after a change.
  */
+import { generateKeyPairSync } from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { request as httpsRequest } from 'node:https'
 import { tmpdir } from 'node:os'
@@ -17,7 +18,8 @@ import {
   type Issued,
   openAuthority,
 } from '@millrace/certificates'
-import { Credentials, hashToken, newToken } from '@millrace/credentials'
+import { Credentials, hashToken, newToken, signerKeyBytes } from '@millrace/credentials'
+import { signStreamToken } from '@millrace/credentials/sign-stream-token'
 import { APIS, type Api, KafkaError } from '@millrace/kafka'
 import { ProtocolClient } from '@millrace/kafka/testing'
 import {
@@ -29,6 +31,7 @@ import {
   LogService,
   PeerService,
   Permission,
+  StreamService,
   TopicService,
 } from '@millrace/proto'
 import { freePorts } from '@millrace/raft-node/testing'
@@ -41,13 +44,23 @@ import { initNode } from '../node/init-node.ts'
 import type { RunningNode } from '../node/running-node.ts'
 import { serveNode } from '../node/serve-node.ts'
 
-const CALLERS = ['nobody', 'wrong token', 'wrong certificate', 'without the permission', 'with it', 'a node'] as const
+const CALLERS = [
+  'nobody',
+  'wrong token',
+  'wrong certificate',
+  'without the permission',
+  'with it',
+  'a node',
+  'only stream',
+  'signed token',
+] as const
 type CallerName = (typeof CALLERS)[number]
 type Outcome = 'yes' | '401' | '403' | 'refused'
 
 /** There is none with this name, so that nothing is changed or waited for. */
 const TOPIC = 'nothing'
 const GROUP = 'group'
+const STREAM = 'stream'
 const { APPEND, READ, CONSUME, MANAGE, MONITOR, ADMINISTER } = Permission
 const GRANTABLE = [APPEND, READ, CONSUME, MANAGE, MONITOR, ADMINISTER]
 
@@ -58,6 +71,9 @@ const other = await createNodeCertificate(authority, { node: 2, hosts: ['127.0.0
 const stranger = await createClientCertificate(await openAuthority(await createAuthority('other', 10)), 'x', 5)
 /** By the permission that each has, and no other. */
 const tokens = new Map<Permission, string>()
+/** Both are for writing {@link STREAM}. The signer may also read its topic and append to it. */
+const streamToken = newToken()
+let signedToken = ''
 let node: RunningNode
 let peerUrl = ''
 const dir = mkdtempSync(join(tmpdir(), 'millrace-table-'))
@@ -97,6 +113,12 @@ beforeAll(async () => {
     await identities.createIdentity({ identity, tokenHash: hashToken(token) })
     tokens.set(permission, token)
   }
+  const streamsOnly = { name: 'streams', grants: [{ permission: Permission.STREAM, topics: '*/*' }] }
+  await identities.createIdentity({ identity: streamsOnly, tokenHash: hashToken(streamToken) })
+  const { privateKey: key, publicKey } = generateKeyPairSync('ed25519')
+  const grants = [READ, APPEND].map(permission => ({ permission, topics: '*' }))
+  await identities.createIdentity({ identity: { name: 'signer', grants, signerKey: signerKeyBytes(publicKey) } })
+  signedToken = await signStreamToken({ key, signer: 'signer', topic: TOPIC, prefix: STREAM, allow: 'write' })
 })
 afterAll(async () => {
   await node?.close()
@@ -126,6 +148,10 @@ function sentBy(caller: CallerName, need: Permission): Sent {
       return { token: tokens.get(need) ?? tokens.get(READ) }
     case 'a node':
       return { certificate: own }
+    case 'only stream':
+      return { token: streamToken }
+    case 'signed token':
+      return { token: signedToken }
   }
 }
 
@@ -180,7 +206,11 @@ const HELLO = {
 
 /** The first message that says what became of the call, or its error. */
 async function call(method: DescMethod, way: Transport): Promise<Outcome> {
-  const named = { topic: TOPIC, ...(method.parent.name === 'TopicService' && { name: TOPIC }) }
+  const named = {
+    topic: TOPIC,
+    ...(method.parent.name === 'TopicService' && { name: TOPIC }),
+    ...(method.parent === StreamService && { stream: STREAM }),
+  }
   const fields = method.parent === PeerService ? { hello: HELLO } : (REQUESTS[method.name] ?? named)
   const request = create(method.input, fields as Record<string, unknown>)
   const signal = AbortSignal.timeout(20_000)
@@ -354,13 +384,13 @@ function rpcRows(services: readonly DescService[], way: (sent: Sent) => Transpor
   )
 }
 
-const SERVICES = [LogService, TopicService, GroupService, ClusterService, AccessService, ConsoleService]
+const SERVICES = [LogService, TopicService, GroupService, StreamService, ClusterService, AccessService, ConsoleService]
 
 test('every call and route of every listener', { tags: ['slow'] }, async () => {
   const rows = await Promise.all([
     ...rpcRows(SERVICES, sent => transport(createConnectTransport, sent)),
     ...ROUTES.map(({ method, path, needs, accepts }) => {
-      const url = node.url + path.replace('{topic}', TOPIC).replace('{group}', 'group')
+      const url = node.url + path.replace('{topic}', TOPIC).replace('{group}', 'group').replace('{stream}', STREAM)
       const name = accepts === undefined ? `${method} ${path}` : `${method} ${path} (${accepts})`
       return row('client', name, needs, sent => route(url, method, { ...sent, accepts }))
     }),
@@ -378,6 +408,14 @@ test('every call and route of every listener', { tags: ['slow'] }, async () => {
       ),
     ),
   ])
+  const openTo = (caller: CallerName): Row[] =>
+    rows.filter(({ outcomes }) => outcomes[CALLERS.indexOf(caller)] === 'yes')
+  const isOfStreams = ({ call }: Row): boolean => /^StreamService\/(?!List)| \/v1\/streams\//.test(call)
+  const isPublic = ({ listener, needs }: Row): boolean => listener !== 'kafka' && needs === ''
+  expect(openTo('signed token')).toEqual(rows.filter(row => isOfStreams(row) || isPublic(row)))
+  expect(openTo('only stream').filter(({ needs }) => needs !== '' && needs !== 'known')).toEqual(
+    rows.filter(row => isOfStreams(row) && !isPublic(row)),
+  )
   await expect(tableOf(rows)).toMatchFileSnapshot(join(import.meta.dirname, DOCUMENT))
 })
 
@@ -414,7 +452,8 @@ function tableOf(rows: readonly Row[]): string {
 Measured with \`tls.cert\` and \`auth.enabled\`: the answer of every call and route to callers of each kind. 401 is
 \`UNAUTHENTICATED\`, 403 is \`PERMISSION_DENIED\`; \`refused\` is how nodes answer strangers. Most needs are
 [permissions](../operate/permissions.md). \`known\` is any identity, \`know topic\` any permission for the topic, and
-\`node\` and \`join\` are certificates of nodes.
+\`node\` and \`join\` are certificates of nodes. The last two callers have the permission \`stream\`, or a signed token, for
+the stream that is asked for.
 
 ${[line(['Port', 'Needs', 'Calls', ...CALLERS]), line(Array(3 + CALLERS.length).fill('---')), ...lines].join('\n')}
 `

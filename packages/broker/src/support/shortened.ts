@@ -1,7 +1,9 @@
-/** Bounds text that may hold what a caller has sent, for the log and for error messages. */
+/** Bounds text that may hold what a caller has sent, for the log and for error messages, and takes tokens out of it. */
 import { withoutTokens } from '@millrace/credentials'
 
 const GAP = ' … '
+/** No token is longer. */
+const TOKEN_CHARS_MAX = 4_096
 
 /**
  * Leaves out the middle of a long text, since messages say at their end what is wrong.
@@ -9,9 +11,11 @@ const GAP = ' … '
  * @param bytesMax as JSON, which writes a control character in six bytes
  */
 export function shortened(text: string, bytesMax: number): string {
-  if (text.length <= bytesMax && jsonBytes(text) <= bytesMax) return text
+  if (text.length <= bytesMax && jsonBytes(text) <= bytesMax) return withoutTokens(text)
   // Before the cut, which could leave a part of a token that is no longer recognised.
-  const [head, tail] = [withoutTokens(text.slice(0, 2 * bytesMax)), withoutTokens(text.slice(-2 * bytesMax))]
+  const reach = 2 * bytesMax + TOKEN_CHARS_MAX
+  const [head, tail] = [withoutTokens(text.slice(0, reach)), withoutTokens(text.slice(-reach))]
+  if (text.length <= reach && jsonBytes(head) <= bytesMax) return head
   for (let half = Math.floor(bytesMax / 2) - GAP.length; half > 0; half = Math.floor(half * 0.75)) {
     const short = `${head.slice(0, half)}${GAP}${tail.slice(-half)}`.toWellFormed()
     if (jsonBytes(short) <= bytesMax) return short

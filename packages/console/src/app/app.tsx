@@ -34,7 +34,9 @@ export function App(): VNode {
       isAsked = true
     })
   }, [caller, reload])
-  if (error?.code === 'UNAUTHENTICATED') return <SignIn error={error} onSignedIn={reload} />
+  // Only a signed token is denied here: it is for streams alone.
+  if (error?.code === 'UNAUTHENTICATED' || error?.code === 'PERMISSION_DENIED')
+    return <SignIn error={error} onSignedIn={reload} />
   if (caller === undefined) return error === undefined ? <main /> : <NoAnswer error={error} onAgain={reload} />
   const toggleUtc = (): void => {
     showUtc(!utc)
