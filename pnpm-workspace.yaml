@@ -15,6 +15,7 @@ catalog:
   '@connectrpc/connect': 2.2.0
   '@connectrpc/connect-node': 2.2.0
   '@connectrpc/connect-web': 2.2.0
+  '@durable-streams/aisdk-transport': 0.0.7
   '@durable-streams/client': 0.2.6
   '@durable-streams/server-conformance-tests': 0.3.6
   '@durable-streams/state': 0.3.1
@@ -30,6 +31,7 @@ catalog:
   '@tanstack/db': 0.15.2
   '@types/node': 24.19.2
   '@vitest/coverage-v8': 5.1.0
+  ai: 7.1.5
   axe-core: 4.14.1
   commander: 15.1.0
   croner: 11.2.0
@@ -69,6 +71,11 @@ allowBuilds:
   lmdb: false
   msgpackr-extract: false
   protobufjs: false
+
+# The adapter asks for version 6 of the AI SDK, but imports only types from it.
+peerDependencyRules:
+  allowedVersions:
+    '@durable-streams/aisdk-transport>ai': '7'
 
 # The tools that scripts of the root call. test/ and package/ declare them, since the root's dependencies are also those of
 # the published package.

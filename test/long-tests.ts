@@ -18,6 +18,7 @@ export const TURNS: readonly (readonly string[])[] = [
     'test/end-to-end/key-files.test.ts',
     'test/end-to-end/dev.test.ts',
     'test/end-to-end/halted-upgrade.test.ts',
+    'test/end-to-end/example-chat.test.ts',
   ],
   [
     'test/end-to-end/production.test.ts',

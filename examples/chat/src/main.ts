@@ -1,0 +1,18 @@
+/** The server of the chat: `node src/main.ts`. Start as many as you need; any of them can take any request. */
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import { MillraceError } from 'millrace'
+import { reply, route } from './routes.ts'
+
+const port = Number(process.env.PORT ?? 3000)
+
+const server = createServer((request, response) => {
+  route(request, response).catch((error: unknown) => {
+    if (error instanceof MillraceError && error.code === 'UNKNOWN_STREAM')
+      return reply(response, 404, 'There is no such chat or answer.')
+    process.stderr.write(`${request.method} ${request.url?.split('?')[0]} failed: ${String(error)}\n`)
+    reply(response, 500, 'The server has failed. Its log says why.')
+  })
+})
+await once(server.listen(port, '127.0.0.1'), 'listening')
+process.stdout.write(`The chat is at http://127.0.0.1:${port}\n`)

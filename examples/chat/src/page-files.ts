@@ -1,0 +1,18 @@
+/** The files of the page. Its script is bundled when the server starts, so there is no step for building. */
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { build } from 'rolldown'
+
+export type PageFiles = ReadonlyMap<string, { readonly type: string; readonly text: string }>
+
+const FOLDER = join(import.meta.dirname, '../page')
+
+/** @returns the files by their paths in URLs */
+export async function loadPageFiles(): Promise<PageFiles> {
+  const { output } = await build({ input: join(FOLDER, 'main.ts'), platform: 'browser', write: false })
+  return new Map([
+    ['/', { type: 'text/html', text: await readFile(join(FOLDER, 'index.html'), 'utf8') }],
+    ['/style.css', { type: 'text/css', text: await readFile(join(FOLDER, 'style.css'), 'utf8') }],
+    ['/main.js', { type: 'text/javascript', text: output[0].code }],
+  ])
+}
