@@ -410,7 +410,7 @@ test('every call and route of every listener', { tags: ['slow'] }, async () => {
   ])
   const openTo = (caller: CallerName): Row[] =>
     rows.filter(({ outcomes }) => outcomes[CALLERS.indexOf(caller)] === 'yes')
-  const isOfStreams = ({ call }: Row): boolean => /^StreamService\/(?!List)| \/v1\/streams\//.test(call)
+  const isOfStreams = ({ call }: Row): boolean => /^StreamService\/(?!List|Find)| \/v1\/streams\//.test(call)
   const isPublic = ({ listener, needs }: Row): boolean => listener !== 'kafka' && needs === ''
   expect(openTo('signed token')).toEqual(rows.filter(row => isOfStreams(row) || isPublic(row)))
   expect(openTo('only stream').filter(({ needs }) => needs !== '' && needs !== 'known')).toEqual(
