@@ -1,5 +1,6 @@
 /** Connects for a command about one stream, whose data stays bytes. */
 import type { Stream } from '@millrace/client'
+import { MillraceError } from '@millrace/record'
 import { describeCluster } from '../../cluster/node-api.ts'
 import { type ClusterFlags, clusterOf } from '../../options/common-options.ts'
 import { stopSignal } from '../../process/stop-signal.ts'
@@ -24,9 +25,11 @@ export async function withStream<T>(
 ): Promise<T> {
   const cluster = clusterOf(flags)
   using stop = stopSignal()
-  // The SDK would wait for a cluster to come up; a person would rather know at once. A token for streams alone may not
-  // describe the topic.
-  await describeCluster(cluster)
+  // The SDK would wait for a cluster to come up; a person would rather know at once.
+  await describeCluster(cluster).catch((error: unknown) => {
+    // A signed token is good for its streams only. The refusal shows that a node answers.
+    if (!(error instanceof MillraceError && error.code === 'PERMISSION_DENIED')) throw error
+  })
   const { bytes, connect } = await import('@millrace/client')
   await using client = connect(cluster.urls, cluster.clientOptions)
   using _notes = noteConnectionProblems(client.status$, line => terminal.note(line))
