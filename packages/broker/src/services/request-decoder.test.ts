@@ -1,5 +1,10 @@
 import { create, equals, toBinary, toJsonString } from '@bufbuild/protobuf'
-import { AppendRequestSchema, ConsumeRequestSchema, SearchRecordsRequestSchema } from '@millrace/proto'
+import {
+  AppendRequestSchema,
+  ConsumeRequestSchema,
+  SearchRecordsRequestSchema,
+  StreamLeaderService,
+} from '@millrace/proto'
 import { expect, test } from 'vitest'
 import { checkFields } from '../access/check-fields.ts'
 import { HeldBytes } from '../access/held-bytes.ts'
@@ -8,7 +13,7 @@ import { METHODS } from '../testing/large-requests.ts'
 import { RequestDecoder } from './request-decoder.ts'
 
 test('every list of every request has a limit, and every limit a list', () => {
-  const lists = new Set(METHODS.flatMap(({ input }) => listsIn(input).map(rowOf)))
+  const lists = new Set([...METHODS, ...StreamLeaderService.methods].flatMap(({ input }) => listsIn(input).map(rowOf)))
   expect([...lists].toSorted()).toEqual(Object.keys(LIST_LIMITS).toSorted())
 })
 
