@@ -182,6 +182,33 @@ describe.for([
     expect(await valuesOf(chat)).toEqual([1, 2, 3, 4])
   })
 
+  test('a handle that has forked its stream does not bring it back', async () => {
+    const chat = newStream()
+    await newStream(chat.name).append(1)
+    await (await chat.fork(`${chat.name}/a`)).delete()
+    await newStream(chat.name).delete()
+    await expect(chat.append(2)).rejects.toMatchObject({ code: 'UNKNOWN_STREAM' })
+  })
+
+  test('an offset inside a packed append holds in a fork that has it, and not in a shorter stream', async () => {
+    const chat = newStream()
+    await overHttp('PUT', chat, 'application/json', JSON.stringify(range(17_000)))
+    const items = await itemsOf(chat)
+    const fork = await chat.fork(`${chat.name}/a`, { at: items[5]!.offset })
+    await fork.append('a')
+    expect(await valuesOf(fork, { from: items[2]!.offset })).toEqual([3, 4, 5, 'a'])
+    expect(await valuesOf(fork, { from: items[5]!.offset })).toEqual(['a'])
+    await expect(valuesOf(fork, { from: items[7]!.offset })).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
+  })
+
+  test('describe ends with its client', async () => {
+    const own = entry.connect(broker, { connectTimeoutMs: 1_000 })
+    const chat = newStream(undefined, own)
+    await chat.create()
+    await own.close()
+    await expect(chat.describe()).rejects.toMatchObject({ code: 'SHUTTING_DOWN' })
+  })
+
   test.for(['earliest', 'latest'])('a live read from %s waits for its stream, and gets all of it', async start => {
     await using own = entry.connect(broker)
     const chat = newStream()

@@ -34,7 +34,8 @@ export interface StreamCall<R> {
     limits: { readonly signal: AbortSignal; readonly timeoutMs: number },
     isInDoubt: boolean,
   ): Promise<R>
-  readonly signal: AbortSignal | undefined
+  /** Each of them ends the call. */
+  readonly signals: readonly (AbortSignal | undefined)[]
   /** By `runningMs`. */
   readonly deadline: number
   /** The error at the deadline. @param last why the last attempt failed, if one did */
@@ -69,7 +70,7 @@ export class StreamCalls {
     const ended = new AbortController()
     const { signal } = ended
     const limit = timeLimit(call.deadline - now(), () => ended.abort(call.late(last)))
-    const stop = abortWith(ended, [call.signal])
+    const stop = abortWith(ended, call.signals)
     const attempt = async (): Promise<{ readonly answer: R } | undefined> => {
       const route = this.route(name)
       try {

@@ -41,7 +41,7 @@ export class StreamItems<T> {
   offset: string
   readonly #name: StreamName
   readonly #codec: Codec<T>
-  /** Messages of the next chunk that the reader has had before. */
+  /** Messages that the reader has had before. A fork may have them in other chunks than its source. */
   #skipped: number
   /** Chunks of text that end inside a character. They are given with the chunk that completes it, so every offset is whole. */
   #held: Uint8Array[] = []
@@ -59,13 +59,20 @@ export class StreamItems<T> {
     const before = this.offset
     const skipped = this.#skipped
     this.offset = chunk.offset
-    this.#skipped = 0
     const timestamp = Number(chunk.timestamp)
     const values = chunk.isPacked ? unpacked(chunk.data) : this.#completed(chunk.data)
+    this.#skipped = Math.max(0, skipped - values.length)
     for (let i = skipped; i < values.length; i++) {
       const offset = i === values.length - 1 ? chunk.offset : `${before}~${String(i + 1).padStart(COUNT_DIGITS, '0')}`
       yield { value: this.#decode(values[i]!, offset), offset, timestamp }
     }
+  }
+
+  /** The stream has no more chunks now. @throws INVALID_ARGUMENT if the read was to begin further on */
+  caughtUp(): void {
+    if (this.#skipped === 0) return
+    const message = `from: the offset lies behind the end of ${described(this.#name)}, so it belongs to another stream`
+    throw new MillraceError('INVALID_ARGUMENT', message, { details: { ...this.#name } })
   }
 
   /** The stream is closed. @throws UNDECODABLE if it ends inside a character */

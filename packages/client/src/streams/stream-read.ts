@@ -80,7 +80,7 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
     const { signal } = this.#ended
     const stop = abortWith(this.#ended, [closed, this.#plan.signal])
     try {
-      for await (const { chunks, offset, isClosed } of this.#pages()) {
+      for await (const { chunks, offset, isUpToDate, isClosed } of this.#pages()) {
         for (const chunk of chunks) {
           for (const item of this.#items.of(chunk)) {
             if (signal.aborted) throw cancelled(signal)
@@ -88,6 +88,7 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
           }
         }
         this.#items.offset = offset
+        if (isUpToDate) this.#items.caughtUp()
         if (isClosed) this.#items.end()
       }
     } catch (error) {

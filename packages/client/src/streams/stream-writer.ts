@@ -126,7 +126,7 @@ export class StreamWriter {
     const appends = waiters.flatMap(waiter => (waiter.change.type === 'append' ? [waiter.change] : []))
     const answer = await calls.make(this.name, {
       send: change.type === 'append' ? this.#appendCall(appends) : change.send,
-      signal: this.#closed.signal,
+      signals: [this.#closed.signal],
       deadline,
       late: cause => {
         const message = `${described(this.name)}: no acknowledgement within appendTimeoutMs (${appendTimeoutMs})`

@@ -42,12 +42,13 @@ export interface StreamContext {
  *
  * - With `json()`, each value is one message, also an array.
  * - With `text` and `bytes`, the stream is one long sequence. Readers get it in pieces that need not be those that were appended.
+ *   Each text is encoded on its own, so do not cut one between the two halves of a surrogate pair.
  * - With any other codec, each value is stored by a call of its own and read as one item. Readers over HTTP get the bytes without
  *   boundaries.
  *
  * `create`, `append`, `close`, `fork` and `delete` take effect in the order of their calls, across all handles that a client has
- * for the stream. Each is tried for `appendTimeoutMs`. All calls may fail with UNKNOWN_TOPIC, and with UNSUPPORTED where the
- * topic has no `keys` or a node is too old.
+ * for the stream; `fork` is a call of the source. Each is tried for `appendTimeoutMs`. All calls may fail with UNKNOWN_TOPIC, and
+ * with UNSUPPORTED where the topic has no `keys` or a node is too old.
  */
 export class Stream<T> {
   readonly topic: string
@@ -91,7 +92,8 @@ export class Stream<T> {
    * it fail too, with the outcome `not_stored`, so the stream has no hole.
    *
    * Creates a stream that does not exist, unless any call of this handle has found the stream before: then it fails with
-   * UNKNOWN_STREAM. A new handle knows nothing, so keep one handle for a stream that others may delete.
+   * UNKNOWN_STREAM. A new handle knows nothing, so keep one handle for a stream that others may delete. A deletion also forgets
+   * which values were stored: one whose answer is lost just then may be stored again, in a new stream of the same name.
    *
    * @example
    * for await (const text of answer) await chat.append({ text })
@@ -151,7 +153,7 @@ export class Stream<T> {
     const answer = await calls
       .make(this.#name, {
         send: (streams, limits) => streams.describeStream(this.#name, limits),
-        signal: options.signal,
+        signals: [options.signal, reader.closed],
         deadline: reader.now() + reader.connectTimeoutMs,
         late: last => unansweredError(reader, last),
       })
@@ -173,8 +175,13 @@ export class Stream<T> {
     const { offset, subOffset } = checkedPlace('at', options.at ?? 'latest')
     const point = { source: this.name, offset: offset === END ? '' : offset, subOffset }
     const request = { ...fork.#name, ...wireExpiry(options), fork: point }
-    await this.#change({ type: 'fork', send: (streams, limits) => streams.createStream(request, limits) }, options)
-    fork.#handle.hasExisted = true
+    const send: OtherChange['send'] = async (streams, limits) => {
+      const answer = await streams.createStream(request, limits)
+      this.#handle.hasExisted = true
+      fork.#handle.hasExisted = true
+      return answer
+    }
+    await this.#change({ type: 'fork', send }, options)
     return fork
   }
 
