@@ -141,6 +141,7 @@ catalogs:
 
 overrides:
   '@durable-streams/server-conformance-tests>vitest': '-'
+  '@durable-streams/aisdk-transport>ai:peer': ^7.0.0
 
 importers:
 
@@ -1145,7 +1146,7 @@ packages:
     engines: {node: '>=18.0.0'}
     hasBin: true
     peerDependencies:
-      ai: ^6.0.0
+      ai: ^7.0.0
 
   '@durable-streams/client@0.2.6':
     resolution: {integrity: sha512-uHKKbWpsKLhFMeGjG0PgM6LXE3oEIi7FHKlJZkmYGxcqd4Yjjd/QEvnQnDzteRP4Av1uJVM8qjTL7kfKsgeS/w==}

@@ -62,6 +62,8 @@ catalog:
 # The suite has to register its tests with the Vitest that runs them, which is hoisted, and not with a copy of its own.
 overrides:
   '@durable-streams/server-conformance-tests>vitest': '-'
+  # The adapter asks for version 6 of the AI SDK, but imports only types from it.
+  '@durable-streams/aisdk-transport>ai:peer': ^7.0.0
 
 # `node` has to place its binary. The others work without their install scripts: they ship prebuilt binaries.
 allowBuilds:
@@ -71,11 +73,6 @@ allowBuilds:
   lmdb: false
   msgpackr-extract: false
   protobufjs: false
-
-# The adapter asks for version 6 of the AI SDK, but imports only types from it.
-peerDependencyRules:
-  allowedVersions:
-    '@durable-streams/aisdk-transport>ai': '7'
 
 # The tools that scripts of the root call. test/ and package/ declare them, since the root's dependencies are also those of
 # the published package.
