@@ -61,13 +61,13 @@ describe('a long stream', () => {
     await write('PUT', 'a', JSON_TYPE)
     const append = (n: number): Promise<string> => write('POST', 'a', JSON_TYPE, JSON.stringify(message(n)))
     let end = ''
-    // More than the connection takes before the client reads.
-    for (let n = 0; n < 150; n++) end = await append(n)
+    // More than the connection takes before the client reads. A prime, so that the last page has room for more.
+    for (let n = 0; n < 151; n++) end = await append(n)
     const answer = await send('GET', 'a')
-    await append(150)
+    await append(151)
     expect([answer.headers.get('stream-next-offset'), answer.headers.get('stream-up-to-date')]).toEqual([end, 'true'])
     const messages = (await answer.json()) as string[]
-    expect(messages.length).toBe(150)
+    expect(messages.length).toBe(151)
     expect(messages.every((text, n) => text === message(n))).toBe(true)
   })
 
