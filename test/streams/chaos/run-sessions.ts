@@ -1,0 +1,133 @@
+/** Writes and reads sessions in a cluster of three real processes, while the leaders are killed or frozen. */
+import { setMaxListeners } from 'node:events'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { bytes, type Client } from '@millrace/client'
+import { type NodeProcess, startCluster, type TestCluster } from '../../../packages/testkit/src/index.ts'
+import { seededRandom } from '../../linearizability/random-history.ts'
+import { Balancer } from './balancer.ts'
+import { checkSessions, type SessionHistory, type SessionsVerdict } from './check-sessions.ts'
+import { chunksOfRecord, TOPIC } from './chunks.ts'
+import type { Session } from './session.ts'
+import { Sessions, type SessionsLoad } from './sessions.ts'
+
+export interface SessionsRun extends SessionsLoad {
+  /** When the faults end: after a time, which begins when all sessions run, or after a number of kills. */
+  readonly until: { readonly seconds: number } | { readonly kills: number }
+  /** How long all nodes run at most before each fault. */
+  readonly calmMsMax: number
+  /** Keeps the data and the logs of the nodes. Default: a temporary folder. */
+  readonly dir?: string | undefined
+}
+
+interface Faults {
+  kills: number
+  freezes: number
+}
+
+export interface SessionsResult extends SessionsVerdict, Readonly<Faults> {
+  /** Appends that were sent again, and recognised. */
+  readonly duplicates: number
+  /** Attempts that failed, by cause. */
+  readonly errors: Readonly<Record<string, number>>
+}
+
+const PARTITIONS = 3
+const TIMEOUT_MS = 60_000
+/** What happens to leaders, in turn. */
+const FAULTS = [kill, freeze, killBriefly, killBriefly, kill, killBriefly, killBriefly]
+
+/** @throws Error if a node ends on its own, a request is refused for good, or a writer or a tab stalls */
+export async function runSessions(run: SessionsRun): Promise<SessionsResult> {
+  await using cluster = await startCluster({ secure: false, ...(run.dir !== undefined && { dir: run.dir }) })
+  await using client = cluster.connect({ connectTimeoutMs: TIMEOUT_MS })
+  await client.topics.create(TOPIC, { partitions: PARTITIONS, retentionMs: 0, keys: true })
+  await cluster.leaders(TOPIC)
+  const ended = new AbortController()
+  setMaxListeners(0, ended.signal)
+  const balancer = new Balancer(cluster, ended.signal)
+  const sessions = new Sessions(balancer, run)
+  try {
+    const faults = await disturb(cluster, sessions, run)
+    await sessions.close()
+    // A node that answers 503 indefinitely must not hold up the verdict.
+    const giveUp = setTimeout(() => ended.abort(), TIMEOUT_MS).unref()
+    const histories: SessionHistory[] = []
+    for (const session of sessions.all) {
+      histories.push(await historyOf(session))
+      giveUp.refresh()
+    }
+    clearTimeout(giveUp)
+    const records = await storedChunks(client, sessions.all)
+    await assertRunning(cluster)
+    const verdict = checkSessions({ sessions: histories, records, kills: faults.kills })
+    return { ...verdict, ...faults, duplicates: balancer.duplicates, errors: balancer.errors }
+  } catch (error) {
+    throw new Error(`${String(error)}; failed attempts: ${JSON.stringify(balancer.errors)}`, { cause: error })
+  } finally {
+    ended.abort()
+  }
+}
+
+async function disturb(cluster: TestCluster, sessions: Sessions, run: SessionsRun): Promise<Faults> {
+  const { until, calmMsMax, seed } = run
+  const random = seededRandom(seed + 1)
+  const faults = { kills: 0, freezes: 0 }
+  await sessions.written()
+  const startMs = performance.now()
+  while ('kills' in until ? faults.kills < until.kills : performance.now() - startMs < until.seconds * 1_000) {
+    await sleep(random() * calmMsMax)
+    await assertRunning(cluster)
+    const leaders = await cluster.leaders(TOPIC)
+    const leader = cluster.nodes[leaders[Math.floor(random() * PARTITIONS)]! - 1]!
+    const fault = FAULTS[(faults.kills + faults.freezes) % FAULTS.length]!
+    await fault(leader, sessions)
+    faults[fault === freeze ? 'freezes' : 'kills']++
+  }
+  return faults
+}
+
+/** The node comes back only when every writer and every tab has gone on without it. */
+async function kill(node: NodeProcess, sessions: Sessions): Promise<void> {
+  await node.crash()
+  await sessions.written()
+  await sessions.shown()
+  await node.restart()
+}
+
+/** The node is started again at once, as by a supervisor. */
+async function killBriefly(node: NodeProcess, sessions: Sessions): Promise<void> {
+  await node.crash()
+  await Promise.all([node.restart(), sessions.written()])
+  await sessions.shown()
+}
+
+/** The node wakes up as a deposed leader, with old requests in its sockets and tabs that still wait for it. */
+async function freeze(node: NodeProcess, sessions: Sessions): Promise<void> {
+  node.kill('SIGSTOP')
+  await sessions.written()
+  node.kill('SIGCONT')
+  await sessions.shown()
+}
+
+async function assertRunning({ nodes }: TestCluster): Promise<void> {
+  for (const node of nodes) if (!node.running) throw new Error(await node.describeEnd())
+}
+
+async function historyOf(session: Session): Promise<SessionHistory> {
+  const { name, sent, inherited, tabs } = session
+  return { name, sent, inherited, readings: [...tabs.flatMap(tab => tab.readings), await session.catchUp()] }
+}
+
+/** As an ordinary reader of the topic gets them. A control record would fail it, since it has no value. */
+async function storedChunks(client: Client, sessions: readonly Session[]): Promise<Map<string, string[]>> {
+  const types = new Map(sessions.map(({ name, type }) => [name, type]))
+  const stored = new Map<string, string[]>()
+  for await (const { records } of client.topic(TOPIC, { value: bytes }).read({ from: 'earliest' })) {
+    for (const record of records) {
+      const key = record.key ?? ''
+      if (!stored.has(key)) stored.set(key, [])
+      stored.get(key)!.push(...chunksOfRecord(types.get(key) ?? 'text/plain', record.value))
+    }
+  }
+  return stored
+}
