@@ -19,6 +19,7 @@ export const TURNS: readonly (readonly string[])[] = [
     'test/end-to-end/dev.test.ts',
     'test/end-to-end/halted-upgrade.test.ts',
     'test/end-to-end/example-chat.test.ts',
+    'test/end-to-end/stream-sessions.test.ts',
   ],
   [
     'test/end-to-end/production.test.ts',
@@ -34,6 +35,7 @@ export const TURNS: readonly (readonly string[])[] = [
     'test/console/faults.test.ts',
     'test/end-to-end/commands.test.ts',
     'test/end-to-end/groups.test.ts',
+    'test/streams/bad-cases-memory.test.ts',
   ],
   [
     'test/console/scale.test.ts',
