@@ -2,10 +2,18 @@
 import { type DescMethod, getOption, hasOption, type Message } from '@bufbuild/protobuf'
 import { ClusterService, ConsoleService, needs, Permission, StreamService } from '@millrace/proto'
 
+/** Reading an option decodes it, and every message of a stream is checked. */
+const knownNeeds = new Map<DescMethod, Permission>()
+
 /** @throws Error for a method that declares nothing: it must not be served */
 export function needOf(method: DescMethod): Permission {
-  if (hasOption(method, needs)) return getOption(method, needs)
-  throw new Error(`${method.parent.typeName}/${method.name} does not declare what it needs`)
+  const known = knownNeeds.get(method)
+  if (known !== undefined) return known
+  if (!hasOption(method, needs))
+    throw new Error(`${method.parent.typeName}/${method.name} does not declare what it needs`)
+  const need = getOption(method, needs)
+  knownNeeds.set(method, need)
+  return need
 }
 
 /** Methods for all known callers, without which the state of the cluster cannot be shown. They check each topic they name. */

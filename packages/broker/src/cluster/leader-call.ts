@@ -28,10 +28,10 @@ export async function callLeader<T>(
   const { topic, partition, local, forwarded } = remote
   if (local?.halt !== undefined) throw local.halt.error
   const leaderNode = context.topics.leaderOf(topic.name, partition)
+  if (!forwarded && leaderNode !== 0 && leaderNode !== context.nodeId) return followLeader(context, leaderNode, call)
   const what = `${topic.name}/${partition}`
   const refusal = notLeader(context.directory, { what, leaderNode, term: local?.term ?? 0 })
   if (forwarded) throw refusal
-  if (refusal.code === 'NOT_LEADER') return followLeader(context, leaderNode, call)
   // A replica of the partition learns of a new leader as soon as there is one.
   if (local !== undefined && !context.stopping.aborted) throw refusal
   return callReplicas(context, remote, refusal, call)
