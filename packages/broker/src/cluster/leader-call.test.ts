@@ -14,7 +14,13 @@ async function nodesCalled(leaderNode: number): Promise<readonly number[]> {
     throw new MillraceError('NOT_LEADER', 'node 3 leads', { details: { leaderNode: 3 } })
   })
   const topics = { leaderOf: () => leaderNode }
-  const context = { topics, directory: new NodeDirectory(1, []), nodeId: 1, stopping: new AbortController().signal }
+  const context = {
+    topics,
+    directory: new NodeDirectory(1, []),
+    nodeId: 1,
+    stopping: new AbortController().signal,
+    isConnected: () => true,
+  }
   const remote = { topic, partition: 0, local: undefined, forwarded: false }
   await callLeader(context as unknown as Parameters<typeof callLeader>[0], remote, call)
   return call.mock.calls.map(([node]) => node)

@@ -4,7 +4,7 @@ import type { Partition, TopicInfo } from '@millrace/topics'
 import type { BrokerContext } from './broker-context.ts'
 import { notLeader } from './not-leader.ts'
 
-type Context = Pick<BrokerContext, 'topics' | 'directory' | 'nodeId' | 'stopping'>
+type Context = Pick<BrokerContext, 'topics' | 'directory' | 'nodeId' | 'stopping' | 'isConnected'>
 
 /** A partition that this node does not lead. */
 export interface RemotePartition {
@@ -45,6 +45,8 @@ async function callReplicas<T>(
   call: (node: number) => Promise<T>,
 ): Promise<T> {
   const others = topic.partitions[partition]?.replicas.filter(({ node }) => node !== context.nodeId) ?? []
+  // A node that is frozen or cut off does not refuse the call, so it would keep it from the others.
+  others.sort((a, b) => Number(context.isConnected(b.node)) - Number(context.isConnected(a.node)))
   let last: unknown = refusal
   for (const { node } of others) {
     try {

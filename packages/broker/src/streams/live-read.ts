@@ -40,6 +40,8 @@ export class LiveRead implements StreamFollower, FeedListener {
   /** The newest record of the stream's key that was taken or passed over, and the newest that the feed has told of. */
   #taken = -1
   #heard = -1
+  /** The feed has skipped records since the leader was last asked. */
+  #hasMissed = false
   #chunks: StreamChunk[] = []
   #bytes = 0
   #hold: Hold | undefined
@@ -112,6 +114,11 @@ export class LiveRead implements StreamFollower, FeedListener {
     this.#heard = offset
   }
 
+  missed(): void {
+    this.#hasMissed = true
+    this.#fallBehind()
+  }
+
   fail(error: unknown): void {
     this.#failure ??= { error }
     this.#waitForRoom?.abort()
@@ -148,6 +155,7 @@ export class LiveRead implements StreamFollower, FeedListener {
     await feed.started
     const hold = await this.#room()
     if (hold === undefined) return undefined
+    this.#hasMissed = false
     let found: FoundChunks
     try {
       found = await findChunks(parseStreamOffset(this.#offset), PAGE_BYTES)
@@ -164,7 +172,7 @@ export class LiveRead implements StreamFollower, FeedListener {
     const page = pageOf(found)
     this.#state = state
     this.#taken = newest
-    this.isBehind = !page.isUpToDate || this.#heard > newest
+    this.isBehind = !page.isUpToDate || this.#heard > newest || this.#hasMissed
     this.#checkLater(state)
     const isNews = before === undefined || page.chunks.length > 0 || page.isClosed
     return isNews || performance.now() >= this.#idleAtMs ? page : undefined

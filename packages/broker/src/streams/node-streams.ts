@@ -116,7 +116,9 @@ class NodeStreams implements Streams {
   }
 
   async append(stream: StreamRef, request: StreamAppend): Promise<AppendedToStream> {
-    const { contentType = '', body, closes = false, producer, order } = request
+    const { body, closes = false, producer, order } = request
+    // Without a body it is not checked, so it must not travel to another node.
+    const contentType = body.length === 0 ? '' : (request.contentType ?? '')
     const answer = await this.#run(stream, { type: 'append', contentType, body, closes, producer, order })
     const { state } = answer.stream!
     return {

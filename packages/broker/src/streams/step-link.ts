@@ -9,6 +9,9 @@ import { Outbox } from './outbox.ts'
 import { answerOf, type StepInit, stepMessage } from './step-messages.ts'
 import type { StreamRef } from './streams.ts'
 
+/** What a part of a fork takes in a message beside its name, at most. */
+const PART_BYTES = 36
+
 export interface PassedStep {
   readonly stream: StreamRef
   readonly step: StreamStep
@@ -42,7 +45,7 @@ export class StepLink {
   pass(passed: PassedStep): () => void {
     const number = ++this.#lastNumber
     this.#unanswered.set(number, passed)
-    this.#outbox.add(number, 'body' in passed.step ? passed.step.body.length : 0)
+    this.#outbox.add(number, bytesOf(passed.step))
     return () => this.#unanswered.delete(number)
   }
 
@@ -90,4 +93,11 @@ export class StepLink {
     const message = `the connection to node ${this.#node} has ended${cause === undefined ? '' : `: ${cause.message}`}`
     return new MillraceError('CONNECTION_LOST', message, { cause })
   }
+}
+
+/** Counts the fields that can be large. A message has room for the others of all its steps. */
+function bytesOf(step: StreamStep): number {
+  if (step.type !== 'create') return step.type === 'append' ? step.body.length : 0
+  const parts = step.origin?.parts ?? []
+  return parts.reduce((sum, { name }) => sum + Buffer.byteLength(name) + PART_BYTES, step.body.length)
 }

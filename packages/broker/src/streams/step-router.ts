@@ -2,7 +2,7 @@
  * Brings each step of a stream to the leader of its partition, within a time limit. A step is sent again if nothing was stored,
  * or if the leader would recognise it. Steps have no timers: one looks after all that are under way.
  */
-import { ERRORS, MillraceError } from '@millrace/record'
+import { ERRORS, type ErrorCode, MillraceError } from '@millrace/record'
 import { clearInterval, performance, setInterval, sleep } from '@millrace/record/real-timers'
 import { checkStep, isRepeatable, type StepAnswer, type StreamStep } from '@millrace/topics'
 import { knownTopic, localPartition } from '../catalogue/topic-lookup.ts'
@@ -18,6 +18,15 @@ const RETRY_MIN_MS = 20
 const RETRY_MAX_MS = 250
 /** How long steps may still take once the node stops. Its connections are closed later. */
 const STOPPING_MS = 300
+
+/** The leader would have recognised a stored attempt before it refused a step with one of these. */
+const CERTAIN_REFUSALS: ReadonlySet<ErrorCode> = new Set([
+  'STREAM_CLOSED',
+  'STREAM_CONFLICT',
+  'PRODUCER_SEQUENCE_GAP',
+  'INVALID_ARGUMENT',
+  'RECORD_TOO_LARGE',
+])
 
 /** Resolves or rejects a step that a node has got. */
 interface Attempt {
@@ -59,9 +68,8 @@ export class StepRouter {
         const error = toMillraceError(cause)
         const isPassing = ERRORS[error.code].otherNodeMayHelp || error.code === 'REPLICA_BEHIND'
         if (error.outcome === 'unknown' && isPassing) uncertain = error
-        // A refusal of the leader is also the answer to an earlier attempt. One for lack of room is not.
         const isFinal = !isPassing && error.code !== 'THROTTLED' && error.code !== 'DISK_FULL'
-        if (isFinal) throw error
+        if (isFinal) throw uncertain === undefined ? error : refusalAfterDoubt(step, error)
         const mayRetry = isPassing && (uncertain === undefined || isRepeatable(step))
         if (!mayRetry || performance.now() + delayMs >= deadline) throw answerFor(step, error, uncertain)
       }
@@ -151,9 +159,21 @@ export class StepRouter {
   }
 }
 
+/** The other steps store nothing that their caller has to know of. */
+function isWrite({ type }: StreamStep): boolean {
+  return type === 'create' || type === 'append' || type === 'delete'
+}
+
+/** An earlier attempt may have been stored before the producer was fenced, the stream deleted, or the partition halted. */
+function refusalAfterDoubt(step: StreamStep, refusal: MillraceError): MillraceError {
+  const { code, message, retryable, details } = refusal
+  if (!isWrite(step) || CERTAIN_REFUSALS.has(code)) return refusal
+  const options = { cause: refusal, outcome: 'unknown', retryable, details } as const
+  return new MillraceError(code, `${message}; an earlier attempt of this call may have been stored`, options)
+}
+
 /** @param uncertain the error of an attempt that may have been stored */
-function answerFor({ type }: StreamStep, last: MillraceError, uncertain: MillraceError | undefined): MillraceError {
-  if (type === 'create' || type === 'append' || type === 'delete') return uncertain ?? last
-  // The others store nothing that their caller has to know of.
+function answerFor(step: StreamStep, last: MillraceError, uncertain: MillraceError | undefined): MillraceError {
+  if (isWrite(step)) return uncertain ?? last
   return last.outcome === 'unknown' ? new MillraceError('NO_LEADER', last.message, { cause: last }) : last
 }

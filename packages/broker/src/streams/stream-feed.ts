@@ -1,14 +1,17 @@
 /**
  * Follows one partition for all live readers of its streams on this node, and gives each record to those who wait for its key.
- * It reads the replica of this node, and the leader's where there is none that serves.
+ * It reads the replica of this node, and the leader's where there is none that serves and keeps up.
  *
- * Invariant: a listener hears every record of its stream that is committed after `started` has resolved.
+ * Invariant: a listener hears every record of its stream that is committed after `started` has resolved, or is told that
+ * it may have missed some.
  */
 import { type Frame, framePayload, MillraceError, RecordSetReader } from '@millrace/record'
+import { performance } from '@millrace/record/real-timers'
 import { decodeStreamState, isPacked, type StreamNote, type TopicInfo } from '@millrace/topics'
+import { isPlacedHere } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
+import { confirmLeadership } from '../read/leader-confirmation.ts'
 import { openRead } from '../read/leader-read.ts'
-import type { StartPosition } from '../read/start-position.ts'
 
 export interface HeardRecord {
   readonly offset: number
@@ -25,13 +28,16 @@ export interface FeedListener {
   hear(record: HeardRecord): void
   /** Instead of `hear` while it is behind. */
   hearOf(offset: number): void
+  /** The feed has skipped records. It tells of all that are committed from now on. */
+  missed(): void
   fail(error: unknown): void
 }
 
 const BATCH_BYTES_MAX = 262_144
-/** A replica that has had no leader for so long may be cut off, while the others go on. */
-const LEADERLESS_MS = 3_000
-const IDLE_MS = 1_000
+/** How often the replica of this node has to show that it has all that is committed. */
+const CHECK_MS = 1_000
+/** After so many in a row it is left. It may be cut off, far behind or on a full disk, while the others go on. */
+const FAILED_CHECKS_MAX = 3
 
 export class StreamFeed {
   /** Resolves when it follows the partition, or has failed. */
@@ -42,7 +48,8 @@ export class StreamFeed {
   /** By the name of their stream. */
   readonly #listeners = new Map<string, Set<FeedListener>>()
   readonly #over = new AbortController()
-  #nextOffset: number | undefined
+  #checkAtMs = performance.now() + CHECK_MS
+  #failedChecks = 0
 
   constructor(context: BrokerContext, topic: TopicInfo, partition: number) {
     this.#context = context
@@ -87,24 +94,35 @@ export class StreamFeed {
   }
 
   async #follow(anyReplica: boolean, started: () => void): Promise<void> {
-    const context = this.#context
-    const offset = this.#nextOffset
-    const from: StartPosition = offset === undefined ? { type: 'latest' } : { type: 'offset', offset }
-    const { signal } = this.#over
-    const options = { from, live: true, anyReplica, batchBytesMax: BATCH_BYTES_MAX, idleMs: IDLE_MS, signal }
-    const read = await openRead(context, this.#topic, this.#partition, options)
-    this.#nextOffset = read.startOffset
+    // Not where the replica of this node has stopped: the leader may have much more, or have removed that offset.
+    const from = { type: 'latest' } as const
+    const left = new AbortController()
+    const signal = AbortSignal.any([this.#over.signal, left.signal])
+    const options = { from, live: true, anyReplica, batchBytesMax: BATCH_BYTES_MAX, idleMs: CHECK_MS, signal }
+    const read = await openRead(this.#context, this.#topic, this.#partition, options)
+    for (const listeners of this.#listeners.values()) for (const listener of listeners) listener.missed()
     started()
     for await (const event of read.events) {
-      if (event.type === 'frames') {
-        if (!this.isUnused) for (const frame of event.frames) this.#handOut(frame)
-        this.#nextOffset = event.nextOffset
-      } else if (anyReplica && this.#leaderlessMs >= LEADERLESS_MS) return
+      if (event.type === 'frames' && !this.isUnused) for (const frame of event.frames) this.#handOut(frame)
+      if (!anyReplica) continue
+      if (this.#failedChecks >= FAILED_CHECKS_MAX) return left.abort()
+      if (performance.now() >= this.#checkAtMs) void this.#checkReplica()
     }
   }
 
-  get #leaderlessMs(): number {
-    return this.#context.topics.partition(this.#topic.name, this.#partition)?.leaderlessMs ?? 0
+  async #checkReplica(): Promise<void> {
+    const { topics } = this.#context
+    this.#checkAtMs = performance.now() + CHECK_MS
+    try {
+      const replica = topics.partition(this.#topic.name, this.#partition)
+      // One that moves away is not read.
+      if (replica === undefined || !isPlacedHere(this.#context, replica)) return
+      await confirmLeadership(topics, replica)
+      this.#failedChecks = 0
+    } catch (error) {
+      if (error instanceof MillraceError) this.#failedChecks++
+      else this.close(error)
+    }
   }
 
   #handOut(frame: Frame): void {
