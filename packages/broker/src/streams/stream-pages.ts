@@ -1,4 +1,5 @@
 /** Reads a stream page by page: first what it has inherited, from the partitions of its sources, and then its own records. */
+import { MillraceError } from '@millrace/record'
 import {
   foreignOffset,
   type ReadStart,
@@ -51,12 +52,21 @@ export async function findChunks(
     const place = at === start.generation ? start : { generation: at, id: part.id, offset: part.created }
     if (place.offset === part.end) continue
     const step = { type: 'part', from: place, end: part.end, bytesMax } as const
-    const { chunks = [] } = await router.run(siblingOf(stream, part.name), step)
+    const { chunks = [] } = await router.run(siblingOf(stream, part.name), step).catch((error: unknown) => {
+      throw asErrorOf(stream.name, place, error)
+    })
     const next = { ...place, offset: chunks.at(-1)!.offset }
     const isAll = parts.slice(at + 1).every(later => later.end === later.created) && next.offset === part.end
     return { view, chunks, of: place, next: isAll ? { generation, id, offset: end } : next }
   }
   return { view, chunks: [], of: view.state, next: { generation, id, offset: end } }
+}
+
+/** The reader of a fork may have no permission for its source, so errors about an inherited part name the fork. */
+function asErrorOf(fork: string, place: StreamPlace, error: unknown): unknown {
+  if (!(error instanceof MillraceError) || error.details.stream === undefined) return error
+  if (error.code === 'STREAM_GONE') return removed(fork, String(error.details.offset))
+  return error.code === 'INVALID_ARGUMENT' ? foreignOffset(fork, place) : error
 }
 
 /** All that a stream consists of, its own records last. @throws MillraceError STREAM_GONE */

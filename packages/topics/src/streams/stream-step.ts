@@ -144,7 +144,8 @@ function checkContentType(contentType: string): void {
   if (contentType === '') throw invalid('the content type is missing')
   if (contentType.length > LIMITS.contentTypeBytesMax)
     throw invalid(`the content type is above ${LIMITS.contentTypeBytesMax} bytes (contentTypeBytesMax)`)
-  if (!/^[\w!#$&^.+-]+\/[\w!#$&^.+-]+ *(;[\x20-\x7e]*)?$/.test(contentType))
+  // HTTP/2 allows no header that ends with a space.
+  if (!/^[\w!#$&^.+-]+\/[\w!#$&^.+-]+ *(;[\x20-\x7e]*)?$/.test(contentType) || contentType.endsWith(' '))
     throw invalid(`${JSON.stringify(contentType)} is no content type, such as application/json`)
 }
 

@@ -5,10 +5,12 @@
 import { MillraceError } from '@millrace/record'
 import type { Hold } from '../../access/allowance.ts'
 import { streamsOf } from '../../streams/node-streams.ts'
-import type { StreamPage } from '../../streams/streams.ts'
-import { closedSignal } from '../../support/node-http.ts'
+import type { StreamPage, StreamRef } from '../../streams/streams.ts'
+import { giveWay } from '../../support/give-way.ts'
+import { closedSignal, isClosed } from '../../support/node-http.ts'
 import { type AnswerEnd, beginAnswer, type StreamRead, sendBytes } from './page-answer.ts'
 import { isJsonType, joinMessages, pageBody } from './page-body.ts'
+import type { AnswerHeaders } from './stream-headers.ts'
 
 const PAGE_BYTES = 262_144
 
@@ -23,8 +25,11 @@ export async function answerCatchUp(read: StreamRead): Promise<void> {
     await sendBytes(call, body)
   } else {
     const end = await endOf(read, page)
-    if (!beginAnswer(read, end, {})) return
-    await sendUpTo(read, pages, page, end.offset)
+    const body = () => bodyUpTo(read, pages, page, end.offset)
+    // HTTP/1.0, which some proxies speak, has no chunks: without a length, an answer that breaks would pass for a whole one.
+    const length = call.request.httpVersion === '1.0' ? await lengthHeader(body()) : {}
+    if (!beginAnswer(read, end, length)) return
+    for await (const bytes of body()) if (!(await sendBytes(call, bytes))) break
   }
   call.response.end()
 }
@@ -32,21 +37,37 @@ export async function answerCatchUp(read: StreamRead): Promise<void> {
 /** The head has to name the end before the pages are read. */
 async function endOf({ call, stream }: StreamRead, first: StreamPage): Promise<AnswerEnd> {
   const info = await streamsOf(call.context).describe(stream)
-  if (info.id !== first.id) throw new MillraceError('UNKNOWN_STREAM', `stream ${stream.name} was deleted meanwhile`)
+  if (info.id !== first.id) throw replaced(stream)
   return { ...info, isUpToDate: true }
 }
 
-async function sendUpTo({ call }: StreamRead, pages: Pages, first: StreamPage, end: string): Promise<void> {
+/** The pieces of the body. They end early if the client has gone. */
+async function* bodyUpTo({ call, stream }: StreamRead, pages: Pages, first: StreamPage, end: string) {
   const isJson = isJsonType(first.contentType)
   for (let page = first; ; page = await pages.read(page.offset)) {
+    // Another fork of the same source accepts the inherited offsets, too.
+    if (page.id !== first.id) throw replaced(stream)
     // The protocol orders offsets as texts.
     const chunks = page.chunks.filter(({ offset }) => offset <= end)
     const isLast = page.isUpToDate || page.offset >= end
     const before = page === first ? '[' : chunks.length > 0 ? ',' : ''
-    const bytes = isJson ? joinMessages(before, chunks, isLast ? ']' : '') : pageBody(chunks, false)
-    if (!(await sendBytes(call, bytes)) || isLast) return
+    yield isJson ? joinMessages(before, chunks, isLast ? ']' : '') : pageBody(chunks, false)
+    if (isLast || isClosed(call.response)) return
     await call.access.pace(0)
   }
+}
+
+async function lengthHeader(pieces: AsyncIterable<Uint8Array>): Promise<AnswerHeaders> {
+  let bytes = 0
+  for await (const { length } of pieces) {
+    bytes += length
+    await giveWay()
+  }
+  return { 'content-length': String(bytes) }
+}
+
+function replaced({ name }: StreamRef): MillraceError {
+  return new MillraceError('UNKNOWN_STREAM', `stream ${name} was deleted meanwhile`)
 }
 
 /** Reads pages when the caller has room for one. Each counts until the next is asked for, or the call ends. */

@@ -1,4 +1,5 @@
 /** What catch-up reads and long polls share: the head of an answer with data, and how its bytes are sent. */
+import { parseStreamOffset } from '@millrace/topics'
 import type { StreamPage, StreamRef } from '../../streams/streams.ts'
 import { header, isClosed, writeAll } from '../../support/node-http.ts'
 import type { RouteCall } from '../routes/route-table.ts'
@@ -29,13 +30,13 @@ export function beginAnswer(read: StreamRead, end: AnswerEnd, more: AnswerHeader
 }
 
 /**
- * A cache must ask again before it says where an open stream ends, and for `-1`, which may be the beginning of another
+ * A cache must ask again before it says where an open stream ends, and for the beginning, which may be that of another
  * stream by now. An old answer to a long poll does no harm: its reader goes on behind it.
  */
 function cacheControl({ call, from, live }: StreamRead, end: AnswerEnd): string {
   if (from === 'now') return 'no-store'
   const scope = call.access.caller.type === 'anyone' ? 'public' : 'private'
-  const isLasting = from !== '-1' && (end.isClosed || live === 'long-poll')
+  const isLasting = parseStreamOffset(from) !== 'beginning' && (end.isClosed || live === 'long-poll')
   return `${scope}, ${isLasting ? 'max-age=60' : 'no-cache'}`
 }
 

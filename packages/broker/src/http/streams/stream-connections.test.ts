@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { type IncomingMessage, request } from 'node:http'
 import { connect } from 'node:http2'
 import type { Readable, Writable } from 'node:stream'
+import { finished } from 'node:stream/promises'
 import { LIMITS } from '@millrace/record'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { parseEvents, startHttpStreams, TEXT } from '../../testing/http-streams.ts'
@@ -17,7 +18,12 @@ interface Call {
 /** A sender that is stopped gets an error, which is no fault here. With HTTP/2 it may get only `aborted`. */
 function closeOf(sent: Writable): Promise<unknown> {
   onTestFinished(() => void sent.destroy())
-  return new Promise(resolve => sent.on('error', () => {}).on('close', resolve).on('aborted', resolve))
+  return new Promise(resolve =>
+    sent
+      .on('error', () => {})
+      .on('close', resolve)
+      .on('aborted', resolve),
+  )
 }
 
 function http1(method: string, url: string): Call {
@@ -116,4 +122,18 @@ describe.each([
     expect(parseEvents(text).map(({ type }) => type)).toEqual(['data', 'control', 'error'])
     expect(text).toMatch(/retry: .*SHUTTING_DOWN/s)
   })
+})
+
+// The window of HTTP/2 keeps the node in the first page until the client reads.
+test('a long answer breaks when another fork of the same source takes the name in the middle', async () => {
+  const { url, write } = await startHttpStreams()
+  const part = 'x'.repeat(1_000_000)
+  await write('PUT', 'source', TEXT, part)
+  const early = await write('POST', 'source', TEXT, part)
+  await write('POST', 'source', TEXT, part)
+  await write('PUT', 'fork', { 'stream-forked-from': 'source' })
+  const { body } = await http2('GET', url('fork')).answer
+  await write('DELETE', 'fork')
+  await write('PUT', 'fork', { 'stream-forked-from': 'source', 'stream-fork-offset': early })
+  await expect(finished(body.resume())).rejects.toThrow('NGHTTP2_INTERNAL_ERROR')
 })

@@ -1,4 +1,7 @@
 /** What the conformance tests of the protocol do not see. */
+import { once } from 'node:events'
+import { connect } from 'node:net'
+import { text } from 'node:stream/consumers'
 import { describe, expect, test } from 'vitest'
 import { errorOf, JSON_TYPE, parseEvents, producerHeaders, startHttpStreams, TEXT } from '../../testing/http-streams.ts'
 
@@ -39,6 +42,28 @@ describe('addresses', () => {
   })
 })
 
+test('an error about what a fork has inherited names the fork, since its reader may not know the source', async () => {
+  const { send, write } = await startHttpStreams({ topics: { chats: { partitions: 1, keys: true } } })
+  const start = await write('PUT', 'secret', TEXT)
+  const other = await write('PUT', 'other', TEXT)
+  await write('POST', 'secret', TEXT, 'x')
+  await write('PUT', 'shared', { 'stream-forked-from': 'secret' })
+  const answer = await send('GET', `shared?offset=${start.split('_')[0]}_${other.split('_')[1]}`)
+  const error = await answer.text()
+  expect([answer.status, error]).toEqual([400, expect.stringContaining('none of stream shared')])
+  expect(error).not.toContain('secret')
+})
+
+test('a content type that ends with a space is refused, since HTTP/2 would drop the header', async () => {
+  const { broker } = await startHttpStreams()
+  const answer = await fetch(`${broker.url}/millrace.v1alpha1.StreamService/CreateStream`, {
+    method: 'POST',
+    headers: JSON_TYPE,
+    body: JSON.stringify({ topic: 'chats', stream: 'a', contentType: 'text/plain; ' }),
+  })
+  expect([answer.status, await answer.text()]).toEqual([400, expect.stringContaining('is no content type')])
+})
+
 test('a compressed body is refused, since readers would get it as it is', async () => {
   const { send, write } = await startHttpStreams()
   await write('PUT', 'a', TEXT)
@@ -68,7 +93,7 @@ describe('a long stream', () => {
     expect([answer.headers.get('stream-next-offset'), answer.headers.get('stream-up-to-date')]).toEqual([end, 'true'])
     const messages = (await answer.json()) as string[]
     expect(messages.length).toBe(151)
-    expect(messages.every((text, n) => text === message(n))).toBe(true)
+    expect(messages.every((got, n) => got === message(n))).toBe(true)
   })
 
   test('breaks the connection when it is deleted in the middle, and does not look complete', async () => {
@@ -78,6 +103,19 @@ describe('a long stream', () => {
     const answer = await send('GET', 'a')
     await write('DELETE', 'a')
     await expect(answer.arrayBuffer()).rejects.toThrow('terminated')
+  })
+
+  test('has a length in HTTP/1.0, where a broken connection looks like the end', async () => {
+    const { broker, write } = await startHttpStreams()
+    const messages = JSON.stringify(Array.from({ length: 8 }, (_, n) => message(n)))
+    await write('PUT', 'a', JSON_TYPE, messages)
+    const { hostname, port } = new URL(broker.url)
+    const socket = connect(Number(port), hostname)
+    await once(socket, 'connect')
+    socket.write('GET /v1/streams/chats/a HTTP/1.0\r\nHost: localhost\r\n\r\n')
+    const [head, body] = (await text(socket)).split('\r\n\r\n')
+    expect(head).toContain(`content-length: ${messages.length}\r\n`)
+    expect(body === messages).toBe(true)
   })
 })
 
@@ -93,6 +131,7 @@ describe('caches', () => {
     await write('POST', 'a', CLOSES)
     expect(await rule(`offset=${start}`)).toBe('public, max-age=60')
     expect(await rule('offset=-1')).toBe('public, no-cache')
+    expect(await rule('offset=0000000000000000_0000000000000000')).toBe('public, no-cache')
   })
 
   test('get 304 also for a weak tag in a list, but not for a new stream with the same name and data', async () => {
@@ -140,7 +179,7 @@ describe('browsers', () => {
     const { send, write } = await startHttpStreams()
     await write('PUT', 'a', TEXT, 'old')
     const live = await send('GET', 'a?offset=now&live=sse')
-    for (const text of ['1', ' 2', '3']) await write('POST', 'a', TEXT, text)
+    for (const part of ['1', ' 2', '3']) await write('POST', 'a', TEXT, part)
     await write('POST', 'a', CLOSES)
     const events = parseEvents(await live.text())
     const again = (id: string) => send('GET', 'a?offset=now&live=sse', { 'last-event-id': id })
