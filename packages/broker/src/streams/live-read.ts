@@ -86,8 +86,11 @@ export class LiveRead implements StreamFollower, FeedListener {
   }
 
   tick(nowMs: number): void {
-    if (nowMs >= this.#checkAtMs) this.#fallBehind()
-    else if (nowMs >= this.#idleAtMs) this.#wakeUp()
+    if (nowMs >= this.#checkAtMs) {
+      this.#checkAtMs = Number.POSITIVE_INFINITY
+      if (this.#wake === undefined) this.#checkWhileBusy().catch(error => this.fail(error))
+      else this.#fallBehind()
+    } else if (nowMs >= this.#idleAtMs) this.#wakeUp()
   }
 
   hear({ offset, timestamp, value, isPacked, note }: HeardRecord): void {
@@ -204,6 +207,14 @@ export class LiveRead implements StreamFollower, FeedListener {
     return page
   }
 
+  /** A reader that does not ask for its next page yet still uses the stream. */
+  async #checkWhileBusy(): Promise<void> {
+    const { findChunks, name } = this.#options
+    const { state } = (await findChunks('now', 1)).view
+    if (state.id !== this.#state?.id) throw unknownStream(name)
+    this.#checkLater(state)
+  }
+
   #checkLater({ ttlSeconds, expireTimeMs = Number.POSITIVE_INFINITY }: StreamState): void {
     const leftMs = ttlSeconds === undefined ? expireTimeMs - wallMs() : (ttlSeconds * 1_000) / 3
     this.#checkAtMs = performance.now() + Math.max(CHECK_MS_MIN, leftMs)
@@ -214,7 +225,6 @@ export class LiveRead implements StreamFollower, FeedListener {
     this.isBehind = true
     this.#chunks = []
     this.#bytes = 0
-    this.#checkAtMs = Number.POSITIVE_INFINITY
     this.#wakeUp()
   }
 

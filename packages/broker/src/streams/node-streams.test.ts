@@ -99,6 +99,17 @@ test('a quiet reader gets empty pages, and keeps a stream with a time to live al
   await chat.describe()
 })
 
+test('a reader that takes no pages keeps a stream with a time to live alive, too', async () => {
+  const chat = await on(nodes[1]!, 'stalled')
+  const { info } = await chat.create({ ttlSeconds: 2 })
+  const follower = chat.follow()
+  await follower.next()
+  await chat.append(JSON.stringify('more than is kept for a busy reader'.repeat(200)))
+  await vi.waitFor(() => expect(Date.now()).toBeGreaterThan(info.createTimeMs + 3_000), 10_000)
+  expect(texts(await follower.next())).toHaveLength(1)
+  follower.close()
+}, 15_000)
+
 test('forks inherit across partitions, and their source stays taken until the last one is gone', async () => {
   const [a, b, c] = await Promise.all(['a', 'd', 'f'].map((name, i) => on(nodes[i]!, name, 'wide')))
   const { info } = await a!.create({ body: Buffer.from('[1,2]') })
