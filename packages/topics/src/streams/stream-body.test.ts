@@ -41,6 +41,14 @@ test('messages that are too many for single records are packed into arrays', () 
   expect(values.flatMap(value => JSON.parse(Buffer.from(value).toString())).join()).toBe(items.join())
 })
 
+test('the largest message is packed alone, without the blanks around it', () => {
+  const largest = 'x'.repeat(LIMITS.streamMessageBytesMax - 2)
+  const items = [1, largest, ...Array.from({ length: 20_000 }, () => 2)]
+  const { values } = dataOf('a', 'application/json', Buffer.from(JSON.stringify(items, null, 1)))
+  expect(values.map(value => JSON.parse(Buffer.from(value).toString()).length)).toEqual([1, 1, 20_000])
+  expect(values[1]!.length).toBe(LIMITS.streamMessageBytesMax + 2)
+})
+
 test('a long text is cut between characters', () => {
   for (const prefix of ['', 'a', 'ab', 'abc']) {
     const text = prefix + '😀'.repeat(LIMITS.recordBytesMax / 4)

@@ -45,41 +45,58 @@ export function isJsonType(contentType: string): boolean {
 export function dataOf(name: string, contentType: string, body: Uint8Array): StreamData {
   if (body.length === 0) return NO_DATA
   if (!isJsonType(contentType)) return { values: piecesOf(body), isPacked: false }
-  const messages = jsonMessages(body)
-  const large = messages.find(({ length }) => length > LIMITS.streamMessageBytesMax)
-  if (large !== undefined) {
-    const message = `a message of ${large.length} bytes is above the limit of ${LIMITS.streamMessageBytesMax} (streamMessageBytesMax)`
-    throw new MillraceError('RECORD_TOO_LARGE', message, {
-      details: { limit: 'streamMessageBytesMax', size: large.length },
-    })
+  const found = findMessages(body)
+  const { starts, ends } = found
+  const large = starts.findIndex((start, at) => ends[at]! - start > LIMITS.streamMessageBytesMax)
+  if (large >= 0) {
+    const size = ends[large]! - starts[large]!
+    const message = `a message of ${size} bytes is above the limit of ${LIMITS.streamMessageBytesMax} (streamMessageBytesMax)`
+    throw new MillraceError('RECORD_TOO_LARGE', message, { details: { limit: 'streamMessageBytesMax', size } })
   }
-  const bytes = body.length + messages.length * (Buffer.byteLength(name) + RECORD_BYTES)
-  if (messages.length <= MESSAGES_MAX && bytes <= SINGLE_RECORDS_BYTES_MAX) return { values: messages, isPacked: false }
-  return { values: packed(messages), isPacked: true }
+  const bytes = body.length + starts.length * (Buffer.byteLength(name) + RECORD_BYTES)
+  const isPacked = starts.length > MESSAGES_MAX || bytes > SINGLE_RECORDS_BYTES_MAX
+  return { values: isPacked ? packed(found) : viewsOf(found), isPacked }
 }
 
 /** The items of an array, or the one value that is no array, as views. @throws MillraceError INVALID_ARGUMENT */
 export function jsonMessages(body: Uint8Array): Uint8Array[] {
+  return viewsOf(findMessages(body))
+}
+
+/** Where the messages of a body are. A view for each of very many would keep the node busy for long. */
+interface FoundMessages {
+  readonly json: Uint8Array
+  readonly starts: readonly number[]
+  readonly ends: readonly number[]
+}
+
+function findMessages(body: Uint8Array): FoundMessages {
   const hasMark = body[0] === 0xef && body[1] === 0xbb && body[2] === 0xbf
-  const json = trimmed(body, hasMark ? 3 : 0, body.length)
+  const first = afterBlanks(body, hasMark ? 3 : 0)
+  const json = body.subarray(first, beforeBlanks(body, body.length))
   checkJson(json)
-  if (json[0] !== ARRAY_START) return [json]
-  const messages: Uint8Array[] = []
-  let start = 1
+  if (json[0] !== ARRAY_START) return { json, starts: [0], ends: [json.length] }
+  const last = json.length - 1
+  const starts = [afterBlanks(json, 1)]
+  if (starts[0] === last) return { json, starts: [], ends: [] }
+  const ends: number[] = []
   let depth = 0
-  for (let at = 1; at < json.length - 1; at++) {
+  for (let at = 1; at < last; at++) {
     const byte = json[at]
     if (byte === QUOTE) at = endOfString(json, at)
     else if (byte === ARRAY_START || byte === OBJECT_START) depth++
     else if (byte === ARRAY_END || byte === OBJECT_END) depth--
     else if (byte === COMMA && depth === 0) {
-      messages.push(trimmed(json, start, at))
-      start = at + 1
+      ends.push(beforeBlanks(json, at))
+      starts.push(afterBlanks(json, at + 1))
     }
   }
-  const last = trimmed(json, start, json.length - 1)
-  if (last.length > 0) messages.push(last)
-  return messages
+  ends.push(beforeBlanks(json, last))
+  return { json, starts, ends }
+}
+
+function viewsOf({ json, starts, ends }: FoundMessages): Uint8Array[] {
+  return starts.map((start, at) => json.subarray(start, ends[at]))
 }
 
 export function jsonArray(messages: readonly Uint8Array[]): Uint8Array {
@@ -111,31 +128,32 @@ function endOfString(json: Uint8Array, start: number): number {
   return at
 }
 
-function trimmed(bytes: Uint8Array, from: number, to: number): Uint8Array {
+function afterBlanks(bytes: Uint8Array, from: number): number {
   let start = from
+  while (start < bytes.length && isBlank(bytes[start]!)) start++
+  return start
+}
+
+function beforeBlanks(bytes: Uint8Array, to: number): number {
   let end = to
-  while (start < end && isBlank(bytes[start]!)) start++
-  while (end > start && isBlank(bytes[end - 1]!)) end--
-  return bytes.subarray(start, end)
+  while (end > 0 && isBlank(bytes[end - 1]!)) end--
+  return end
 }
 
 function isBlank(byte: number): boolean {
   return byte === 0x20 || byte === 0x0a || byte === 0x0d || byte === 0x09
 }
 
-function packed(messages: readonly Uint8Array[]): Uint8Array[] {
-  const arrays: Uint8Array[] = []
-  let first = 0
-  let bytes = 1
-  for (const [at, { length }] of messages.entries()) {
-    if (bytes + length + 1 > VALUE_BYTES_MAX) {
-      arrays.push(jsonArray(messages.slice(first, at)))
-      first = at
-      bytes = 1
-    }
-    bytes += length + 1
+/** Each array holds a run of the body, with the commas and blanks between its messages. */
+function packed({ json, starts, ends }: FoundMessages): Uint8Array[] {
+  const runs: Uint8Array[] = []
+  let start = starts[0]!
+  for (let at = 1; at < starts.length; at++) {
+    if (ends[at]! - start <= LIMITS.streamMessageBytesMax) continue
+    runs.push(json.subarray(start, ends[at - 1]))
+    start = starts[at]!
   }
-  return [...arrays, jsonArray(messages.slice(first))]
+  return [...runs, json.subarray(start, ends.at(-1))].map(run => jsonArray([run]))
 }
 
 /** If the bytes are UTF-8, no character is cut. */
