@@ -16,7 +16,7 @@ const PARTS: Readonly<Record<PartName, (options: StreamOptions, signal: AbortSig
   readers: measureOpenReaders,
 }
 
-/** `pnpm bench streams [--quick] [--only PARTS] [--systems …] [--seconds 60] [--partitions 1] [--profile FOLDER] [--dir FOLDER]` */
+/** `pnpm bench streams [--quick] [--only PARTS] [--systems …] [--seconds 60] [--rate 1000] [--partitions 1] [--profile FOLDER] [--dir FOLDER]` */
 export async function benchStreams(args: readonly string[]): Promise<void> {
   let options: StreamOptions
   try {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { Arrivals } from './arrivals.ts'
 import { ChunkPlan, chunkOf } from './chunk-plan.ts'
 
-const PLAN = new ChunkPlan(100, 3)
+const PLAN = new ChunkPlan(100, 3, 1_000)
 const ALL = Array.from({ length: PLAN.chunks }, (_, number) => number)
 
 /** Each chunk is due at the millisecond of its number, and these arrive at 1,000. */

@@ -4,7 +4,6 @@
  */
 
 export const ACTIVE_SESSIONS = 50
-export const CHUNKS_PER_SECOND = 1_000
 
 /** What a model's answer is made of: about 100 bytes as JSON. */
 export interface Chunk {
@@ -22,9 +21,11 @@ export function chunkOf(number: number): Chunk {
 export class ChunkPlan {
   readonly sessions: number
   readonly chunksEach: number
+  readonly chunksPerSecond: number
 
   /** @param sessions a multiple of {@link ACTIVE_SESSIONS} */
-  constructor(sessions: number, chunksEach: number) {
+  constructor(sessions: number, chunksEach: number, chunksPerSecond: number) {
+    this.chunksPerSecond = chunksPerSecond
     this.sessions = sessions
     this.chunksEach = chunksEach
   }

@@ -5,7 +5,7 @@ import { figure } from '../catch-up/promises.ts'
 import { DiskProbe } from '../peers/disk-probe.ts'
 import { cpuMsOf } from '../peers/process-figures.ts'
 import { grouped, percentile, threeDigits } from '../statistics.ts'
-import { ACTIVE_SESSIONS, CHUNKS_PER_SECOND, ChunkPlan } from './chunk-plan.ts'
+import { ACTIVE_SESSIONS, ChunkPlan } from './chunk-plan.ts'
 import { type Delivered, runLoad } from './load.ts'
 import type { StreamOptions, SystemName } from './options.ts'
 import { installProbes, scratchFolder } from './scratch.ts'
@@ -29,8 +29,8 @@ const DISK_PROBE_WRITES = 100
 const EXIT_FAILED = 1
 
 export async function measureLatency(options: StreamOptions, signal: AbortSignal): Promise<void> {
-  const plan = planOf(options.quick ? SESSIONS.quick : SESSIONS.full, options.seconds)
-  const pace = `${ACTIVE_SESSIONS} at a time with ${CHUNKS_PER_SECOND / ACTIVE_SESSIONS} chunks a second`
+  const plan = planOf(options.quick ? SESSIONS.quick : SESSIONS.full, options)
+  const pace = `${ACTIVE_SESSIONS} at a time with ${options.rate / ACTIVE_SESSIONS} chunks a second`
   print(`\nlatency: ${grouped(plan.sessions)} sessions with a reader each, ${pace}, for ${options.seconds} s`)
   if (options.profile !== undefined) print('profiling slows the servers: the shares count, the figures do not')
   for (const name of options.systems) {
@@ -44,8 +44,8 @@ export async function measureLatency(options: StreamOptions, signal: AbortSignal
   }
 }
 
-function planOf(sessions: number, seconds: number): ChunkPlan {
-  return new ChunkPlan(sessions, (seconds * CHUNKS_PER_SECOND) / sessions)
+function planOf(sessions: number, { seconds, rate }: Pick<StreamOptions, 'seconds' | 'rate'>): ChunkPlan {
+  return new ChunkPlan(sessions, Math.ceil((seconds * rate) / sessions), rate)
 }
 
 async function measureSystem(
@@ -65,7 +65,7 @@ async function measureSystem(
   disk.measure(DISK_PROBE_WRITES)
   figure('a sync of this disk', `p50 ${threeDigits(disk.latency.p50Ms)} ms`)
 
-  const warmUp = planOf(SESSIONS.warmUp, Math.min(options.seconds, WARM_UP_SECONDS_MAX))
+  const warmUp = planOf(SESSIONS.warmUp, { ...options, seconds: Math.min(options.seconds, WARM_UP_SECONDS_MAX) })
   const warmedUp = await runLoad(system, 'warm-up', warmUp, signal)
   if (hasFaults(warmedUp)) throw new Error(`while warming up: ${describeFaults(warmedUp.faults)}`)
 

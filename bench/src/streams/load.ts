@@ -7,7 +7,7 @@ import type { Faults } from '@millrace/cli/bench'
 import { openLoop } from '../peers/open-loop.ts'
 import { Arrivals } from './arrivals.ts'
 import { callEach, unlessAborted } from './calls.ts'
-import { CHUNKS_PER_SECOND, type ChunkPlan, chunkOf } from './chunk-plan.ts'
+import { type ChunkPlan, chunkOf } from './chunk-plan.ts'
 import { SessionReader } from './session-reader.ts'
 import type { Session, System } from './systems/system.ts'
 
@@ -42,7 +42,7 @@ export async function runLoad(
   const failure = new AbortController()
   const fail = (error: unknown): void => failure.abort(error)
   const signal = AbortSignal.any([interrupted, failure.signal])
-  const limitMs = (1_000 * plan.chunks) / CHUNKS_PER_SECOND + OVERTIME_MS
+  const limitMs = (1_000 * plan.chunks) / plan.chunksPerSecond + OVERTIME_MS
   stack.use(setTimeout(() => fail(new Error(`the sessions had not ended after ${limitMs / 1_000} s`)), limitMs))
 
   const arrivals = new Arrivals(plan)
@@ -71,7 +71,7 @@ export async function runLoad(
   const generatorDelaysMs: number[] = []
   const appended = sessions.map((): Promise<unknown> => Promise.resolve())
   const clock = { now: () => performance.now(), sleep: (ms: number) => sleep(ms) }
-  await openLoop({ ratePerSecond: CHUNKS_PER_SECOND, records: plan.chunks }, clock, (number, dueMs) => {
+  await openLoop({ ratePerSecond: plan.chunksPerSecond, records: plan.chunks }, clock, (number, dueMs) => {
     signal.throwIfAborted()
     generatorDelaysMs.push(performance.now() - dueMs)
     arrivals.sent(number, dueMs)

@@ -17,6 +17,8 @@ export interface StreamOptions {
   readonly quick: boolean
   /** For how long the latency of each system is measured. */
   readonly seconds: number
+  /** Chunks a second, of all sessions together. */
+  readonly rate: number
   /** Of the topic whose latency is measured. */
   readonly partitions: number
   /** The folder for CPU profiles of the servers; undefined: none are taken. */
@@ -38,6 +40,7 @@ export function streamOptions(args: readonly string[]): StreamOptions {
       systems: { type: 'string' },
       quick: { type: 'boolean', default: false },
       seconds: { type: 'string' },
+      rate: { type: 'string', default: '1000' },
       partitions: { type: 'string', default: '1' },
       profile: { type: 'string' },
       dir: { type: 'string' },
@@ -48,6 +51,7 @@ export function streamOptions(args: readonly string[]): StreamOptions {
     systems: chosen('--systems', values.systems, SYSTEMS),
     quick: values.quick,
     seconds: positive('--seconds', values.seconds ?? (values.quick ? SECONDS.quick : SECONDS.full)),
+    rate: positive('--rate', values.rate),
     partitions: positive('--partitions', values.partitions),
     profile: values.profile === undefined ? undefined : resolve(values.profile),
     dir: resolve(values.dir ?? tmpdir()),

@@ -1,11 +1,11 @@
 /**
- * Serves the streams that carry records, AppendStream, Read, ReadPartitions and Consume, directly on node:http2. The bytes are
- * those of the Connect protocol, but messages pass fewer layers, and Read and Consume send frames as they were stored. Handles
+ * Serves the streams that carry records (AppendStream, Read, ReadPartitions, Consume, RunSteps) directly on node:http2. The
+ * bytes are those of the Connect protocol, but messages pass fewer layers, and Read and Consume send frames as they were stored. Handles
  * Connect with binary messages over HTTP/2 only; gRPC, gRPC-Web, JSON, HTTP/1.1, compression and timeouts are left to
  * connect-es.
  */
 import { constants, type ServerHttp2Stream } from 'node:http2'
-import { type DescMessage, type DescMethod, type MessageShape, toBinary } from '@bufbuild/protobuf'
+import { create, type DescMessage, type DescMethod, type MessageShape, toBinary } from '@bufbuild/protobuf'
 import { Code, ConnectError } from '@connectrpc/connect'
 import { endStreamToJson } from '@connectrpc/connect/protocol-connect'
 import {
@@ -23,6 +23,8 @@ import {
   LogService,
   Permission,
   ReadPartitionsResponseSchema,
+  RunStepsResponseSchema,
+  StreamLeaderService,
 } from '@millrace/proto'
 import { consumeResponseParts, type MessageParts } from '@millrace/proto/message-parts'
 import { FRAME_ROOM, MillraceError } from '@millrace/record'
@@ -35,6 +37,7 @@ import { consumeStream } from '../consumers/consume-stream.ts'
 import { batchBytesMax } from '../read/read-buffer.ts'
 import { readPartitions } from '../read/read-partitions.ts'
 import { readMessageParts, readStream } from '../read/read-stream.ts'
+import { runSteps } from '../streams/local-steps.ts'
 import { handlerError } from '../support/connect-error.ts'
 import { queueOf, STREAM_WINDOW_BYTES } from '../support/http2-limits.ts'
 import { header, type NodeRequest } from '../support/node-http.ts'
@@ -65,6 +68,7 @@ export function directStreams(context: BrokerContext): ConnectHandler {
     [LogService.method.read, call => reads(context, call)],
     [LogService.method.readPartitions, call => partitionReads(context, call)],
     [GroupService.method.consume, call => consumes(context, call)],
+    [StreamLeaderService.method.runSteps, call => streamSteps(context, call)],
   ]
   const methods = new Map(handlers.map(([method, handle]) => [pathOf(method), { method, handle }]))
   return (request, response, path, access) => {
@@ -155,11 +159,22 @@ async function* consumes(
   context: BrokerContext,
   { requests, signal, forwarded, access }: DirectCall,
 ): AsyncGenerator<MessageParts> {
-  const members = (async function* () {
-    for await (const { request } of messages(GroupService.method.consume, requests, access, signal)) yield request
-  })()
+  const members = requestsIn(messages(GroupService.method.consume, requests, access, signal))
   for await (const response of consumeStream(context, members, signal, { access, forwarded }))
     yield consumeResponseParts(response)
+}
+
+async function* streamSteps(
+  context: BrokerContext,
+  { requests, signal, access }: DirectCall,
+): AsyncGenerator<MessageParts> {
+  const steps = requestsIn(messages(StreamLeaderService.method.runSteps, requests, access, signal))
+  for await (const response of runSteps(context, steps, signal))
+    yield [toBinary(RunStepsResponseSchema, create(RunStepsResponseSchema, response))]
+}
+
+async function* requestsIn<T>(incoming: AsyncIterable<{ readonly request: T }>): AsyncGenerator<T> {
+  for await (const { request } of incoming) yield request
 }
 
 async function* reads(context: BrokerContext, { requests, signal, access }: DirectCall): AsyncGenerator<MessageParts> {
