@@ -57,6 +57,7 @@ export class LiveReads {
       if (!known.feed.isUnused) known.usedAtMs = nowMs
       else if (nowMs - known.usedAtMs >= UNUSED_MS) known.feed.close(undefined)
       if (known.feed.isOver) this.#feeds.delete(group)
+      else known.feed.tick(nowMs)
     }
     if (this.#feeds.size > 0) return
     clearInterval(this.#timer)

@@ -4,7 +4,7 @@
  */
 import { ERRORS, type ErrorCode, MillraceError } from '@millrace/record'
 import { clearInterval, performance, setInterval, sleep } from '@millrace/record/real-timers'
-import { checkStep, isRepeatable, type StepAnswer, type StreamStep } from '@millrace/topics'
+import { checkStep, isRepeatable, type PartitionInfo, type StepAnswer, type StreamStep } from '@millrace/topics'
 import { knownTopic, localPartition } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { callLeader } from '../cluster/leader-call.ts'
@@ -42,6 +42,8 @@ interface Attempt {
 export class StepRouter {
   readonly #context: BrokerContext
   readonly #links = new Map<number, StepLink>()
+  /** Of partitions without a replica here, which would tell who leads: the node that was asked last, unless it could not answer. */
+  readonly #lastAsked = new WeakMap<PartitionInfo, number>()
   readonly #attempts = new Set<Attempt>()
   #timer: NodeJS.Timeout | undefined
   #stopsAtMs = Number.POSITIVE_INFINITY
@@ -88,12 +90,23 @@ export class StepRouter {
         runLocally(context, local, stream.name, step).then(resolve, reject)
       })
     }
-    return callLeader(context, { topic, partition, local, forwarded: false }, node =>
+    const pass = (node: number): Promise<StepAnswer> =>
       this.#watched(stream, node, deadline, (resolve, reject) => {
         context.counters.forwards++
         return this.#linkTo(node).pass({ stream, step, resolve, reject })
-      }),
-    )
+      })
+    const remote = { topic, partition, local, forwarded: false }
+    if (local !== undefined) return callLeader(context, remote, pass)
+    const place = topic.partitions[partition]!
+    const passAndNote = (node: number): Promise<StepAnswer> => {
+      this.#lastAsked.set(place, node)
+      return pass(node).catch((error: unknown) => {
+        if (error instanceof MillraceError && ERRORS[error.code].otherNodeMayHelp) this.#lastAsked.delete(place)
+        throw error
+      })
+    }
+    const last = this.#lastAsked.get(place)
+    return last === undefined ? callLeader(context, remote, passAndNote) : passAndNote(last)
   }
 
   /** @param start may return what takes the step back */

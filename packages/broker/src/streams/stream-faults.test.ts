@@ -54,6 +54,12 @@ test('a live reader goes on when the replica of its node knows the leader and ge
     await writer.append(text)
     expect((await reader.next())!.chunks.map(({ data }) => String(data))).toEqual([text])
   }
+  const { counters } = nodes[0]!.context
+  expect(counters.readStreams).toBe(1)
+  nodes[0]!.cluster.leaveSpace(2, 'enough')
+  await vi.waitFor(() => expect(counters.readStreams).toBe(0), 20_000)
+  await writer.append('from its own replica again')
+  expect((await reader.next())!.chunks.map(({ data }) => String(data))).toEqual(['from its own replica again'])
   reader.close()
 }, 30_000)
 
@@ -112,4 +118,17 @@ test('a node without a replica reaches the leader while the first replica is fro
     node === 1 ? (silent as unknown as PeerClients) : clients(node),
   )
   expect((await (await on(4, 'chats', 'frozen')).create()).isCreated).toBe(true)
+})
+
+test('a node without a replica remembers the leader, and finds the next one', async () => {
+  const chat = await on(4, 'chats', 'moving')
+  await chat.create()
+  const { counters } = nodes[3]!.context
+  for (const leader of [2, 3]) {
+    await nodes[0]!.cluster.lead('chats', 0, leader)
+    await chat.append('first')
+    const before = counters.forwards
+    await chat.append('second')
+    expect(counters.forwards - before).toBe(1)
+  }
 })

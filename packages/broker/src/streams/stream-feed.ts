@@ -36,8 +36,8 @@ export interface FeedListener {
 const BATCH_BYTES_MAX = 262_144
 /** How often the replica of this node has to show that it has all that is committed. */
 const CHECK_MS = 1_000
-/** After so many in a row it is left. It may be cut off, far behind or on a full disk, while the others go on. */
-const FAILED_CHECKS_MAX = 3
+/** After so many in a row it is left, or taken again. It may be cut off, far behind or on a full disk, while the others go on. */
+const CONTRARY_CHECKS_MAX = 3
 
 export class StreamFeed {
   /** Resolves when it follows the partition, or has failed. */
@@ -47,9 +47,12 @@ export class StreamFeed {
   readonly #partition: number
   /** By the name of their stream. */
   readonly #listeners = new Map<string, Set<FeedListener>>()
-  readonly #over = new AbortController()
+  #isOver = false
+  /** Whether it reads the replica of this node, if there is one. */
+  #readsOwn = true
+  #reading = new AbortController()
   #checkAtMs = performance.now() + CHECK_MS
-  #failedChecks = 0
+  #contraryChecks = 0
 
   constructor(context: BrokerContext, topic: TopicInfo, partition: number) {
     this.#context = context
@@ -59,7 +62,7 @@ export class StreamFeed {
   }
 
   get isOver(): boolean {
-    return this.#over.signal.aborted
+    return this.#isOver
   }
 
   get isUnused(): boolean {
@@ -76,53 +79,66 @@ export class StreamFeed {
   }
 
   close(reason: unknown): void {
-    this.#over.abort()
+    this.#isOver = true
+    this.#reading.abort()
     for (const listeners of this.#listeners.values()) for (const listener of listeners) listener.fail(reason)
   }
 
+  /** Must be called several times a second. */
+  tick(nowMs: number): void {
+    if (nowMs < this.#checkAtMs) return
+    this.#checkAtMs = nowMs + CHECK_MS
+    this.#checkReplica().catch((error: unknown) => this.close(error))
+  }
+
   async #run(started: () => void): Promise<void> {
-    try {
-      await this.#follow(true, started).catch((error: unknown) => {
-        if (!(error instanceof MillraceError)) throw error
-      })
-      // It has its own retries, and fails with the reason if the topic is gone.
-      if (!this.isOver) await this.#follow(false, started)
-    } catch (error) {
-      this.close(error)
+    while (!this.isOver) {
+      const isOwn = this.#readsOwn
+      try {
+        await this.#follow(isOwn, started)
+      } catch (error) {
+        const code = error instanceof MillraceError ? error.code : undefined
+        // A read of the leader has its own retries, and fails with the reason if the topic is gone.
+        if (isOwn && code !== undefined) this.#switchTo(false)
+        else if (code !== 'OFFSET_OUT_OF_RANGE' && !this.#reading.signal.aborted) this.close(error)
+      }
     }
     started()
   }
 
   async #follow(anyReplica: boolean, started: () => void): Promise<void> {
-    // Not where the replica of this node has stopped: the leader may have much more, or have removed that offset.
+    // Not where the last read has stopped: the leader may have much more, or have removed that offset.
     const from = { type: 'latest' } as const
-    const left = new AbortController()
-    const signal = AbortSignal.any([this.#over.signal, left.signal])
+    this.#reading = new AbortController()
+    const { signal } = this.#reading
     const options = { from, live: true, anyReplica, batchBytesMax: BATCH_BYTES_MAX, idleMs: CHECK_MS, signal }
     const read = await openRead(this.#context, this.#topic, this.#partition, options)
     for (const listeners of this.#listeners.values()) for (const listener of listeners) listener.missed()
     started()
-    for await (const event of read.events) {
+    for await (const event of read.events)
       if (event.type === 'frames' && !this.isUnused) for (const frame of event.frames) this.#handOut(frame)
-      if (!anyReplica) continue
-      if (this.#failedChecks >= FAILED_CHECKS_MAX) return left.abort()
-      if (performance.now() >= this.#checkAtMs) void this.#checkReplica()
-    }
   }
 
   async #checkReplica(): Promise<void> {
     const { topics } = this.#context
-    this.#checkAtMs = performance.now() + CHECK_MS
+    const replica = topics.partition(this.#topic.name, this.#partition)
+    // One that moves away is not read.
+    if (replica === undefined || !isPlacedHere(this.#context, replica)) return
+    let keepsUp = true
     try {
-      const replica = topics.partition(this.#topic.name, this.#partition)
-      // One that moves away is not read.
-      if (replica === undefined || !isPlacedHere(this.#context, replica)) return
       await confirmLeadership(topics, replica)
-      this.#failedChecks = 0
     } catch (error) {
-      if (error instanceof MillraceError) this.#failedChecks++
-      else this.close(error)
+      if (!(error instanceof MillraceError)) throw error
+      keepsUp = false
     }
+    this.#contraryChecks = keepsUp === this.#readsOwn ? 0 : this.#contraryChecks + 1
+    if (this.#contraryChecks >= CONTRARY_CHECKS_MAX) this.#switchTo(keepsUp)
+  }
+
+  #switchTo(own: boolean): void {
+    this.#readsOwn = own
+    this.#contraryChecks = 0
+    this.#reading.abort()
   }
 
   #handOut(frame: Frame): void {

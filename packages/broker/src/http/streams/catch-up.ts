@@ -3,13 +3,14 @@
  * the first answer for everything. A long stream is sent page by page, as the client takes it.
  */
 import { MillraceError } from '@millrace/record'
+import { isJsonType } from '@millrace/topics'
 import type { Hold } from '../../access/allowance.ts'
 import { streamsOf } from '../../streams/node-streams.ts'
 import type { StreamPage, StreamRef } from '../../streams/streams.ts'
 import { giveWay } from '../../support/give-way.ts'
 import { closedSignal, isClosed } from '../../support/node-http.ts'
 import { type AnswerEnd, beginAnswer, type StreamRead, sendBytes } from './page-answer.ts'
-import { isJsonType, joinMessages, pageBody } from './page-body.ts'
+import { joinMessages, pageBody } from './page-body.ts'
 import type { AnswerHeaders } from './stream-headers.ts'
 
 const PAGE_BYTES = 262_144

@@ -17,7 +17,11 @@ export type AnswerEnd = Omit<StreamPage, 'chunks'>
 /** @returns false if the client has this answer already, and was told so */
 export function beginAnswer(read: StreamRead, end: AnswerEnd, more: AnswerHeaders): boolean {
   const { request, response } = read.call
-  const headers: AnswerHeaders = { ...positionHeaders(end), 'cache-control': cacheControl(read, end), vary: 'origin' }
+  const headers: AnswerHeaders = {
+    ...positionHeaders(end),
+    'cache-control': cacheControl(read, end),
+    vary: 'origin, authorization',
+  }
   if (end.isUpToDate) headers['stream-up-to-date'] = 'true'
   if (read.from !== 'now') {
     const state = end.isClosed ? 'closed' : end.isUpToDate ? 'end' : 'more'

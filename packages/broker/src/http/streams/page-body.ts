@@ -3,10 +3,6 @@ import type { StreamChunk } from '../../streams/streams.ts'
 
 const COMMA = 0x2c
 
-export function isJsonType(contentType: string): boolean {
-  return /^\s*application\/json\s*(;|$)/i.test(contentType)
-}
-
 /** A whole body. */
 export function pageBody(chunks: readonly StreamChunk[], isJson: boolean): Buffer {
   return isJson ? joinMessages('[', chunks, ']') : Buffer.concat(chunks.map(({ data }) => data))

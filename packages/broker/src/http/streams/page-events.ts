@@ -4,8 +4,10 @@
  * The id of an event is that offset, too. It stands in the `data` event, so that an EventSource which loses its connection
  * between the two does not get the data again. The protocol's own clients ignore ids.
  */
+
+import { isJsonType } from '@millrace/topics'
 import type { StreamPage } from '../../streams/streams.ts'
-import { isJsonType, pageBody } from './page-body.ts'
+import { pageBody } from './page-body.ts'
 import { TextPages } from './text-pages.ts'
 
 /** The id of the last event of a closed stream. */

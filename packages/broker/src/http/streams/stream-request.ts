@@ -102,7 +102,9 @@ function wholeNumber(name: string, text: string | undefined): number | undefined
 function expireTime(text: string | undefined): number | undefined {
   if (text === undefined) return undefined
   const timeMs = RFC_3339.test(text) ? Date.parse(text) : Number.NaN
-  if (Number.isNaN(timeMs)) throw invalid('Stream-Expires-At: must be a time such as 2030-01-31T12:00:00Z (RFC 3339)')
+  // `Date.parse` takes the 31st of every month.
+  if (Number.isNaN(timeMs) || !new Date(text.slice(0, 10)).toISOString().startsWith(text.slice(0, 10)))
+    throw invalid('Stream-Expires-At: must be a time such as 2030-01-31T12:00:00Z (RFC 3339)')
   return timeMs
 }
 
