@@ -89,7 +89,7 @@ const nothingIsPostponed: Step = {
   run() {
     const pattern = String.raw`\b(TODO|FIXME|XXX)\b|@ts-(ignore|nocheck)|\b(it|test|describe)\.(only|skip|todo)\b`
     const files = ['packages/*/src', 'packages/*/test', 'test', 'bench', 'examples', 'docs']
-    const result = spawnSync('git', ['grep', '-nE', pattern, '--', ...files, ':!test/check.ts'], { encoding: 'utf8' })
+    const result = spawnSync('git', ['grep', '-nIE', pattern, '--', ...files, ':!test/check.ts'], { encoding: 'utf8' })
     return result.status === 1 ? undefined : result.stdout || result.stderr
   },
 }

@@ -92,6 +92,7 @@ describe.for([
       'read key': () => topic.read({ key: 'k', from: wrongWith({ offset: 1 }) }),
       latest: () => topic.latest('k', WRONG),
       table: () => topic.table(WRONG),
+      streams: () => topic.streams(WRONG).next(),
       observe: () => topic.observe(WRONG),
       'observe window': () => topic.observe({ window: WRONG }),
       'observe from': () => topic.observe({ from: wrongWith({ time: 0 }) }),

@@ -80,7 +80,11 @@ test('many calls of the SDK at once succeed with a token that the node has yet t
   await Promise.all(chats.map(chat => chat.append(chat.name)))
   token = await signStreamToken({ ...scope, allow: 'read' })
   const read = await Promise.all(
-    chats.map(async chat => (await Array.fromAsync(chat.read())).map(({ value }) => value)),
+    chats.map(async chat => {
+      const values: unknown[] = []
+      for await (const { value } of chat.read()) values.push(value)
+      return values
+    }),
   )
   expect(read).toEqual(chats.map(({ name }) => [name]))
 })

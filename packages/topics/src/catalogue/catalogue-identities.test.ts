@@ -145,7 +145,7 @@ describe('commands', () => {
   const UNKNOWN = [{ no: 99, wireType: 0, data: Uint8Array.of(1) }]
 
   test.each<readonly [string, (identity: Identity) => unknown]>([
-    ['permission', ({ grants }) => (grants[0]!.permission = 7 as Permission)],
+    ['permission', ({ grants }) => (grants[0]!.permission = 99 as Permission)],
     ['permission to grant', ({ grants }) => (grants[0]!.permission = Permission.NODE)],
     ['field of a grant', ({ grants }) => (grants[0]!.$unknown = UNKNOWN)],
     ['field of the limits', ({ limits }) => (limits!.$unknown = UNKNOWN)],
