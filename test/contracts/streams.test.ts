@@ -305,6 +305,7 @@ describe.for([
     }
     await expect(answerTheUser()).rejects.toMatchObject({
       code: 'UNKNOWN_TOPIC',
+      message: expect.stringContaining('millrace topics create none --keys'),
       stack: expect.stringContaining('answerTheUser'),
     })
     await expect(itemsOf(streamIn('none'), { live: true })).rejects.toMatchObject({ code: 'UNKNOWN_TOPIC' })

@@ -62,7 +62,9 @@ class NodeStreams implements Streams {
     const context = this.#context
     const { level } = context.topics
     validateStreamName(name)
-    let topic = await findTopic(context, topicName)
+    let topic = await findTopic(context, topicName).catch((error: unknown) => {
+      throw withAdvice(error, topicName)
+    })
     if (topic.config.keys !== true) {
       await requireKeys(context, topic)
       topic = await findTopic(context, topicName, BigInt(topic.id))
@@ -232,4 +234,11 @@ function infoOf({ state, origin, updateTimeMs }: StreamView): StreamInfo {
     updateTimeMs,
     source: origin?.source,
   }
+}
+
+/** Adds the command that creates a topic for streams to the error for a missing one. */
+function withAdvice(error: unknown, topic: string): unknown {
+  if (!(error instanceof MillraceError && error.code === 'UNKNOWN_TOPIC')) return error
+  const message = `${error.message}; create it with: millrace topics create ${topic} --keys`
+  return new MillraceError(error.code, message, { cause: error, details: error.details })
 }
