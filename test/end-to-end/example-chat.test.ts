@@ -70,6 +70,13 @@ describe.runIf(hasChromium).concurrent('the chat (needs Chromium)', { tags: ['on
 
     await first.page.reload()
     expect([await first.ended(0), await first.ended(1)]).toEqual([markup, stopped])
+
+    await using stranger = await browser.newContext()
+    await stranger.request.get(app.url)
+    const api = `${app.url}/api/chats/${new URL(first.page.url()).searchParams.get('chat')}/stream`
+    const { streamUrl } = await (await context.request.get(api)).json()
+    expect((await stranger.request.get(app.url + streamUrl)).status()).toBe(403)
+    expect((await fetch(app.url + streamUrl)).status).toBe(403)
     expect(app.stderr).toBe('')
   })
 

@@ -7,6 +7,8 @@ export const TOPIC = 'chats'
 const { MILLRACE_URL, MILLRACE_TOKEN, SIGNER_KEY_FILE } = process.env
 const key = SIGNER_KEY_FILE === undefined ? undefined : readFileSync(SIGNER_KEY_FILE)
 
+/** Whether pages get tokens, which the nodes check. */
+export const signsTokens: boolean = key !== undefined
 export const nodes: readonly string[] = MILLRACE_URL?.split(',') ?? [await startOwnBroker()]
 export const client: Client = connect(nodes, { token: () => MILLRACE_TOKEN })
 

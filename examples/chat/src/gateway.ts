@@ -1,6 +1,6 @@
 /**
  * Gives browsers one address for all nodes, since clients of the Durable Streams protocol know only one. It stands in for
- * your load balancer: route `/v1/streams/` to the nodes there, and delete this file. The nodes check the tokens.
+ * your load balancer: route `/v1/streams/` to the nodes there, and delete this file. Pages then need signed tokens.
  */
 import type { ServerResponse } from 'node:http'
 import { pipeline } from 'node:stream/promises'

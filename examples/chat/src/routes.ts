@@ -4,7 +4,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { answerOf, closeIfAbandoned, stopAnswer } from './answer.ts'
 import { ask, chatOf } from './chat.ts'
-import { nodes, readUrl, TOPIC } from './cluster.ts'
+import { nodes, readUrl, signsTokens, TOPIC } from './cluster.ts'
 import { forwardRead } from './gateway.ts'
 import { logIn, userOf } from './login.ts'
 import { loadPageFiles } from './page-files.ts'
@@ -18,7 +18,7 @@ export async function route(request: IncomingMessage, response: ServerResponse):
   const url = new URL(request.url ?? '/', 'http://localhost')
   if (url.pathname.startsWith('/api/')) return serveApi(request, url, response)
   if (request.method !== 'GET') return reply(response, 405, 'Only GET is allowed here.')
-  if (url.pathname.startsWith(`/v1/streams/${TOPIC}/`)) return forwardRead(nodes, url, response)
+  if (url.pathname.startsWith(`/v1/streams/${TOPIC}/`)) return serveRead(request, url, response)
 
   if (url.pathname === '/' && userOf(request) === undefined) logIn(response)
   if (url.pathname === '/' && !url.searchParams.has('chat')) {
@@ -29,6 +29,14 @@ export async function route(request: IncomingMessage, response: ServerResponse):
   if (file === undefined) return reply(response, 404, 'There is no such page.')
   response.setHeader('content-security-policy', "default-src 'self'")
   reply(response, 200, file.text, file.type)
+}
+
+async function serveRead(request: IncomingMessage, url: URL, response: ServerResponse): Promise<void> {
+  const user = userOf(request)
+  const isOwn = user !== undefined && url.pathname.startsWith(`/v1/streams/${TOPIC}/${user}/`)
+  // Without tokens, the nodes give any stream to anybody.
+  if (!signsTokens && !isOwn) return reply(response, 403, 'This is not your chat.')
+  await forwardRead(nodes, url, response)
 }
 
 async function serveApi(request: IncomingMessage, url: URL, response: ServerResponse): Promise<void> {
