@@ -6,28 +6,18 @@ import { testDay } from '../packages/log-store/src/testing/daily-share.ts'
 
 /** The lists take about the same time. Their number is odd, so that each file also gets both of what alternates by the day. */
 export const TURNS: readonly (readonly string[])[] = [
-  [
-    'test/end-to-end/install.test.ts',
-    'test/end-to-end/kv.test.ts',
-    'test/end-to-end/bench.test.ts',
-    'test/end-to-end/disaster.test.ts',
-    'test/console/streams.test.ts',
-  ],
+  ['test/end-to-end/install.test.ts', 'test/end-to-end/kv.test.ts', 'test/end-to-end/bench.test.ts'],
   [
     'test/end-to-end/growing-cluster.test.ts',
     'test/end-to-end/key-files.test.ts',
     'test/end-to-end/dev.test.ts',
     'test/end-to-end/halted-upgrade.test.ts',
-    'test/end-to-end/example-chat.test.ts',
-    'test/end-to-end/stream-sessions.test.ts',
   ],
   [
     'test/end-to-end/production.test.ts',
     'test/end-to-end/refusals.test.ts',
     'test/end-to-end/kv-linearizable.test.ts',
-    'test/contracts/deadly-record.test.ts',
     'packages/broker/src/recovery/recover-node.test.ts',
-    'packages/broker/src/scenarios/replace-node.test.ts',
   ],
   [
     'test/console/causes.test.ts',
@@ -35,14 +25,24 @@ export const TURNS: readonly (readonly string[])[] = [
     'test/console/faults.test.ts',
     'test/end-to-end/commands.test.ts',
     'test/end-to-end/groups.test.ts',
-    'test/streams/bad-cases-memory.test.ts',
   ],
   [
     'test/console/scale.test.ts',
     'test/console/pages.test.ts',
     'test/end-to-end/counters.test.ts',
     'packages/broker/src/node/found-cluster.test.ts',
+  ],
+  [
+    'test/end-to-end/disaster.test.ts',
+    'test/console/streams.test.ts',
+    'test/end-to-end/example-chat.test.ts',
     'packages/broker/src/backup/backup.test.ts',
+  ],
+  [
+    'test/end-to-end/stream-sessions.test.ts',
+    'test/streams/bad-cases-memory.test.ts',
+    'test/contracts/deadly-record.test.ts',
+    'packages/broker/src/scenarios/replace-node.test.ts',
   ],
 ]
 

@@ -46,9 +46,9 @@ function watchPeak(): () => number {
   return () => peak
 }
 
-function shortenStall(): void {
+function shortenStall(stallMs = 200): void {
   const before = { ...TIME_LIMITS }
-  Object.assign(TIME_LIMITS, { stallMs: 200, checkMs: 20 })
+  Object.assign(TIME_LIMITS, { stallMs, checkMs: 20 })
   onTestFinished(() => void Object.assign(TIME_LIMITS, before))
 }
 
@@ -95,7 +95,8 @@ test('an answer has a bound, however often a fetch names a partition', async () 
 test('consumers that take nothing have one answer each, and lose it when others lack room', {
   tags: ['slow'],
 }, async () => {
-  shortenStall()
+  // The limit also holds for the client that takes its 5 MB, in this same process.
+  shortenStall(1_500)
   const port = await startKafkaPort(OPTIONS)
   const peak = watchPeak()
   const { client } = await port.connect()
