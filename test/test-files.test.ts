@@ -22,7 +22,7 @@ test('end-to-end tests with two modes have one of them today, and the other one 
   expect(secureFiles('secure')).toContain('test/end-to-end/crash.test.ts')
 })
 
-test('each long file runs on one day of five, and all other slow files every day', () => {
+test('each long file runs on one day of seven, and all other slow files every day', () => {
   vi.stubEnv('LONG_TESTS', undefined)
   const days = TURNS.map((_, turn) => {
     const day = `2030-01-0${turn + 1}`
