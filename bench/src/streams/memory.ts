@@ -2,7 +2,9 @@
  * What idle sessions and open readers cost the nodes of a cluster of three: memory after a collection, and processor time while
  * nothing happens. Each figure is the difference to the same process before, when it had already done a little of the same work.
  */
+import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
+import { connect as connectHttp2 } from 'node:http2'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect, text } from '@millrace/client'
 import type { TestCluster } from '@millrace/testkit'
@@ -127,9 +129,11 @@ export async function measureIdleSessions(options: StreamOptions, signal: AbortS
 /** Readers that wait at one follower, each for a session of its own. */
 export async function measureOpenReaders(options: StreamOptions, interrupted: AbortSignal): Promise<void> {
   const size = SIZES[options.quick ? 'quick' : 'full']
-  const count = Math.min(size.readers, connectionsMax() - SPARE_CONNECTIONS)
-  const fewer = count < size.readers ? ` (raise \`ulimit -n\` for ${grouped(size.readers)})` : ''
-  process.stdout.write(`\nreaders: ${grouped(count)} open SSE readers at one follower${fewer}\n`)
+  const count = size.readers
+  const connected = Math.min(count, connectionsMax() - SPARE_CONNECTIONS)
+  const sharing =
+    connected < count ? `; ${grouped(count - connected)} share a connection, since \`ulimit -n\` is too low` : ''
+  process.stdout.write(`\nreaders: ${grouped(count)} open SSE readers at one follower${sharing}\n`)
   await using stack = new AsyncDisposableStack()
   const failure = new AbortController()
   const signal = AbortSignal.any([interrupted, failure.signal])
@@ -155,10 +159,19 @@ export async function measureOpenReaders(options: StreamOptions, interrupted: Ab
   }
   {
     await using warmUp = new AsyncDisposableStack()
-    await openReaders(Math.min(size.warmUp, count), warmUp)
+    await openReaders(Math.min(size.warmUp, connected), warmUp)
   }
   await nodes.mark(size)
-  await openReaders(count, stack)
+  await openReaders(connected, stack)
+  if (connected < count) {
+    const session = stack.adopt(connectHttp2(nodes.follower.url), opened => opened.destroy())
+    session.on('error', error => failure.abort(error))
+    for (let number = connected; number < count; number++) {
+      const read = session.request({ ':path': `${PATH}/chat-${number}?offset=-1&live=sse` }).resume()
+      const [{ ':status': status }] = await once(read, 'response', { signal })
+      if (status !== 200) throw new Error(`a reader over HTTP/2 got the status ${status}`)
+    }
+  }
   await nodes.printQuietCost('with them', size.quietMs)
   await nodes.printGrowth('open', count)
   signal.throwIfAborted()
