@@ -9,9 +9,9 @@ import { createServer } from 'node:net'
 
 /**
  * Below the range that systems use for outgoing connections: any client could take such a port while the test does not listen.
- * Different from the ports of the processes that other tests start.
+ * Different from the ports of the processes that other tests start. Above 10080, which `fetch` refuses.
  */
-const PORT_FIRST = 10_000
+const PORT_FIRST = 10_100
 const PORT_END = 20_000
 const TRIES_MAX = 1_000
 
