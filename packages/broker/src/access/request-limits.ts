@@ -21,6 +21,16 @@ export const LIST_LIMITS: Readonly<Record<string, number | keyof typeof LIMITS>>
   'FindIdsRequest.hashes': LIMITS.recordsPerSetMax,
   'FindCreationsRequest.ends': PARTITIONS,
 
+  'AppendAllRequest.keyConditions': LIMITS.recordsPerSetMax,
+  'AppendAllRequest.others': 'resultPartitionsMax',
+  'SettledRecords.results': 'resultPartitionsMax',
+  'ReceiptSettlement.results': 'resultPartitionsMax',
+  'StartFlowRequest.after': LIMITS.flowConditionsMax,
+  'EndFlowRequest.cancels': LIMITS.flowConditionsMax,
+  'ListFlowsRequest.states': 4,
+  'ReportJobsRequest.flows': 1_000,
+  'JobsReport.groups': 10_000,
+
   'ConsumeRequest.joins': PARTITIONS,
   'ConsumeRequest.settlements': 65_536,
   'ConsumeRequest.begun': 65_536,

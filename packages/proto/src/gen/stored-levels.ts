@@ -2,6 +2,12 @@
 
 /** The feature level of each field and enum value that is stored, by the name of its type. */
 export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, number>>>> = {
+  'millrace.v1alpha1.AddressedRecords': {
+    topic: 12,
+    topic_id: 12,
+    partition: 12,
+    record_set: 12,
+  },
   'millrace.v1alpha1.AdmitNodeCommand': {
     node: 1,
     replace: 1,
@@ -16,6 +22,12 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     config: 3,
     id: 3,
     nodes: 3,
+  },
+  'millrace.v1alpha1.CallerRow': {
+    index: 12,
+    time: 12,
+    open_from: 12,
+    calls: 12,
   },
   'millrace.v1alpha1.CancelledRecords': {
     hashes: 6,
@@ -180,6 +192,18 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     if_not_exists: 1,
     nodes: 1,
   },
+  'millrace.v1alpha1.DecidedCall': {
+    number: 12,
+    offsets: 12,
+    timestamps: 12,
+  },
+  'millrace.v1alpha1.Decision': {
+    caller: 12,
+    number: 12,
+    open_from: 12,
+    others: 12,
+    payload_crc: 12,
+  },
   'millrace.v1alpha1.DeleteConsumerGroupCommand': {
     group: 2,
   },
@@ -194,12 +218,64 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     delete_index: 1,
     added: 3,
   },
+  'millrace.v1alpha1.Delivered': {
+    topic_id: 12,
+    partition: 12,
+    last: 12,
+  },
+  'millrace.v1alpha1.Deliveries': {
+    targets: 12,
+  },
   'millrace.v1alpha1.DrainNodeCommand': {
     node: 3,
     undo: 3,
   },
+  'millrace.v1alpha1.EndedJobs': {
+    group: 12,
+    jobs: 12,
+    counts: 12,
+  },
+  'millrace.v1alpha1.FlowCondition': {
+    topic: 12,
+    group: 12,
+    done: 12,
+  },
+  'millrace.v1alpha1.FlowEnd': {
+    id: 12,
+    start_index: 12,
+    target: 12,
+    counts: 12,
+    cancels: 12,
+  },
+  'millrace.v1alpha1.FlowEnds': {
+    ends: 12,
+  },
+  'millrace.v1alpha1.FlowRow': {
+    state: 12,
+    after: 12,
+    record_set: 12,
+    index: 12,
+    start_time: 12,
+    end_time: 12,
+    counts: 12,
+    cancels: 12,
+  },
+  'millrace.v1alpha1.FlowState': {
+    FLOW_STATE_UNSPECIFIED: 12,
+    FLOW_STATE_WAITING: 12,
+    FLOW_STATE_FINISHED: 12,
+    FLOW_STATE_CANCELLED: 12,
+  },
   'millrace.v1alpha1.ForgetNodesCommand': {
     nodes: 1,
+  },
+  'millrace.v1alpha1.ForgottenFlow': {
+    topic: 12,
+    id: 12,
+    appended: 12,
+  },
+  'millrace.v1alpha1.ForgottenJobs': {
+    flows: 12,
   },
   'millrace.v1alpha1.Grant': {
     permission: 4,
@@ -234,6 +310,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     wait_ms: 2,
     error: 2,
     keeps_time: 5,
+    results: 12,
   },
   'millrace.v1alpha1.HandOutOutcome': {
     HAND_OUT_OUTCOME_UNSPECIFIED: 2,
@@ -280,6 +357,24 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     connections: 4,
     reads: 4,
   },
+  'millrace.v1alpha1.JobCounts': {
+    appended: 12,
+    done: 12,
+    dropped: 12,
+    cancelled: 12,
+    removed: 12,
+    parked: 12,
+  },
+  'millrace.v1alpha1.JobsRow': {
+    jobs: 12,
+    time: 12,
+    groups: 12,
+  },
+  'millrace.v1alpha1.LastTransfer': {
+    number: 12,
+    end_offset: 12,
+    timestamp: 12,
+  },
   'millrace.v1alpha1.LeavingRecords': {
     partition: 6,
     numbers: 6,
@@ -323,6 +418,12 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     first: 2,
     runs: 2,
   },
+  'millrace.v1alpha1.OutboxRow': {
+    records: 12,
+    caller: 12,
+    call: 12,
+    part: 12,
+  },
   'millrace.v1alpha1.PartitionCommand': {
     schedule: 6,
     cancel: 6,
@@ -331,6 +432,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     leave: 6,
     left: 6,
     pages: 6,
+    results: 12,
   },
   'millrace.v1alpha1.PartitionState': {
     log_start_offset: 1,
@@ -375,6 +477,8 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     block: 1,
     kafka_compression: 9,
     stream_states: 11,
+    flow_names: 12,
+    flow_indexes: 12,
   },
   'millrace.v1alpha1.RegisterNodeCommand': {
     node: 1,
@@ -402,8 +506,32 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     REPLICATION_BY_DEFAULT: 3,
     REPLICATION_BY_CHOICE: 3,
   },
+  'millrace.v1alpha1.RestatedRows': {
+    from: 12,
+    end: 12,
+    keys: 12,
+    values: 12,
+  },
+  'millrace.v1alpha1.ResultsCommand': {
+    decide: 12,
+    delivered: 12,
+    forget: 12,
+    start_flow: 12,
+    end_flows: 12,
+    forget_jobs: 12,
+    restate: 12,
+  },
+  'millrace.v1alpha1.ResultsRow': {
+    last_number: 12,
+    forgotten_time: 12,
+    is_restoring: 12,
+    staged: 12,
+  },
   'millrace.v1alpha1.RevokeIdentityCommand': {
     name: 4,
+  },
+  'millrace.v1alpha1.RowKeys': {
+    keys: 12,
   },
   'millrace.v1alpha1.Schedule': {
     id: 6,
@@ -504,6 +632,11 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     content_type_indexes: 1,
     content_types: 1,
     values: 1,
+  },
+  'millrace.v1alpha1.WaitingFlow': {
+    id: 12,
+    after: 12,
+    record_set: 12,
   },
   'millrace.v1alpha1.WaitingPage': {
     page: 6,

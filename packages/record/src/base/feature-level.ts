@@ -10,9 +10,10 @@
  * end where an entry contradicts them, and ids that are found after partitions were added. 9: the
  * compression with which a batch of a Kafka client came, consumer groups without a position, and waits for another
  * attempt that are ended early. 10: the settings `keys` and `cleanupPolicy` of topics, and calls by key. 11: streams, and
- * identities that may use them or sign tokens for them.
+ * identities that may use them or sign tokens for them. 12: results that count with their job, appends to several
+ * partitions, and flows.
  */
-export const FEATURE_LEVEL = 11
+export const FEATURE_LEVEL = 12
 
 /** The level of the first release: every version reads what it allows. */
 export const FIRST_FEATURE_LEVEL = 1

@@ -37,6 +37,14 @@ export const LIMITS = {
   streamProducersMax: 1_000,
   /** Streams from which one fork inherits. */
   streamSourcesMax: 256,
+  /** Partitions that get results of one job, or records of one `appendAll` beside the first partition. */
+  resultPartitionsMax: 64,
+  /** Their record sets together. */
+  resultBytesMax: 2_097_152,
+  /** Calls of `appendAll` that a client may begin in one partition while an earlier one is open. */
+  openCallsMax: 4_096,
+  /** What the last record of a flow waits for. */
+  flowConditionsMax: 16,
   /** Batches of one producer that may be in flight to one partition. */
   producerInflightBatchesMax: 5,
   /** Batches remembered for each producer and partition, so that a retry is recognized. */

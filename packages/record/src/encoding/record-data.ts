@@ -4,6 +4,7 @@
  */
 import { MillraceError } from '../base/errors.ts'
 import { LIMITS } from '../base/limits.ts'
+import { validateTopicName } from '../base/topic-name.ts'
 
 /** A header: a name (up to `headerNameBytesMax` bytes, which may occur several times) and any bytes. */
 export interface RecordHeader {
@@ -29,6 +30,12 @@ export interface RecordData {
   readonly isControl?: true
 }
 
+/** A flow is named after its last record. */
+export interface FlowName {
+  readonly topic: string
+  readonly id: string
+}
+
 /** A record to encode. Its bytes are copied, so the caller may reuse its arrays immediately. */
 export interface RecordInput {
   readonly key?: Uint8Array | null | undefined
@@ -43,6 +50,8 @@ export interface RecordInput {
   readonly idWindowMs?: number | undefined
   /** As in {@link RecordData}. */
   readonly scheduledFor?: number | undefined
+  /** The flow of which the record is a job. */
+  readonly partOf?: FlowName | undefined
 }
 
 /** How long ids are remembered where nobody says it. */
@@ -54,6 +63,14 @@ export function checkRecordId(id: string): void {
     throw new MillraceError('INVALID_ARGUMENT', `id: ${JSON.stringify(id)} is no text, or empty`)
   const bytes = id.length * 3 <= LIMITS.recordIdBytesMax ? 0 : utf8.encode(id).length
   if (bytes > LIMITS.recordIdBytesMax) throw tooLarge('id bytes', bytes, 'recordIdBytesMax')
+}
+
+/** @throws INVALID_ARGUMENT, INVALID_NAME, RECORD_TOO_LARGE */
+function checkFlowName(flow: FlowName): void {
+  if (typeof flow?.topic !== 'string' || typeof flow.id !== 'string')
+    throw new MillraceError('INVALID_ARGUMENT', 'partOf: needs { topic, id } of the last record of the flow')
+  validateTopicName(flow.topic)
+  checkRecordId(flow.id)
 }
 
 export const NO_HEADERS: readonly RecordHeader[] = []
@@ -79,6 +96,7 @@ export function tooLarge(what: string, size: number, limit: keyof typeof LIMITS)
 export function checkRecordParts(record: RecordInput): number {
   const { key, headers, contentType, createTime, id } = record
   if (id !== undefined) checkRecordId(id)
+  if (record.partOf !== undefined) checkFlowName(record.partOf)
   if (key != null && key.length > LIMITS.keyBytesMax) throw tooLarge('key bytes', key.length, 'keyBytesMax')
   if (!Number.isInteger(createTime) || createTime < 0 || createTime > CREATE_TIME_MAX) {
     throw new MillraceError('INVALID_ARGUMENT', `createTime: ${createTime} is no whole number of ms since 1970`)

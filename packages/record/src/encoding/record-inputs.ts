@@ -1,5 +1,6 @@
 /** The records of a set as they were put into it, so that they can be put into another one. */
 import type { RecordInput } from './record-data.ts'
+import { recordSetFlows } from './record-set-flows.ts'
 import { recordSetNotes } from './record-set-notes.ts'
 import { RecordSetReader } from './record-set-reader.ts'
 
@@ -7,8 +8,11 @@ import { RecordSetReader } from './record-set-reader.ts'
 export function recordInputs(bytes: Uint8Array): readonly RecordInput[] {
   const set = new RecordSetReader(bytes)
   const { ids = [], idWindowMs } = (set.index.hasNotes && recordSetNotes(bytes)) || { idWindowMs: 0 }
-  return Array.from(set, (record, i) => {
+  const flows = set.index.hasFlows ? recordSetFlows(bytes) : undefined
+  return Array.from(set, (data, i) => {
     const id = ids[i]
+    const partOf = flows?.[i]
+    const record = partOf === undefined ? data : { ...data, partOf }
     return id === undefined ? record : { ...record, id: utf8.decode(id), idWindowMs }
   })
 }

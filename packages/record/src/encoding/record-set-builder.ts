@@ -10,7 +10,14 @@ import { MillraceError } from '../base/errors.ts'
 import { LIMITS } from '../base/limits.ts'
 import { keyHash } from '../partitions/partitioner.ts'
 import { FrameCodec } from './frame.ts'
-import { checkRecordBytes, checkRecordParts, type RecordHeader, type RecordInput, tooLarge } from './record-data.ts'
+import {
+  checkRecordBytes,
+  checkRecordParts,
+  type FlowName,
+  type RecordHeader,
+  type RecordInput,
+  tooLarge,
+} from './record-data.ts'
 import { ByteSink, varintBytes, WireType, writeVarint, zigzag } from './wire.ts'
 
 /** How to compress values. `zstd` is replaced by `none` if it does not make them smaller. */
@@ -57,6 +64,10 @@ export class RecordSetBuilder {
   /** Numbers of the waiting records that this set releases, one for each record. */
   readonly #released = new ByteSink()
   readonly #streamStates = new ByteSink()
+  /** The number of each flow in `#flowNames`. */
+  readonly #flows = new Map<string, number>()
+  readonly #flowNames = new ByteSink()
+  readonly #flowIndexes = new ByteSink()
   #count = 0
   #byteLength = FIXED_BYTES_MAX
   #firstTime = 0
@@ -86,6 +97,8 @@ export class RecordSetBuilder {
     this.#dueTimes,
     this.#released,
     this.#streamStates,
+    this.#flowNames,
+    this.#flowIndexes,
     this.#valueLengths,
     this.#headerCounts,
     this.#headers,
@@ -140,6 +153,7 @@ export class RecordSetBuilder {
     this.#appendKey(key, record.value === null)
     this.#appendId(record)
     this.#appendDueTime(record.scheduledFor)
+    this.#appendFlow(record.partOf)
     this.#valueLengths.varint(valueBytes)
     this.#appendHeaders(record.headers)
     this.#appendContentType(record.contentType ?? '')
@@ -188,6 +202,10 @@ export class RecordSetBuilder {
       at += packed.length
     }
     at = writeBytes(bytes, at, 17, this.#streamStates.view())
+    if (this.#flows.size > 0) {
+      at = writeBytes(bytes, at, 18, this.#flowNames.view())
+      at = writeBytes(bytes, at, 19, this.#flowIndexes.view())
+    }
     this.clear()
     return { bytes: bytes.subarray(0, at), count, codec: packed === null ? FrameCodec.none : FrameCodec.zstd }
   }
@@ -198,6 +216,7 @@ export class RecordSetBuilder {
     this.#byteLength = FIXED_BYTES_MAX
     this.#idWindowMs = 0
     this.#contentTypes.clear()
+    if (this.#flows.size > 0) this.#flows.clear()
     for (const column of this.#columns) column.clear()
   }
 
@@ -226,6 +245,7 @@ export class RecordSetBuilder {
     if (record.contentType !== this.#contentType && this.#typeIndexes.length === 0) growth += count
     if (record.id !== undefined) growth += record.id.length * 3 + (this.#ids.length === 0 ? count : 0)
     if (record.scheduledFor !== undefined && this.#dueTimes.length === 0) growth += count
+    if (record.partOf !== undefined) growth += this.#flowBytesMax(record.partOf)
     if (this.byteLength + growth <= this.#bytesMax) return true
     if (count > 0) return false
     if (this.byteLength + growth <= LIMITS.recordSetBytesMax) return true
@@ -270,6 +290,27 @@ export class RecordSetBuilder {
     if (time === undefined && this.#dueTimes.length === 0) return
     if (this.#dueTimes.length === 0) this.#dueTimes.zeros(this.#count)
     this.#dueTimes.varint(time ?? 0)
+  }
+
+  #flowBytesMax({ topic, id }: FlowName): number {
+    return topic.length + id.length * 3 + 8 + (this.#flows.size === 0 ? this.#count : 0)
+  }
+
+  #appendFlow(flow: FlowName | undefined): void {
+    if (flow === undefined) {
+      if (this.#flowIndexes.length > 0) this.#flowIndexes.varint(0)
+      return
+    }
+    if (this.#flows.size === 0) this.#flowIndexes.zeros(this.#count)
+    const key = `${flow.topic} ${flow.id}`
+    if (!this.#flows.has(key)) {
+      this.#flows.set(key, this.#flows.size + 1)
+      for (const text of [utf8.encode(flow.topic), utf8.encode(flow.id)]) {
+        this.#flowNames.varint(text.length)
+        this.#flowNames.append(text)
+      }
+    }
+    this.#flowIndexes.varint(this.#flows.get(key)!)
   }
 
   #appendHeaders(headers: readonly RecordHeader[] | undefined): void {

@@ -54,6 +54,8 @@ export class RecordSetIndex {
   readonly #streamStates: readonly Uint8Array[] | null
   /** Whether the set says more to the partition that stores it: see `recordSetNotes`. */
   readonly hasNotes: boolean
+  /** Whether records are jobs of flows: see `recordSetFlows`. */
+  readonly hasFlows: boolean
 
   /** Call {@link recordSetIndex} instead. */
   constructor(fields: RawFields) {
@@ -70,6 +72,7 @@ export class RecordSetIndex {
     this.#createTime = fields.createTime
     this.#createTimes = readCreateTimes(fields)
     this.hasNotes = fields.hasNotes
+    this.hasFlows = fields.hasFlows
     this.#dueTimes = fields.dueTimes.length === 0 ? null : readVarints(fields.dueTimes, count, 'due_times')
     this.#streamStates = readStreamStates(fields.streamStates, count)
   }
@@ -153,11 +156,14 @@ interface RawFields {
   dueTimes: Uint8Array
   streamStates: Uint8Array
   hasNotes: boolean
+  hasFlows: boolean
   block: Uint8Array
 }
 
 /** append_ids and released. */
 const NOTES = new Set([11, 13])
+/** flow_names and flow_indexes. */
+const FLOWS = new Set([18, 19])
 
 /**
  * Splits the message into its top-level fields, without reading their content. A field that occurs twice is corrupt.
@@ -167,6 +173,7 @@ function readFields(bytes: Uint8Array): RawFields {
   const slices: Uint8Array[] = []
   let seen = 0
   let hasNotes = false
+  let hasFlows = false
   const reader = new WireReader(bytes)
   while (reader.at < reader.end) {
     const tag = reader.uint32('tag')
@@ -175,6 +182,7 @@ function readFields(bytes: Uint8Array): RawFields {
     if (known === undefined) {
       if (field === 0) throw corruptBatch('tag', 'field number 0')
       hasNotes ||= NOTES.has(field)
+      hasFlows ||= FLOWS.has(field)
       reader.skip(tag & 7)
       continue
     }
@@ -198,6 +206,7 @@ function readFields(bytes: Uint8Array): RawFields {
     dueTimes: slices[14] ?? EMPTY,
     streamStates: slices[17] ?? EMPTY,
     hasNotes,
+    hasFlows,
     block: slices[15] ?? EMPTY,
   })
 }

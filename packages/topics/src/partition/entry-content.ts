@@ -22,6 +22,7 @@ const COMMANDS: Readonly<Record<NonNullable<PartitionCommand['command']['case']>
   next: 'control',
   leave: 'control',
   left: 'control',
+  results: 'control',
 }
 
 export function contentOf({ kind, payload }: Pick<FrameBody, 'kind' | 'payload'>): EntryContent {

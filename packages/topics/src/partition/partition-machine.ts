@@ -342,7 +342,8 @@ export class PartitionMachine extends CheckpointedMachine {
     if (header.index <= this.#forgottenAt) return undefined
     this.#applyProducer(header)
     const { command, $unknown } = decodePartitionCommand(payload)
-    if ($unknown !== undefined) throw this.broken(frame, 'is a command that needs newer software')
+    if ($unknown !== undefined || command.case === 'results')
+      throw this.broken(frame, 'is a command that needs newer software')
     try {
       const effect = this.#schedules.apply(command, header)
       if (effect.isReplaced) this.writeAllNext()

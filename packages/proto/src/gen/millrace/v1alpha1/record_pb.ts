@@ -10,7 +10,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/record.proto.
  */
 export const file_millrace_v1alpha1_record: GenFile = /*@__PURE__*/
-  fileDesc("Ch5taWxscmFjZS92MWFscGhhMS9yZWNvcmQucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIvYCCglSZWNvcmRTZXQSDQoFY291bnQYASABKA0SJwoFY29kZWMYAiABKA4yGC5taWxscmFjZS52MWFscGhhMS5Db2RlYxIUCgxibG9ja19sZW5ndGgYAyABKA0SFAoMY29udGVudF90eXBlGAQgASgJEhMKC2NyZWF0ZV90aW1lGAUgASgDEhoKEmNyZWF0ZV90aW1lX2RlbHRhcxgGIAMoEhINCgVmbGFncxgHIAMoDRISCgprZXlfaGFzaGVzGAggAygHEhMKC2tleV9sZW5ndGhzGAkgAygNEgwKBGtleXMYCiABKAwSEgoKYXBwZW5kX2lkcxgLIAEoDBIUCgxpZF93aW5kb3dfbXMYDCABKA0SEAoIcmVsZWFzZWQYDSADKAQSEQoJZHVlX3RpbWVzGA4gAygDEg0KBWJsb2NrGA8gASgMEhkKEWthZmthX2NvbXByZXNzaW9uGBAgASgNEhUKDXN0cmVhbV9zdGF0ZXMYESABKAwiqwEKClZhbHVlQmxvY2sSFQoNdmFsdWVfbGVuZ3RocxgBIAMoDRIVCg1oZWFkZXJfY291bnRzGAIgAygNEioKB2hlYWRlcnMYAyADKAsyGS5taWxscmFjZS52MWFscGhhMS5IZWFkZXISHAoUY29udGVudF90eXBlX2luZGV4ZXMYBCADKA0SFQoNY29udGVudF90eXBlcxgFIAMoCRIOCgZ2YWx1ZXMYDyABKAwiNgoGSGVhZGVyEgwKBG5hbWUYASABKAkSDQoFdmFsdWUYAiABKAwSDwoHaXNfbnVsbBgDIAEoCCouCgVDb2RlYxIVChFDT0RFQ19VTlNQRUNJRklFRBAAEg4KCkNPREVDX1pTVEQQAWIGcHJvdG8z");
+  fileDesc("Ch5taWxscmFjZS92MWFscGhhMS9yZWNvcmQucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIqADCglSZWNvcmRTZXQSDQoFY291bnQYASABKA0SJwoFY29kZWMYAiABKA4yGC5taWxscmFjZS52MWFscGhhMS5Db2RlYxIUCgxibG9ja19sZW5ndGgYAyABKA0SFAoMY29udGVudF90eXBlGAQgASgJEhMKC2NyZWF0ZV90aW1lGAUgASgDEhoKEmNyZWF0ZV90aW1lX2RlbHRhcxgGIAMoEhINCgVmbGFncxgHIAMoDRISCgprZXlfaGFzaGVzGAggAygHEhMKC2tleV9sZW5ndGhzGAkgAygNEgwKBGtleXMYCiABKAwSEgoKYXBwZW5kX2lkcxgLIAEoDBIUCgxpZF93aW5kb3dfbXMYDCABKA0SEAoIcmVsZWFzZWQYDSADKAQSEQoJZHVlX3RpbWVzGA4gAygDEg0KBWJsb2NrGA8gASgMEhkKEWthZmthX2NvbXByZXNzaW9uGBAgASgNEhUKDXN0cmVhbV9zdGF0ZXMYESABKAwSEgoKZmxvd19uYW1lcxgSIAEoDBIUCgxmbG93X2luZGV4ZXMYEyADKA0iqwEKClZhbHVlQmxvY2sSFQoNdmFsdWVfbGVuZ3RocxgBIAMoDRIVCg1oZWFkZXJfY291bnRzGAIgAygNEioKB2hlYWRlcnMYAyADKAsyGS5taWxscmFjZS52MWFscGhhMS5IZWFkZXISHAoUY29udGVudF90eXBlX2luZGV4ZXMYBCADKA0SFQoNY29udGVudF90eXBlcxgFIAMoCRIOCgZ2YWx1ZXMYDyABKAwiNgoGSGVhZGVyEgwKBG5hbWUYASABKAkSDQoFdmFsdWUYAiABKAwSDwoHaXNfbnVsbBgDIAEoCCouCgVDb2RlYxIVChFDT0RFQ19VTlNQRUNJRklFRBAAEg4KCkNPREVDX1pTVEQQAWIGcHJvdG8z");
 
 /**
  * A batch of records as a producer builds it: the payload of a frame. Brokers store and forward it unopened; they read
@@ -138,6 +138,20 @@ export type RecordSet = Message<"millrace.v1alpha1.RecordSet"> & {
    * @generated from field: bytes stream_states = 17;
    */
   streamStates: Uint8Array;
+
+  /**
+   * The flows of which records are jobs: for each the topic and the id of its last record, both as a length and UTF-8.
+   *
+   * @generated from field: bytes flow_names = 18;
+   */
+  flowNames: Uint8Array;
+
+  /**
+   * For each record: 0 is no flow, n the n-th of `flow_names`. Empty: no record is part of a flow.
+   *
+   * @generated from field: repeated uint32 flow_indexes = 19;
+   */
+  flowIndexes: number[];
 };
 
 /**
