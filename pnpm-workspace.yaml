@@ -30,6 +30,7 @@ catalog:
   '@platformatic/kafka': 2.12.1
   '@tanstack/db': 0.15.2
   '@types/node': 24.19.2
+  '@types/pg': 8.23.1
   '@vitest/coverage-v8': 5.1.0
   ai: 7.1.5
   axe-core: 4.14.1
@@ -42,6 +43,7 @@ catalog:
   lmdb: 3.5.6
   # Development and CI run this Node, whatever is installed on the machine.
   node: 24.21.0
+  pg: 8.23.1
   pino: 10.4.0
   playwright-core: 1.66.1
   preact: 11.3.0

@@ -30,6 +30,7 @@ export const TURNS: readonly (readonly string[])[] = [
     'test/console/scale.test.ts',
     'test/console/pages.test.ts',
     'test/end-to-end/counters.test.ts',
+    'test/end-to-end/example-outbox.test.ts',
     'packages/broker/src/node/found-cluster.test.ts',
   ],
   [

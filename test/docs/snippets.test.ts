@@ -36,6 +36,7 @@ const PRINTS: Readonly<Record<string, RegExp>> = {
   'docs/concepts/keys.md': /^left: 10\n\{ balance: 10 \} 1$/m,
   'docs/concepts/streams.md': /^world\nHello\nagain\n.*^user-7\/answer-1 Hello$.*^user-7\/answer-2 true$/ms,
   'docs/concepts/event-sourcing.md': /^placed\n(paid\ninvoiced|cancelled)\nthe program/,
+  'docs/concepts/outbox.md': /^relayed to ann: Welcome!$/m,
   'docs/concepts/projections.md': /^caught up: 7$/m,
 }
 
