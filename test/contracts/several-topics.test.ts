@@ -1,4 +1,4 @@
-/** One worker for several topics, in order of preference. */
+/** One worker for several topics, in order of preference or by weights. */
 import { type Broker, startBroker } from '@millrace/broker'
 import { type Client, connect, json, type Topic, text } from '@millrace/client'
 import { afterEach, beforeEach, expect, expectTypeOf, onTestFinished, test } from 'vitest'
@@ -156,8 +156,71 @@ test.each(['run', 'subscribe'] as const)(
     const others: string[] = []
     await using _other = client.consume([normal, urgent], { group: 'mail' }).run(({ topic }) => others.push(topic))
     await expect.poll(() => others.length).toBe(3)
+    end.resolve()
   },
 )
+
+test.each([
+  { concurrency: 1, weights: [4, 1], handler: handle },
+  { concurrency: 1, weights: [1, 4], handler: () => undefined },
+  { concurrency: 8, weights: [4, 1], handler: handle },
+])('$concurrency handlers start records in the ratio $weights', async ({ concurrency, weights, handler }) => {
+  await Promise.all([urgent.appendMany(calls(100)), normal.appendMany(letters(100))])
+  const seen: string[] = []
+  await using _worker = client.consume([urgent, normal], { group: 'mail', weights, concurrency }).run(({ topic }) => {
+    seen.push(topic)
+    return seen.length < 100 ? handler() : undefined
+  })
+  await expect.poll(() => seen.length, { timeout: 20_000 }).toBe(200)
+  // 20 of 100. A topic whose records are late on a busy machine loses some turns.
+  const lighter = seen.slice(0, 100).filter(topic => topic === (weights[0] === 1 ? 'urgent' : 'normal'))
+  expect(lighter.length).toBeGreaterThan(10)
+  expect(lighter.length).toBeLessThan(35)
+})
+
+test('with weights, all handlers work for the only topic that has records', async () => {
+  const end = Promise.withResolvers<void>()
+  onTestFinished(() => end.resolve())
+  let running = 0
+  client.consume([urgent, normal], { group: 'mail', weights: [1_000, 1], concurrency: 5 }).run(() => {
+    running++
+    return end.promise
+  })
+  await normal.appendMany(letters(9))
+  await expect.poll(() => running).toBe(5)
+  end.resolve()
+  await expect.poll(() => running).toBe(9)
+})
+
+test('with weights, what was fetched ahead goes to other workers while a handler of another topic takes long', async () => {
+  const begun = Promise.withResolvers<void>()
+  const end = Promise.withResolvers<void>()
+  onTestFinished(() => end.resolve())
+  let done = 0
+  client.consume([urgent, normal], { group: 'mail', weights: [1, 1] }).run(async ({ topic }) => {
+    if (topic === 'urgent') {
+      begun.resolve()
+      await end.promise
+    } else {
+      await handle()
+      if (++done === 30) await urgent.append({ value: 'slow' })
+    }
+  })
+  await normal.appendMany(letters(200))
+  await begun.promise
+  await using _other = normal.consume({ group: 'mail' }).run(() => void done++)
+  await expect.poll(() => done).toBe(200)
+  end.resolve()
+})
+
+test('wrong weights are refused by name', () => {
+  const consume = (weights: unknown) => () => client.consume([urgent, normal], { group: 'mail', weights } as never)
+  for (const weights of [4, [4], [4, 1, 1], null])
+    expect(consume(weights)).toThrow('weights: must be a list with a number for each topic, 2 in all')
+  for (const weight of [0, 0.5, 1_001, '1', undefined])
+    expect(consume([4, weight])).toThrow(`weights[1]: ${weight} is no whole number from 1 to 1000`)
+  expect(() => urgent.consume({ group: 'mail', weights: [1] } as never)).toThrow('option weights')
+})
 
 test('a wrong list is refused by name', async () => {
   await using other = connect(broker)

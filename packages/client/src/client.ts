@@ -16,7 +16,7 @@ import { probeWhileUnanswered } from './cluster/status-probe.ts'
 import { type CallOptions, TopicAdmin } from './cluster/topic-admin.ts'
 import type { Consumption } from './consumer/consumption.ts'
 import { isCalledByHandlerOf } from './consumer/current-handler.ts'
-import type { ConsumeOptions, ConsumerScope } from './consumer/join-topic.ts'
+import type { ConsumerScope, ConsumeTopicsOptions } from './consumer/join-topic.ts'
 import { LinkPool, type LinkPoolOptions } from './links/link-pool.ts'
 import { AppendBuffer } from './producer/append-buffer.ts'
 import type { AppenderContext } from './producer/partition-appender.ts'
@@ -40,7 +40,7 @@ export interface ClientPlatform {
   readonly consumeTopics: (
     scope: ConsumerScope,
     topics: readonly Topic<unknown, unknown>[],
-    options: ConsumeOptions,
+    options: ConsumeTopicsOptions,
   ) => Consumption<unknown, unknown>
   /** What members of consumer groups are called that have no name. */
   readonly memberName: string
@@ -162,8 +162,8 @@ export class Client {
   }
 
   /**
-   * As `topic.consume`, for several topics: when a handler is free, it gets a record of the first topic that has one. Each
-   * topic has a group of this name.
+   * As `topic.consume`, for several topics: when a handler is free, it gets a record of the first topic that has one. With
+   * `weights` the topics take turns instead. Each topic has a group of this name.
    *
    * @example
    * const worker = client.consume([urgent, normal], { group: 'mail' }).run(({ value }) => send(value), { concurrency: 8 })
@@ -172,9 +172,9 @@ export class Client {
    */
   consume<AnyTopic extends Topic<unknown, unknown>>(
     topics: readonly AnyTopic[],
-    options: ConsumeOptions<ValueOf<AnyTopic>, KeyOf<AnyTopic>>,
+    options: ConsumeTopicsOptions<ValueOf<AnyTopic>, KeyOf<AnyTopic>>,
   ): Consumption<ValueOf<AnyTopic>, KeyOf<AnyTopic>> {
-    const consumption = this.#platform.consumeTopics(this.#consumers, topics, options as ConsumeOptions)
+    const consumption = this.#platform.consumeTopics(this.#consumers, topics, options as ConsumeTopicsOptions)
     return consumption as Consumption<ValueOf<AnyTopic>, KeyOf<AnyTopic>>
   }
 

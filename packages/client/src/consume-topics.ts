@@ -1,7 +1,14 @@
 /** `topic.consume()`, and `client.consume()` for several topics. Browsers have no workers, and leave this out. */
-import { MillraceError } from '@millrace/record'
+import { checkNumber, checkOptions, MillraceError } from '@millrace/record'
 import { Consumption } from './consumer/consumption.ts'
-import { type ConsumedTopic, type ConsumeOptions, type ConsumerScope, joinTopic } from './consumer/join-topic.ts'
+import {
+  CONSUME_OPTIONS,
+  type ConsumedTopic,
+  type ConsumeOptions,
+  type ConsumerScope,
+  type ConsumeTopicsOptions,
+  joinTopic,
+} from './consumer/join-topic.ts'
 import { joinTopics } from './consumer/join-topics.ts'
 import { Topic } from './topic.ts'
 
@@ -18,12 +25,14 @@ export function consumeTopic<T, K>(
 export function consumeTopics(
   scope: ConsumerScope,
   topics: readonly Topic<unknown, unknown>[],
-  options: ConsumeOptions,
+  options: ConsumeTopicsOptions,
 ): Consumption<unknown, unknown> {
   if (!Array.isArray(topics) || topics.length === 0) {
     const example = "client.consume([urgent, normal], { group: 'mail' })"
     throw new MillraceError('INVALID_ARGUMENT', `topics: must be a list of topics, the preferred one first: ${example}`)
   }
+  checkOptions('consume()', options, [...Object.keys(CONSUME_OPTIONS), 'weights'])
+  const { weights, ...ofEach } = { ...options }
   const names = new Set<string>()
   const joins = topics.map((topic: unknown, at) => {
     const consumed = Topic.consumed(topic)
@@ -34,7 +43,18 @@ export function consumeTopics(
       throw new MillraceError('INVALID_ARGUMENT', `topics[${at}]: ${name} belongs to another client`)
     if (names.has(name)) throw new MillraceError('INVALID_ARGUMENT', `topics[${at}]: ${name} is in the list twice`)
     names.add(name)
-    return joinTopic(scope, consumed.topic, options)
+    return joinTopic(scope, consumed.topic, ofEach)
   })
-  return new Consumption(scope, joinTopics(joins, scope.closeTimeoutMs), options)
+  return new Consumption(scope, joinTopics(joins, scope.closeTimeoutMs, checkWeights(weights, topics.length)), ofEach)
+}
+
+/** @returns a copy. @throws INVALID_ARGUMENT */
+function checkWeights(weights: unknown, topics: number): readonly number[] | undefined {
+  if (weights === undefined) return undefined
+  if (!Array.isArray(weights) || weights.length !== topics)
+    throw new MillraceError(
+      'INVALID_ARGUMENT',
+      `weights: must be a list with a number for each topic, ${topics} in all`,
+    )
+  return Array.from(weights, (weight, at) => checkNumber('weight', weight, `weights[${at}]`))
 }

@@ -22,6 +22,15 @@ export interface ConsumeOptions<T = unknown, K = unknown> extends NewGroupOption
   readonly window?: number | undefined
 }
 
+/** Of `client.consume()`. */
+export interface ConsumeTopicsOptions<T = unknown, K = unknown> extends ConsumeOptions<T, K> {
+  /**
+   * A whole number from 1 to 1,000 for each topic. While all have records, handlers start in this ratio; the share of a topic
+   * without records goes to the others. Default: a topic gets a handler only when those before it have no record.
+   */
+  readonly weights?: readonly number[] | undefined
+}
+
 /** What a consumption needs of its client. */
 export interface ConsumerScope {
   readonly reader: ReaderContext
@@ -58,7 +67,7 @@ export const RUN_OPTIONS: Readonly<Record<keyof RunOptions, true>> = {
   stopGraceMs: true,
   timeoutMs: true,
 }
-const CONSUME_OPTIONS: Readonly<Record<keyof ConsumeOptions, true>> = {
+export const CONSUME_OPTIONS: Readonly<Record<keyof ConsumeOptions, true>> = {
   group: true,
   name: true,
   start: true,

@@ -1,15 +1,22 @@
 /** Takes part in the groups of several topics for one worker, whose handlers they share. */
 import type { Membership } from '../member/group-member.ts'
 import { HandlerPlaces } from '../member/handler-places.ts'
+import { WeightedPlaces } from '../member/weighted-places.ts'
 import type { Join } from './join-topic.ts'
 
 /**
  * @param joins in order of preference. If one of them cannot go on, none does: its records would be missed.
  * @param closeTimeoutMs how long the others then wait for the answers to what they have settled
+ * @param weights one for each of `joins`, instead of the order of preference
  */
-export function joinTopics<T, K>(joins: readonly Join<T, K>[], closeTimeoutMs: number): Join<T, K> {
+export function joinTopics<T, K>(
+  joins: readonly Join<T, K>[],
+  closeTimeoutMs: number,
+  weights?: readonly number[],
+): Join<T, K> {
   return ({ joined, failed, ...limits }) => {
-    const places = new HandlerPlaces(limits.concurrency)
+    const places =
+      weights === undefined ? new HandlerPlaces(limits.concurrency) : new WeightedPlaces(limits.concurrency, weights)
     const missing = new Set(joins)
     let hasFailed = false
     const leave = async (limitMs: number): Promise<void> => {

@@ -29,7 +29,7 @@ export interface GroupMemberOptions {
   readonly options: MessageInitShape<typeof GroupOptionsSchema>
   /** Records that may be handled at a time. */
   readonly concurrency: number
-  /** Shared with the members of other topics, those before this one being preferred. Default: its own. */
+  /** Shared with the members of other topics. Default: its own. */
   readonly places?: HandlerPlaces
   /** How long a handler may take, in ms. Default: as long as it needs. */
   readonly timeoutMs?: number
@@ -410,9 +410,9 @@ export class GroupMember implements PlaceUser, RoomUser {
   }
 
   work(): void {
-    this.#pace.handlers = this.places
-    // A handler without a promise may stop this member.
     let nowMs: number | undefined = runningMs()
+    this.#pace.handlers = this.#shared.expectedBy(this, nowMs)
+    // A handler without a promise may stop this member.
     while (nowMs !== undefined && this.mayStart && this.#running < this.places) nowMs = this.#startNext(nowMs)
     this.#progress.notify()
     if (this.mayStart) {
@@ -474,6 +474,7 @@ export class GroupMember implements PlaceUser, RoomUser {
       if (next === undefined) continue
       this.#turn = (this.#turn + i + 1) % count
       this.#running++
+      this.#shared.started(this, nowMs)
       this.#limit.begin(next)
       this.#starting = next
       this.#options.start(next, partition)

@@ -40,25 +40,45 @@ export class HandlerPlaces {
 
   /** How many handlers a user may run, those that it runs included. */
   of(user: PlaceUser): number {
-    let left = this.count
+    let left = this.count - this.keptFrom(user)
     let overdue = 0
-    let isBefore = true
     for (const other of this.#users) {
       overdue += other.overdue
-      if (other === user) isBefore = false
-      else left -= other.running + (isBefore ? other.coming : 0)
+      if (other !== user) left -= other.running
     }
     return Math.max(user.running, left - Math.max(0, overdue - this.count))
   }
+
+  /** For how many handlers a user should fetch records ahead. */
+  expectedBy(user: PlaceUser, _nowMs: number): number {
+    return this.of(user)
+  }
+
+  /** A user starts a handler. That does not change an order of preference. */
+  started(_user: PlaceUser, _nowMs: number): void {}
 
   /** Something has changed: all start what they can, in their order. A handler that ends at once may call it meanwhile. */
   work(): void {
     if (this.#isWorking) return
     this.#isWorking = true
     try {
-      for (const user of this.#users) user.work()
+      this.workInOrder()
     } finally {
       this.#isWorking = false
     }
+  }
+
+  /** Free places that a user leaves to others. */
+  protected keptFrom(user: PlaceUser): number {
+    let kept = 0
+    for (const other of this.#users) {
+      if (other === user) break
+      kept += other.coming
+    }
+    return kept
+  }
+
+  protected workInOrder(): void {
+    for (const user of this.#users) user.work()
   }
 }

@@ -35,6 +35,7 @@ export type NumberName =
   | keyof NumbersOf<typeof GROUP_FIELDS>
   | 'delayMs'
   | 'window'
+  | 'weight'
   | 'stopGraceMs'
   | 'handlerTimeoutMs'
   | 'member'
@@ -91,6 +92,7 @@ export const NUMBER_RANGES: Readonly<Record<NumberName, NumberRange>> = {
   ...numbersOf(GROUP_FIELDS),
   delayMs: { min: 0, max: UINT32_MAX, fractions: true },
   window: { min: 1, max: UINT32_MAX },
+  weight: { min: 1, max: 1_000 },
   stopGraceMs: { min: 0, max: Number.POSITIVE_INFINITY, fractions: true },
   handlerTimeoutMs: ABOVE_ZERO,
   member: { min: 0, max: EXACT_MAX },
