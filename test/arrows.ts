@@ -88,6 +88,7 @@ const FOLDERS: Readonly<Record<string, readonly string[]>> = {
     'reader',
     'observe',
     'streams',
+    'results',
     'member',
     'consumer',
   ],

@@ -1,6 +1,6 @@
 /** What both kinds of client export. */
 export type { TlsSources } from '@millrace/credentials/tls-sources'
-export { type ErrorCode, LIMITS, MillraceError, type Outcome, type RecordHeader } from '@millrace/record'
+export { type ErrorCode, type FlowName, LIMITS, MillraceError, type Outcome, type RecordHeader } from '@millrace/record'
 export { bytes, type Codec, nullable, protobuf, text } from './base/codec.ts'
 export { json, type StandardSchema } from './base/json-codec.ts'
 export type { HandledRecord, SentRecords, Tracing } from './base/tracing.ts'
@@ -39,7 +39,7 @@ export type {
 export type { PartitionDescription, TopicConfig, TopicDescription } from './cluster/topic-admin.ts'
 export type { Confirmation } from './consumer/confirmation.ts'
 export type { Consumption } from './consumer/consumption.ts'
-export type { GroupDelivery, LaterOptions, NackOptions } from './consumer/group-delivery.ts'
+export type { AckOptions, GroupDelivery, LaterOptions, NackOptions } from './consumer/group-delivery.ts'
 export type { GroupHandler, GroupWorker, RunOptions } from './consumer/group-worker.ts'
 export type { ConsumeOptions, ConsumeTopicsOptions } from './consumer/join-topic.ts'
 export type { Delivery, Processable } from './observe/delivery.ts'
@@ -61,6 +61,18 @@ export type { ReadFrom } from './reader/read-position.ts'
 export type { ReceivedRecord } from './reader/received-record.ts'
 export type { RecordList } from './reader/record-list.ts'
 export type { ReadBatch } from './reader/topic-read.ts'
+export type { AppendedTo } from './results/append-all-request.ts'
+export type {
+  Flow,
+  FlowCondition,
+  FlowInput,
+  FlowProgress,
+  FlowState,
+  JobCounts,
+  PartitionJobs,
+} from './results/flow.ts'
+export type { CancelFlowOptions, EndedFlow, Flows, ListFlowsOptions } from './results/flows.ts'
+export type { OutgoingInput, OutgoingRecord } from './results/outgoing-record.ts'
 export type { Stream } from './streams/stream.ts'
 export type { StreamItem } from './streams/stream-items.ts'
 export type { ListStreamsOptions } from './streams/stream-list.ts'

@@ -22,6 +22,14 @@ import { AppendBuffer } from './producer/append-buffer.ts'
 import type { AppenderContext } from './producer/partition-appender.ts'
 import { TopicProducer } from './producer/topic-producer.ts'
 import type { ReaderContext } from './reader/reader-context.ts'
+import type { AppendedTo } from './results/append-all-request.ts'
+import { AtomicAppends } from './results/atomic-appends.ts'
+import { Flows } from './results/flows.ts'
+import type { OutgoingRecord } from './results/outgoing-record.ts'
+import { RecordPlacement } from './results/record-placement.ts'
+import { RepeatedCalls } from './results/repeated-calls.ts'
+import type { ResultsContext } from './results/results-context.ts'
+import { TargetTopics } from './results/target-topics.ts'
 import { StreamCalls } from './streams/stream-calls.ts'
 import { StreamWriters } from './streams/stream-writers.ts'
 import { Topic, type TopicContext, type TopicOptions } from './topic.ts'
@@ -59,6 +67,8 @@ export class Client {
   readonly topics: TopicAdmin
   /** Consumer groups: create, list, describe, alter, seek, release, delete. */
   readonly groups: GroupAdmin
+  /** Flows: get, list, cancel, finish. */
+  readonly flows: Flows
   /** How the client is doing; replays its last value. Completes when the client is closed. */
   readonly status$: Observable<ClientStatus>
   readonly #options: ResolvedOptions
@@ -74,6 +84,8 @@ export class Client {
   readonly #reads: ReaderContext
   readonly #streamCalls: StreamCalls
   readonly #streamWriters: StreamWriters
+  readonly #results: ResultsContext
+  readonly #atomic: AtomicAppends
   readonly #admin: ClusterAdmin
   readonly #closed = new AbortController()
   #closing: Promise<void> | null = null
@@ -128,7 +140,22 @@ export class Client {
     }
     this.#streamCalls = new StreamCalls(this.#reads, attemptTimeoutMs)
     this.#streamWriters = new StreamWriters(this.#streamCalls, this.#buffer, options.appendTimeoutMs)
+    this.#results = {
+      directory: this.#directory,
+      connections: this.#connections,
+      buffer: this.#buffer,
+      producer: topic => this.#producer(topic),
+      calls: new RepeatedCalls(this.#status, options.appendTimeoutMs),
+      targets: new TargetTopics(this.#directory, options.topicAgeMaxMs),
+      placement: new RecordPlacement(options.compression),
+      tracing: platform.tracing,
+      appendTimeoutMs: options.appendTimeoutMs,
+      attemptTimeoutMs,
+    }
+    this.#atomic = new AtomicAppends(this.#results)
+    this.flows = new Flows(this.#results)
     this.#consumers = {
+      results: this.#results,
       reader: this.#reads,
       closeTimeoutMs: options.closeTimeoutMs,
       workers: new Set(),
@@ -158,7 +185,11 @@ export class Client {
       writers: this.#streamWriters,
       tracing: this.#platform.tracing,
     }
-    return new Topic<T, K>({ ...context, streams, producer: () => this.#producer(name) }, name, options)
+    return new Topic<T, K>(
+      { ...context, streams, atomic: this.#atomic, producer: () => this.#producer(name) },
+      name,
+      options,
+    )
   }
 
   /**
@@ -178,6 +209,20 @@ export class Client {
     return consumption as Consumption<ValueOf<AnyTopic>, KeyOf<AnyTopic>>
   }
 
+  /**
+   * Appends records of any topics and partitions, all or none. Resolves when all can be read. Only records in the partition of
+   * the first one may have `expect`. Calls that overlap are stored in any order.
+   *
+   * @example
+   * await client.appendAll([orders.record({ key, value: order }), audit.record({ value: entry })])
+   * @returns one result per record, in the order given
+   * @throws MillraceError as `append`, with one outcome for all records; UNSUPPORTED while nodes of the cluster are too old
+   */
+  async appendAll(records: readonly OutgoingRecord[], options: CallOptions = {}): Promise<AppendedTo[]> {
+    checkOptions('appendAll()', options, ['signal'])
+    return await this.#atomic.appendAll(records, options.signal).catch(toCaller)
+  }
+
   /** The cluster as the node that answers sees it. */
   async cluster(options: CallOptions = {}): Promise<ClusterDescription> {
     checkOptions('cluster()', options, ['signal'])
@@ -193,7 +238,7 @@ export class Client {
   /** Resolves when every append so far has its result, good or bad. @throws APPEND_TIMEOUT */
   async flush(options: { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
     checkOptions('flush()', options, ['timeoutMs'])
-    const writers = [...this.#producers.values(), this.#streamWriters]
+    const writers = [...this.#producers.values(), this.#streamWriters, this.#results.calls]
     await Promise.all(writers.map(writer => writer.flush(options.timeoutMs))).catch(toCaller)
   }
 
@@ -234,6 +279,7 @@ export class Client {
   async #close(): Promise<void> {
     const error = closed()
     this.#streamWriters.refuse(error)
+    this.#results.calls.refuse(error)
     await this.#stopWorkers()
     this.#closed.abort(error)
     try {
@@ -245,6 +291,7 @@ export class Client {
     await Promise.all(this.#consumers.leaving)
     for (const producer of this.#producers.values()) producer.close(error)
     this.#streamWriters.close(error)
+    this.#results.calls.close(error)
     this.#directory.close(error)
     this.#links.close()
     this.#connections.close(error)

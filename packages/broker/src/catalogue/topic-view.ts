@@ -27,7 +27,8 @@ const CATCH_UP_MS = 1_000
 export const describeTopic: SharedMethod<Calls['describeTopic']> = {
   handle: async (context, { name, mayLag }) => {
     if (!mayLag) await within(CATCH_UP_MS, context.topics.waitCatalogue())
-    return create(DescribeTopicResponseSchema, { topic: topicMessage(context.topics, await findTopic(context, name)) })
+    const topic = topicMessage(context.topics, await findTopic(context, name))
+    return create(DescribeTopicResponseSchema, { topic, featureLevel: context.topics.level.current })
   },
   others: (context, { topic }) => holdersOfOthers(context, [topic!]),
   join: (context, _, [own, ...others]) => {

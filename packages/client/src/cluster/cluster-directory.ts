@@ -27,6 +27,8 @@ export interface TopicView {
   readonly schedulePartitions: number
   /** Whether it has an index by key. If so, all nodes of the cluster understand conditions on keys. */
   readonly hasKeys: boolean
+  /** Of the cluster. 0: the node that answered does not say, and knows less than level 12. */
+  readonly featureLevel: number
   /** When it was asked for, by `runningMs`. */
   readonly at: number
   /** Base URL of each partition's leader; undefined: not known. */
@@ -301,7 +303,7 @@ export class ClusterDirectory {
   }
 
   async #describe(name: string, mayLag: boolean): Promise<TopicView> {
-    const [{ topic }] = await Promise.all([
+    const [{ topic, featureLevel }] = await Promise.all([
       this.call(({ topics }, options) => topics.describeTopic({ name, mayLag }, options)),
       // Needed in any case as long as no node is known.
       this.#clusterId === '' && this.#options.routing === 'leader' && this.#refreshNodes(),
@@ -326,6 +328,7 @@ export class ClusterDirectory {
       partitions: partitions.length,
       schedulePartitions: topic.schedulePartitions,
       hasKeys: topic.config?.keys === true,
+      featureLevel,
       at: runningMs(),
       leaderUrls,
       leaderNodes: partitions.map(({ leaderNode }) => leaderNode),

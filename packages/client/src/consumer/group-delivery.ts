@@ -1,12 +1,22 @@
 /** A record that a consumer group has given to this member. */
-import { isInRange, type MillraceError, optionsError, outOfRange } from '@millrace/record'
+import { checkOptions, isInRange, MillraceError, optionsError, outOfRange } from '@millrace/record'
+import { warnOnce } from '../base/warning.ts'
 import type { HandedOutRecord } from '../member/handed-out-record.ts'
 import type { HandledAs, SettleDetails } from '../member/held-record.ts'
 import type { Processable } from '../observe/delivery.ts'
 import { isUndecodable } from '../observe/undecodable.ts'
+import { refusalOf } from '../producer/append-call.ts'
 import type { ReceivedRecord } from '../reader/received-record.ts'
+import { JobResults } from '../results/job-results.ts'
+import type { OutgoingRecord } from '../results/outgoing-record.ts'
+import type { ResultsContext } from '../results/results-context.ts'
 import { Confirmation } from './confirmation.ts'
 import { failureReason } from './failure-reason.ts'
+
+export interface AckOptions {
+  /** Results of the job, made by `topic.record()`. They are appended once, and exactly if this acknowledgement counts. */
+  readonly append?: readonly OutgoingRecord[] | undefined
+}
 
 export interface NackOptions {
   /** When the record comes again, in ms, up to 49.7 days. Default: by the backoff of the group. */
@@ -24,6 +34,8 @@ const LATER_MS = 1_000
 
 /** Where a record is held. */
 export interface RecordHolder {
+  readonly results: ResultsContext
+  settleWithResults(held: HandedOutRecord, results: JobResults): void
   settle(held: HandedOutRecord, outcome: HandledAs, details?: SettleDetails): void
   /** Resolves when the result counts. @throws RECORD_TAKEN_BACK */
   confirmed(held: HandedOutRecord): Promise<void>
@@ -73,11 +85,35 @@ export class GroupDelivery<T, K = string> implements Processable<T, K> {
   /**
    * Done. Waiting for the result (`await delivery.ack()`) waits until that is on the disks of a majority.
    *
+   * Results in `append` can be read a moment after that. Where they cannot be appended, the record has failed: its reason says
+   * why, `onFailure` gets the error, and waiting rejects with it. Nothing is thrown here, as with `nack`.
+   *
+   * @example
+   * await delivery.ack({ append: [paid.record({ key, value }), mails.record({ value: mail })] })
    * @throws RECORD_TAKEN_BACK where somebody waits and the record was no longer this member's, or the handler had reached
    *   its time limit; also `park`, and `nack` where the record was taken away
    */
-  ack(): Confirmation {
-    return this.#end('done')
+  ack(options?: AckOptions): Confirmation {
+    if (options === undefined || this.#held.isOverdue) return this.#end('done')
+    const held = this.#held
+    const holder = this.#holder
+    let results: JobResults
+    try {
+      checkOptions('ack()', options, ['append'])
+      const { append = [] } = options
+      if (Array.isArray(append) && append.length === 0) return this.#end('done')
+      if (this.settled) throw settledBefore(this.record.topic)
+      results = new JobResults(holder.results, append)
+      results.trace(() => held.confirmed())
+    } catch (reason) {
+      const refusal = refusalOf(reason)
+      if (this.settled) warnOnce(refusal.message)
+      else this.#refusal = refusal
+      return refused(refusal, this.#end('failed', { error: refusal.message }))
+    }
+    this.#confirmation = new Confirmation(() => holder.confirmed(held))
+    holder.settleWithResults(held, results)
+    return this.#confirmation
   }
 
   /**
@@ -98,7 +134,7 @@ export class GroupDelivery<T, K = string> implements Processable<T, K> {
     return refused(refusal, this.#end('failed', { ...delay, error: [refusal.message, error ?? []].flat().join('; ') }))
   }
 
-  /** Why `nack` has not taken its options. */
+  /** Why `ack`, `nack` or `release` has not taken its options. */
   get refusal(): MillraceError | undefined {
     return this.#refusal
   }
@@ -149,6 +185,11 @@ export class GroupDelivery<T, K = string> implements Processable<T, K> {
     }
     return this.#confirmation
   }
+}
+
+function settledBefore(topic: string): MillraceError {
+  const message = `ack({ append }) for a record of ${topic} that was settled before, by a call or by the end of its handler`
+  return new MillraceError('INVALID_ARGUMENT', `${message}: these results are not appended`)
 }
 
 function delayError(delayMs: unknown): MillraceError | undefined {

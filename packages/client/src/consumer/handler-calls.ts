@@ -39,7 +39,7 @@ export class HandlerCalls<T, K> {
       void this.#fail({ run, delivery, held, ended }, error)
       return
     }
-    if (result === undefined && delivery.refusal === undefined) {
+    if (result === undefined && delivery.refusal === undefined && held.results === undefined) {
       // Handlers without a promise would otherwise take a turn each.
       delivery.ack()
       run.isOver = true
@@ -61,6 +61,7 @@ export class HandlerCalls<T, K> {
       await result
       delivery.ack()
       run.isOver = true
+      this.#reportRefusal(call, undefined)
       if (delivery.refusal !== undefined) await this.#report(delivery.refusal, delivery)
     } catch (error) {
       await this.#fail(call, error)
@@ -69,12 +70,22 @@ export class HandlerCalls<T, K> {
     if (held.isOverdue) ended()
   }
 
-  async #fail({ run, delivery, held, ended }: OpenCall<T, K>, error: unknown): Promise<void> {
+  async #fail(call: OpenCall<T, K>, error: unknown): Promise<void> {
+    const { run, delivery, held, ended } = call
     run.isOver = true
+    this.#reportRefusal(call, error)
     // That of an overdue handler was told.
     const isTold = held.isOverdue || !delivery.fail(error)
     if (!isTold) await this.#report(error, delivery)
     if (held.isOverdue) ended()
+  }
+
+  /** Results may be refused after their handler has ended. @param thrown is reported by the caller */
+  #reportRefusal({ delivery, held }: OpenCall<T, K>, thrown: unknown): void {
+    if (held.results === undefined) return
+    const report = (refusal: Error): void => void this.#report(refusal, delivery)
+    if (held.refusal === undefined) held.onRefused = report
+    else if (held.refusal !== thrown || held.isInterrupted) report(held.refusal)
   }
 
   /** A log that does not work is no reason to stop the worker. */

@@ -9,6 +9,7 @@ import type { MemberPartition } from '../member/member-partition.ts'
 import { positionToken } from '../reader/read-position.ts'
 import type { ReaderContext } from '../reader/reader-context.ts'
 import { ReceivedRecord, type RecordOrigin } from '../reader/received-record.ts'
+import type { ResultsContext } from '../results/results-context.ts'
 import { compareSettings } from './changed-settings.ts'
 import { GroupDelivery, type RecordHolder } from './group-delivery.ts'
 import type { GroupWorker, RunOptions } from './group-worker.ts'
@@ -34,6 +35,7 @@ export interface ConsumeTopicsOptions<T = unknown, K = unknown> extends ConsumeO
 /** What a consumption needs of its client. */
 export interface ConsumerScope {
   readonly reader: ReaderContext
+  readonly results: ResultsContext
   /** How long leaving may take after the last handler. */
   readonly closeTimeoutMs: number
   /** Workers that are to be stopped when the client is closed. */
@@ -83,7 +85,7 @@ export const CONSUME_OPTIONS: Readonly<Record<keyof ConsumeOptions, true>> = {
 
 /** @throws INVALID_NAME, INVALID_ARGUMENT naming the option */
 export function joinTopic<T, K>(
-  { reader }: ConsumerScope,
+  { reader, results }: ConsumerScope,
   topic: ConsumedTopic<T, K>,
   options: ConsumeOptions<T, K>,
 ): Join<T, K> {
@@ -100,6 +102,11 @@ export function joinTopic<T, K>(
       origin: originOf(topic, reader, partition.partition),
       settle(held, outcome, details) {
         partition.settle(held, outcome, details)
+        member.settled(held)
+      },
+      results,
+      settleWithResults(held, records) {
+        partition.settleWithResults(held, records)
         member.settled(held)
       },
       confirmed: held => partition.confirmed(held),

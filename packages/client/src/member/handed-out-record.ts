@@ -1,6 +1,7 @@
 /** A record that a handler is given, until the leader has answered what became of it. */
 import { MillraceError } from '@millrace/record'
 import type { RecordColumns } from '../reader/received-record.ts'
+import type { JobResults } from '../results/job-results.ts'
 import { HeldRecord } from './held-record.ts'
 
 /** Records that are stored together. */
@@ -17,6 +18,11 @@ export class HandedOutRecord extends HeldRecord {
   isParked = false
   /** Settles the record when its handler has reached its time limit. */
   onOverdue: ((reason: DOMException) => void) | undefined = undefined
+  /** What its acknowledgement appends. */
+  results: JobResults | undefined = undefined
+  /** Why its results were not accepted, by this client or by the leader. */
+  refusal: MillraceError | undefined = undefined
+  onRefused: ((refusal: MillraceError) => void) | undefined = undefined
   #isOverdue = false
   #isOver = false
   #error: MillraceError | undefined = undefined
@@ -72,6 +78,18 @@ export class HandedOutRecord extends HeldRecord {
     this.#end(undefined)
   }
 
+  /** Its results are not appended, and it has failed. */
+  refuse(refusal: MillraceError): void {
+    this.refusal = refusal
+    this.onRefused?.(refusal)
+  }
+
+  /** It is done, and the leader no longer knows by which attempt. */
+  doubt(): void {
+    const message = `record ${this.offset} is done, and it is not known whether with these results or those of another attempt`
+    this.#end(new MillraceError('RECORD_TAKEN_BACK', message, { outcome: 'unknown' }))
+  }
+
   /** The record was taken away: its result does not count. */
   lose(): void {
     // Nobody knows of it.
@@ -95,13 +113,14 @@ export class HandedOutRecord extends HeldRecord {
     throw this.#takenBack()
   }
 
-  /** Resolves when the result counts. @throws RECORD_TAKEN_BACK */
+  /** Resolves when the result counts. @throws RECORD_TAKEN_BACK, or why its results were refused */
   async confirmed(): Promise<void> {
     if (!this.#isOver) {
       this.#answer ??= Promise.withResolvers<void>()
       await this.#answer.promise
     }
-    if (this.#error !== undefined) throw this.#error
+    const error = this.refusal ?? this.#error
+    if (error !== undefined) throw error
   }
 
   #interrupt(reason: DOMException): void {

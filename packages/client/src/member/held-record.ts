@@ -1,4 +1,5 @@
 /** A record that a member holds for a consumer group, until the leader has answered what became of it. */
+import type { AddressedSet } from '../results/record-placement.ts'
 
 /** A message that says which records begin. */
 export interface Notice {
@@ -13,6 +14,16 @@ export type RecordState = 'waiting' | 'running' | 'settled' | 'over'
 export interface SettleDetails {
   readonly delayMs?: number
   readonly error?: string
+  /** Of a record that is done. */
+  readonly results?: SettledResults
+}
+
+/** Records that are appended if their job counts as done. */
+export interface SettledResults {
+  /** What they take of memory. */
+  readonly bytes: number
+  /** Undefined: their partitions are being looked up, and the leader must not hear of the job yet. */
+  sets: readonly AddressedSet[] | undefined
 }
 
 export class HeldRecord {

@@ -3,7 +3,8 @@
  * only: the caller runs handlers, sends what was settled, and passes on what the leader says.
  *
  * Records with the same lock are handled in the order of their offsets, one after the other. After a failure nothing of
- * that lock starts until the leader has answered, because it takes back the records behind the failed one.
+ * that lock starts until the leader has answered, because it takes back the records behind the failed one. The same holds for a
+ * record that is done with results, which the leader may refuse.
  *
  * Nothing starts either while the leader may have given the records to others: before it has said what is left of each
  * hand-out, after this member has joined it, and when it has not answered for a while.
@@ -25,7 +26,7 @@ import {
 interface Lane<R> {
   /** By offset, rising. */
   readonly waiting: R[]
-  /** The one that is handled now. */
+  /** The one that is handled now, or whose results the leader has not answered. */
   running: R | undefined
   /** Records that were not done, and of which the leader has not confirmed it. */
   failures: number
@@ -37,6 +38,8 @@ const SENT: Notice = { isSent: true }
 const TRUST_MS = 4_500
 /** Hand-outs that are remembered, so that one that comes twice counts once. */
 const FENCES_MAX = 10_000
+/** Nothing starts while results of this size wait for their answer: handlers may be faster than the leader. */
+const RESULT_BYTES_MAX = 8 * 1_048_576
 
 export class HeldRecords<R extends HeldRecord> {
   /** By offset, until they are over. */
@@ -53,6 +56,7 @@ export class HeldRecords<R extends HeldRecord> {
   /** When this member said what the leader has answered last. */
   #answeredMs = Number.NEGATIVE_INFINITY
   #term = 0
+  #resultBytes = 0
 
   /** Records that were not settled. */
   get size(): number {
@@ -114,9 +118,9 @@ export class HeldRecords<R extends HeldRecord> {
     return nowMs - this.#answeredMs < TRUST_MS
   }
 
-  /** Whether it is certain that the records are still this member's. */
+  /** Whether it is certain that the records are still this member's, and there is room for their results. */
   mayStart(nowMs: number): boolean {
-    return this.#unconfirmed.size === 0 && this.isTrusted(nowMs)
+    return this.#unconfirmed.size === 0 && this.isTrusted(nowMs) && this.#resultBytes < RESULT_BYTES_MAX
   }
 
   /** @returns false for a leader that was replaced by one that this member knows already: nothing that it says counts */
@@ -218,6 +222,10 @@ export class HeldRecords<R extends HeldRecord> {
   settle(record: R, outcome: HandledAs, details?: SettleDetails): SettledRecord | undefined {
     if (record.state !== 'running') return undefined
     const settled = this.#settled(record, outcome, details)
+    if (details?.results !== undefined) {
+      this.#resultBytes += details.results.bytes
+      return settled
+    }
     const { lock } = record
     const lane = lock === NO_LOCK ? undefined : this.#lanes.get(lock)
     if (lane !== undefined) {
@@ -226,6 +234,17 @@ export class HeldRecords<R extends HeldRecord> {
       this.#offer(lock)
     }
     return settled
+  }
+
+  /**
+   * The results of a record cannot be sent, so it has failed. Its lock stays taken until the leader has answered.
+   *
+   * @returns undefined where the record was taken away meanwhile
+   */
+  failResults(record: R, error: string): SettledRecord | undefined {
+    if (record.state !== 'settled') return undefined
+    this.#resultBytes -= record.details?.results?.bytes ?? 0
+    return this.#settled(record, 'failed', { error })
   }
 
   /**
@@ -274,10 +293,11 @@ export class HeldRecords<R extends HeldRecord> {
       this.#records.delete(offset)
       this.#move(record, 'over')
       ended.push(record)
+      this.#resultBytes -= record.details?.results?.bytes ?? 0
       const lane = lock === NO_LOCK ? undefined : this.#lanes.get(lock)
       if (lane === undefined) continue
       if (state === 'waiting') lane.waiting.splice(lane.waiting.indexOf(record), 1)
-      else if (state === 'running') lane.running = undefined
+      else if (lane.running === record) lane.running = undefined
       else if (outcome === 'done') continue
       else lane.failures--
       this.#offer(lock)

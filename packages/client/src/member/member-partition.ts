@@ -1,8 +1,13 @@
 /** One partition as a member of a consumer group sees it: what it holds, and which handlers run. */
 import { type ConsumeEvent, decodeOffsets, EndedAs, type HandOutPart } from '@millrace/proto'
+import { MillraceError } from '@millrace/record'
+import { refusalOf } from '../producer/append-call.ts'
+import type { JobResults } from '../results/job-results.ts'
+import type { AddressedSet } from '../results/record-placement.ts'
+import { detailError } from '../transport/rpc-error.ts'
 import type { HandedOutRecord } from './handed-out-record.ts'
 import { openHandedOut } from './handed-out-records.ts'
-import type { HandledAs, SettleDetails } from './held-record.ts'
+import { type HandledAs, isSettled, type SettleDetails, type SettledResults } from './held-record.ts'
 import { HeldRecords } from './held-records.ts'
 import type { NodeLink } from './node-link.ts'
 
@@ -119,6 +124,33 @@ export class MemberPartition {
     else record.outcome ??= outcome
   }
 
+  /** The record is done if its results are appended, and has failed if they cannot be. */
+  settleWithResults(record: HandedOutRecord, results: JobResults): void {
+    const settled: SettledResults = { bytes: results.bytes, sets: undefined }
+    record.results = results
+    this.settle(record, 'done', { results: settled })
+    if (!isSettled(record)) return
+    const send = (sets: readonly AddressedSet[]): void => {
+      settled.sets = sets
+      this.link?.settle(this.partition, record)
+    }
+    const fail = (reason: unknown): void => {
+      const refusal = refusalOf(reason)
+      const failed = this.#held.failResults(record, refusal.message)
+      if (failed === undefined) return
+      this.link?.settle(this.partition, failed)
+      this.link?.commitNow()
+      record.refuse(refusal)
+    }
+    try {
+      const addressed = results.address()
+      if (addressed instanceof Promise) addressed.then(send, fail)
+      else send(addressed)
+    } catch (reason) {
+      fail(reason)
+    }
+  }
+
   /** Gives back the records that were not started, or the last `count` of them. @returns how many */
   giveBack(count?: number): number {
     const given = this.#held.giveBack(count)
@@ -149,7 +181,8 @@ export class MemberPartition {
 
   /** Resolves when what was said about a record counts. @throws RECORD_TAKEN_BACK */
   async confirmed(record: HandedOutRecord): Promise<void> {
-    this.link?.commitNow()
+    // With results it is urgent anyway.
+    if (record.results === undefined) this.link?.commitNow()
     await record.confirmed()
   }
 
@@ -163,11 +196,24 @@ export class MemberPartition {
     for (const record of missing) record.abandon()
   }
 
-  #end({ fence, offsets, endedAs }: HandOutPart): void {
+  #end({ fence, offsets, endedAs, refusal }: HandOutPart): void {
     for (const record of this.#held.end(Number(fence), decodeOffsets(offsets))) {
       record.isParked = endedAs === EndedAs.PARKED
       if (record.outcome === undefined || endedAs === EndedAs.TAKEN) record.lose()
-      else record.confirm()
+      else if (endedAs === EndedAs.IN_DOUBT) record.doubt()
+      else {
+        if (endedAs === EndedAs.REFUSED) refuse(record, refusal)
+        record.confirm()
+      }
     }
   }
+}
+
+function refuse(record: HandedOutRecord, detail: HandOutPart['refusal']): void {
+  const error =
+    detail === undefined
+      ? new MillraceError('INTERNAL', `the results of record ${record.offset} were refused`, { outcome: 'not_stored' })
+      : detailError(detail)
+  record.results?.noteRefusal(error)
+  record.refuse(error)
 }

@@ -22,6 +22,7 @@ import { afterInput, elapsedMs, runningMs, timeLimit } from '../base/running-clo
 import type { ReadLease } from '../transport/connection.ts'
 import { rpcError } from '../transport/rpc-error.ts'
 import type { HandledAs, HeldRecord, Notice, SettledRecord } from './held-record.ts'
+import { UnsentResults } from './unsent-results.ts'
 
 /** What the member is told. */
 export interface NodeLinkEvents {
@@ -75,6 +76,7 @@ export class NodeLink {
   readonly #done = new OffsetsByFence()
   readonly #returned = new OffsetsByFence()
   readonly #begun = new OffsetsByFence()
+  readonly #results = new UnsentResults()
   /** When the node last heard what is done. */
   #doneMs = 0
   #doneTimer: ReturnType<typeof setTimeout> | undefined
@@ -117,7 +119,15 @@ export class NodeLink {
     this.#sendSoon()
   }
 
-  settle(partition: number, { fence, offset, outcome, details }: SettledRecord): void {
+  settle(partition: number, record: SettledRecord): void {
+    const { fence, offset, outcome, details } = record
+    if (details?.results !== undefined) {
+      // The partition settles it again when they are addressed.
+      if (details.results.sets === undefined) return
+      this.#results.add(partition, record, details.results.sets)
+      this.#sendSoon()
+      return
+    }
     if (outcome === 'done') {
       this.#done.add(partition, fence, offset)
       this.#sendDoneSoon()
@@ -263,6 +273,8 @@ export class NodeLink {
 
   #takeRequest(): ConsumeRequest {
     const request = this.#next
+    const results = this.#results.take()
+    request.urgent ||= results.length > 0
     for (const { partition, fence, offsets } of this.#returned.take())
       request.settlements.push(settlement(partition, fence, offsets, 'returned', { error: '' }))
     if (!this.#mayGather(request)) {
@@ -270,6 +282,8 @@ export class NodeLink {
       for (const { partition, fence, offsets } of this.#done.take())
         request.settlements.push(settlement(partition, fence, offsets, 'done', { error: '' }))
     }
+    // Behind the records that were done before them.
+    request.settlements.push(...results)
     for (const { partition, fence, offsets } of this.#begun.take())
       request.begun.push(
         create(BegunRecordsSchema, { partition, fence: BigInt(fence), offsets: encodeOffsets(offsets) }),
@@ -280,7 +294,7 @@ export class NodeLink {
     // By then the system has the message, and sends it even if a handler ends this process.
     afterInput(() => this.#messageLeft(notice))
     this.#next = create(ConsumeRequestSchema)
-    this.#hasRequest = false
+    this.#hasRequest = !this.#results.isEmpty && !request.leave
     return request
   }
 

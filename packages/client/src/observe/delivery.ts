@@ -1,4 +1,5 @@
 /** One record on its way through a pipeline, settled exactly once by the operator that finishes it. */
+import { MillraceError } from '@millrace/record'
 import type { ReceivedRecord } from '../reader/received-record.ts'
 
 /** What an operator needs of a delivery to process it. */
@@ -38,7 +39,13 @@ export class Delivery<T, K = string> {
   }
 
   /** Done. Gives the record's place in the window back. A second call does nothing. */
-  ack(): void {
+  ack(): void
+  ack(options?: { readonly append?: unknown }): void {
+    if (options?.append !== undefined)
+      throw new MillraceError(
+        'INVALID_ARGUMENT',
+        'ack({ append }) needs a consumer group: use consume(), not observe()',
+      )
     this.#end('ack')
   }
 

@@ -51,8 +51,8 @@ export class BatchBuilder {
   readonly #records: RecordSetBuilder
   /** For records that are to come later, which are not compressed. */
   #scheduled: RecordSetBuilder | undefined
-  /** For records under conditions on their keys. It takes a call of any size, since a call is never cut. */
-  #conditional: RecordSetBuilder | undefined
+  /** For atomic calls, or for calls under conditions on their keys. It takes a call of any size, since a call is never cut. */
+  #calls: RecordSetBuilder | undefined
   /** The keys of these conditions. Each comes once: a second condition would depend on the first. */
   readonly #keys = new Set<string>()
   readonly #compression: Compression
@@ -100,25 +100,26 @@ export class BatchBuilder {
   }
 
   /**
-   * Takes the records of one call in, all or none, under the condition of their route. Their indexes count from 0.
+   * Takes the records of one call in, all or none, under the condition of their route if it has one. Their indexes count from 0.
    *
    * @returns as `add`; −1 also where the batch has their key already
    * @throws RECORD_TOO_LARGE, INVALID_ARGUMENT
    */
   addCall(records: readonly RecordInput[], waiter: AppendWaiter, route: Route, now: number): number {
-    const { key } = route.condition!
+    const key = route.condition?.key
     const bytes = callBytes(records)
     if (this.count > 0) {
       const isFull =
         this.#keys.size >= CONDITIONS_MAX || this.byteLength + bytes > Math.min(this.#batchBytesMax, KEYS_BATCH_BYTES)
-      if (this.#builder !== this.#conditional || isFull || this.#keys.has(key)) return -1
+      const isOtherKind = this.#builder !== this.#calls || (key === undefined) !== (this.#keys.size === 0)
+      if (isOtherKind || isFull || (key !== undefined && this.#keys.has(key))) return -1
       // Any call may be refused, and the others have to fit into one set without it.
       const times = records.map(({ createTime }) => createTime)
       if (!this.#isOneStep(Math.min(...times), Math.max(...times))) return -1
     }
-    this.#conditional ??= new RecordSetBuilder({ codec: this.#compression })
-    this.#builder = this.#conditional
-    this.#keys.add(key)
+    this.#calls ??= new RecordSetBuilder({ codec: this.#compression })
+    this.#builder = this.#calls
+    if (key !== undefined) this.#keys.add(key)
     return records.reduce((charge, record, index) => charge + this.#take(record, waiter, index, route, now, 0), 0)
   }
 
@@ -230,9 +231,15 @@ const CONDITIONS_MAX = 512
 /** What the records of a call take as a set of their own. @throws RECORD_TOO_LARGE, INVALID_ARGUMENT: they are no set */
 function callBytes(records: readonly RecordInput[]): number {
   const set = new RecordSetBuilder()
+  addAll(set, records, 'the records of the call')
+  return set.byteLength
+}
+
+/** @param which names the records in errors. @throws RECORD_TOO_LARGE, INVALID_ARGUMENT: they are no set */
+export function addAll(set: RecordSetBuilder, records: readonly RecordInput[], which: string): void {
   for (const [i, record] of records.entries()) {
     if (set.add(record)) continue
-    const what = `records under one condition are stored as one batch, and record ${i} of ${records.length}`
+    const what = `${which} are stored as one batch, and record ${i} of ${records.length}`
     if (Math.abs(record.createTime - records[i - 1]!.createTime) > TIME_STEP_MS_MAX) {
       throw new MillraceError('INVALID_ARGUMENT', `${what} has a createTime over 24 days from the last`)
     }
@@ -240,7 +247,6 @@ function callBytes(records: readonly RecordInput[]): number {
       details: { limit: i < LIMITS.recordsPerSetMax ? 'recordSetBytesMax' : 'recordsPerSetMax' },
     })
   }
-  return set.byteLength
 }
 
 /** Of a schedule without its texts. */

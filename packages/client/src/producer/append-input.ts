@@ -1,5 +1,5 @@
 /** What a caller appends, and how it becomes a record. */
-import { checkOptions, MillraceError, type RecordHeader, type RecordInput } from '@millrace/record'
+import { checkOptions, type FlowName, MillraceError, type RecordHeader, type RecordInput } from '@millrace/record'
 import type { Codec } from '../base/codec.ts'
 import { RECORD_OVERHEAD_BYTES } from './append-batch.ts'
 import type { Expectation } from './expectation.ts'
@@ -31,6 +31,8 @@ export interface AppendInput<T, K = string> {
    * `duplicate: true` and the place of the first one. Without a key the id decides the partition.
    */
   readonly id?: string | undefined
+  /** Makes it a job of a flow: topic and id of the record that is scheduled with `after`. */
+  readonly partOf?: FlowName | undefined
   /** Store it only if this holds; otherwise EXPECTATION_FAILED, and it is not stored. */
   readonly expect?: Expectation | undefined
   /** Gives up: not stored where it was not sent yet, otherwise unknown. */
@@ -56,7 +58,18 @@ export interface RecordCodecs<T, K> {
 
 const utf8 = new TextEncoder()
 
-const MEMBERS = ['value', 'key', 'headers', 'id', 'partition', 'contentType', 'createTime', 'expect', 'signal'] as const
+const MEMBERS = [
+  'value',
+  'key',
+  'headers',
+  'id',
+  'partOf',
+  'partition',
+  'contentType',
+  'createTime',
+  'expect',
+  'signal',
+] as const
 const OF_READ_RECORDS = ['topic', 'partition', 'offset', 'timestamp', 'createTime', 'scheduledFor']
 
 /** A record that was read may be passed on as it is, or as a copy: what says where it was is no option. */
@@ -81,9 +94,10 @@ export function encodeInput<T, K>(
   input: AppendInput<T, K>,
   { value, key, idWindowMs }: RecordCodecs<T, K>,
 ): RecordInput {
-  const { id } = input
+  const { id, partOf } = input
   return {
     ...(id !== undefined && { id, idWindowMs }),
+    ...(partOf !== undefined && { partOf: { topic: partOf?.topic, id: partOf?.id } }),
     key: input.key == null ? null : encodeKey(key, input.key),
     value: input.value == null ? tombstone(input.value) : encode(value, input.value as T & {}, 'value'),
     headers: input.headers === undefined ? undefined : toHeaders(input.headers),

@@ -19,6 +19,8 @@ export interface AppendManyOptions {
   readonly partition?: number | undefined
   /** Stores all records or none, if this holds. They must have one key, and fit into one batch. */
   readonly expect?: KeyExpectation | undefined
+  /** Stores all records or none, in whichever partitions they belong. They must fit into one batch. Default false. */
+  readonly atomic?: boolean | undefined
   /** Gives up: the `results` of the error say which records are stored, not stored, or unknown. */
   readonly signal?: AbortSignal | undefined
 }
@@ -94,7 +96,8 @@ export function appendTogether<T, K>(
   return call.promise
 }
 
-function encodeOne<T, K>(
+/** @throws INVALID_ARGUMENT */
+export function encodeOne<T, K>(
   input: AppendInput<T, K>,
   codecs: RecordCodecs<T, K>,
   headers: readonly RecordHeader[],
@@ -112,6 +115,6 @@ function producerWithRoom<T, K>(target: AppendTarget<T, K>, records: readonly Re
   return producer
 }
 
-function misplacedCondition(): MillraceError {
+export function misplacedCondition(): MillraceError {
   return new MillraceError('INVALID_ARGUMENT', 'expect: appendMany() takes one for all records, in its options')
 }

@@ -1,5 +1,6 @@
 /** The conditions on keys that a batch has, and what a refusal says about each of them. Pure. */
 import { MillraceError } from '@millrace/record'
+import type { TopicView } from '../cluster/cluster-directory.ts'
 import type { Answer, Failure } from '../lane/answer.ts'
 import type { BatchCondition } from '../links/append-link.ts'
 import type { KeyCondition, Route } from './route.ts'
@@ -13,6 +14,13 @@ export function conditionsOf(routes: readonly Route[]): readonly BatchCondition[
     record += count
   }
   return conditions
+}
+
+/** @throws TOPIC_REPLACED where the condition speaks of a record of an earlier topic with this name */
+export function checkTopicOf({ topicId }: KeyCondition, { name: topic, id }: TopicView): void {
+  if (topicId === 0 || topicId >= id) return
+  const message = `expect: after is a record of a topic ${topic} that was deleted`
+  throw new MillraceError('TOPIC_REPLACED', message, { details: { topic, topicId } })
 }
 
 /** The answer, with `refuses` where it names conditions of the batch. */

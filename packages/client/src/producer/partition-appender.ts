@@ -131,7 +131,7 @@ export class PartitionAppender {
   }
 
   /**
-   * Takes the records of one call, which stay together, under the condition on their key that the route has.
+   * Takes the records of one call, which stay together, under the condition on their key if the route has one.
    *
    * @param check they keep their place in the order, but are sent only when this has resolved, and fail where it rejects
    * @throws as `add`

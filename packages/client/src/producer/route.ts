@@ -1,7 +1,8 @@
 /** How one record finds its partition. */
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import type { ScheduleSchema } from '@millrace/proto'
-import { keyHash, partitionOf } from '@millrace/record'
+import { keyHash, MillraceError, partitionOf } from '@millrace/record'
+import type { TopicView } from '../cluster/cluster-directory.ts'
 import type { PartitionExpectation } from '../links/append-link.ts'
 
 /** Chooses the partition of a record with a key: 0 to `partitions` − 1. */
@@ -15,9 +16,18 @@ export interface Route {
   readonly expect: PartitionExpectation | undefined
   /** Shared by all records of the call. */
   readonly condition?: KeyCondition | undefined
+  /** Shared by all records of a call that is stored as a whole, without a condition. */
+  readonly together?: WholeCall | undefined
   readonly partitioner: Partitioner
   /** The record is to come later. */
   readonly schedule?: RecordSchedule | undefined
+}
+
+export interface WholeCall {
+  /** Records of the call. */
+  readonly count: number
+  /** @throws MillraceError where they have no common partition */
+  partitionIn(view: TopicView): number
 }
 
 /** The records of one call are stored, all or none, only if their partition has no record of their key behind an offset. */
@@ -35,3 +45,27 @@ export interface KeyCondition {
 }
 
 export type RecordSchedule = MessageInitShape<typeof ScheduleSchema> & { readonly id: string }
+
+/**
+ * @param chosenBy the `routingBytes` of the record
+ * @returns undefined: any partition will do
+ * @throws UNKNOWN_PARTITION; INVALID_ARGUMENT where the partitioner throws
+ */
+export function chosenPartition(chosenBy: Uint8Array | undefined, route: Route, view: TopicView): number | undefined {
+  if (route.partition !== undefined) return checked(route.partition, view, 'partition')
+  if (chosenBy === undefined) return undefined
+  let partition: number
+  try {
+    partition = route.partitioner(chosenBy, view.partitions)
+  } catch (error) {
+    throw new MillraceError('INVALID_ARGUMENT', `the partitioner fails: ${String(error)}`, { cause: error })
+  }
+  return checked(partition, view, 'the partitioner’s answer')
+}
+
+function checked(partition: number, { name, partitions }: TopicView, what: string): number {
+  if (Number.isInteger(partition) && partition >= 0 && partition < partitions) return partition
+  throw new MillraceError('UNKNOWN_PARTITION', `${what} ${partition}: ${name} has partitions 0 to ${partitions - 1}`, {
+    details: { partition, partitions },
+  })
+}

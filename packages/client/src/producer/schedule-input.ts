@@ -42,6 +42,8 @@ const MEMBERS = [
 
 /** @throws INVALID_ARGUMENT, RECORD_TOO_LARGE */
 export function scheduleOf(input: ScheduleInput<unknown, unknown>): RecordSchedule {
+  if ((input as AppendInput<unknown, unknown> | undefined)?.partOf !== undefined)
+    throw new MillraceError('INVALID_ARGUMENT', 'partOf: a record that is scheduled by time cannot be a job of a flow')
   checkOptions('schedule()', input, MEMBERS, passedMembers(input))
   const { id = crypto.randomUUID(), delayMs, at, cron, timeZone, everyMs } = input ?? {}
   const given = Object.entries({ delayMs, at, cron, everyMs }).filter(([, value]) => value !== undefined)

@@ -5,7 +5,15 @@
  * business (HTTP/2 of Node, fetch of browsers, a router in the same process); everything above sees Connect clients.
  */
 import { type Client, createClient, type Transport } from '@connectrpc/connect'
-import { ClusterService, GroupService, LogService, StreamService, TopicService } from '@millrace/proto'
+import {
+  ClusterService,
+  FlowService,
+  GroupService,
+  LogService,
+  ResultService,
+  StreamService,
+  TopicService,
+} from '@millrace/proto'
 import { authorizedTransport, type TokenSource } from './authorized-transport.ts'
 import { limitedTransport } from './limited-transport.ts'
 
@@ -35,6 +43,8 @@ export interface Connection {
   readonly cluster: Client<typeof ClusterService>
   readonly groups: Client<typeof GroupService>
   readonly streams: Client<typeof StreamService>
+  readonly results: Client<typeof ResultService>
+  readonly flows: Client<typeof FlowService>
   readonly reset: (reason: Error) => void
   readonly isOneWay: () => boolean
 }
@@ -113,6 +123,8 @@ export class ConnectionPool {
       cluster: createClient(ClusterService, transport),
       groups: createClient(GroupService, transport),
       streams: createClient(StreamService, transport),
+      results: createClient(ResultService, transport),
+      flows: createClient(FlowService, transport),
       reset,
       isOneWay,
     }
