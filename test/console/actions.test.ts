@@ -189,7 +189,10 @@ describe.runIf(hasChromium).each([
   test('a worker that is stuck: take its records back', async () => {
     const end = Promise.withResolvers<void>()
     const orders = client.topic('orders', { value: text })
-    const stuck = orders.consume({ group: 'stuck', name: 'worker <b>1</b>' }).run(() => end.promise)
+    const stuck = orders.consume({ group: 'stuck', name: 'worker <b>1</b>' }).run((_, delivery) => {
+      delivery.report({ percent: 40.5, note: 'label <i>7</i>' })
+      return end.promise
+    })
     await stuck.ready
     await expect
       .poll(async () =>
@@ -199,6 +202,7 @@ describe.runIf(hasChromium).each([
     await client.groups.pause('orders', 'stuck')
     await seen.open('#/groups/orders/stuck')
     await button('worker <b>1</b>').click()
+    await page.getByText('40%, label <i>7</i>').waitFor()
     await button(/^Take (all )?back$/)
       .last()
       .click()

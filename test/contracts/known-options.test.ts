@@ -160,6 +160,7 @@ describe.for([
       'seek offset': () => groups.seek('t', 'g', wrongWith({ offset: 0 })),
       cancel: () => groups.cancel('t', 'g', RECORD, WRONG),
       find: () => groups.find('t', 'g', RECORD, WRONG),
+      follow: () => groups.follow('t', 'g', RECORD, WRONG).next(),
     })
   })
 })
@@ -177,7 +178,7 @@ test('what only Node has: certificates, workers and deliveries', async () => {
   await topic.append({ value: 'x' })
   for (const name of ['nack', 'release'] as const) {
     const settle = async (delivery: sdk.GroupDelivery<string>): Promise<void> =>
-      await walk(delivery, { [name]: () => delivery[name](WRONG) }, 'nack release ack park fail')
+      await walk(delivery, { [name]: () => delivery[name](WRONG) }, 'nack release ack park fail report')
     await firstValueFrom(topic.consume({ group: name }).pipe(mergeMap(settle)))
   }
 })

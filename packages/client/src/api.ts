@@ -35,6 +35,7 @@ export type {
   OpenRecord,
   OpenRecordsOptions,
   OpenRecordsPage,
+  RecordReport,
 } from './cluster/open-records.ts'
 export type { PartitionDescription, TopicConfig, TopicDescription } from './cluster/topic-admin.ts'
 export type { Confirmation } from './consumer/confirmation.ts'
@@ -42,6 +43,7 @@ export type { Consumption } from './consumer/consumption.ts'
 export type { AckOptions, GroupDelivery, LaterOptions, NackOptions } from './consumer/group-delivery.ts'
 export type { GroupHandler, GroupWorker, RunOptions } from './consumer/group-worker.ts'
 export type { ConsumeOptions, ConsumeTopicsOptions } from './consumer/join-topic.ts'
+export type { Report } from './member/report-queue.ts'
 export type { Delivery, Processable } from './observe/delivery.ts'
 export type { WindowLimits } from './observe/delivery-window.ts'
 export type { Observation } from './observe/observation.ts'

@@ -34,6 +34,7 @@ export const LIST_LIMITS: Readonly<Record<string, number | keyof typeof LIMITS>>
   'ConsumeRequest.joins': PARTITIONS,
   'ConsumeRequest.settlements': 65_536,
   'ConsumeRequest.begun': 65_536,
+  'ConsumeRequest.reports': 1_024,
   'PartitionJoin.fences': 65_536,
   // Two for each record that can be open in a partition, and more for wide gaps.
   'OffsetRuns.runs': 65_536,
@@ -75,6 +76,7 @@ export const LONG_TEXTS: Readonly<Record<string, 'cut' | 'name' | 'record'>> = {
   'ListOpenRecordsRequest.error': 'cut',
   'ReleaseMatchingRequest.error': 'cut',
   'MemberInfo.name': 'cut',
+  'RecordReport.note': 'cut',
   'ClientHello.client': 'cut',
   'CreateTopicRequest.name': 'name',
   'DescribeTopicRequest.name': 'name',

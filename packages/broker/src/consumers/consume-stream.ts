@@ -46,6 +46,7 @@ import { messageBytes } from '../support/message-bytes.ts'
 import { ensureGroup } from './group-admin.ts'
 import { handedOutParts } from './handed-out.ts'
 import { joinedMember, type MemberCall, memberInfo } from './member-info.ts'
+import { keepReport } from './reports.ts'
 
 /**
  * @param signal fires when the call is over or the node stops
@@ -274,6 +275,11 @@ class MemberStream {
       await this.#join(partition, [...new Set(fences.map(Number))])
     }
     for (const link of this.#links.values()) link.host.noteActivity(group, this.member)
+    for (const { partition, fence, offset, report } of request.reports) {
+      const link = this.#links.get(partition)
+      const record = { member: this.member, fence: Number(fence), offset: Number(offset) }
+      if (link !== undefined) keepReport(link.host, group, record, report)
+    }
     const isLarge = workOf(request.begun) + workOf(request.settlements) > WORK_AT_ONCE
     for (const { partition, fence, offsets } of request.begun) {
       if (isLarge) await this.#pause()

@@ -23,7 +23,7 @@ import { findGroup } from './group-admin.ts'
 import { groupMessage } from './group-message.ts'
 import { startOf } from './group-moves.ts'
 import { addKafkaMembers, kafkaMembersOf } from './kafka-member-view.ts'
-import { type OpenRecord, openRecordMessage, openRecords } from './open-records.ts'
+import { type Holders, type OpenRecord, openRecordMessage, openRecords } from './open-records.ts'
 
 const { HANDED_OUT, WAITING, PARKED } = OpenRecordState
 
@@ -81,14 +81,14 @@ async function partitionView(
   const host = context.topics.consumers.host(partition)
   const state = host.state(group.id)
   const { highWatermark } = partition
-  const members = membersOf(host, group.id)
+  const holders = holdersOf(host, group.id)
   const view = create(GroupPartitionSchema, {
     partition: partition.partition,
     leaderNode: context.nodeId,
     highWatermark: BigInt(highWatermark),
     cursor: BigInt(state?.cursor ?? startOf(group, partition)),
     unsettled: BigInt(state?.unsettledBelow(highWatermark) ?? highWatermark - startOf(group, partition)),
-    members: [...members.values()],
+    members: [...holders.members.values()],
   })
   const oldest = state?.firstUnsettled ?? startOf(group, partition)
   await addOldest(view, partition, oldest, state?.firstOpen ?? oldest, state?.listed.size ?? 0)
@@ -97,7 +97,7 @@ async function partitionView(
   const of = (wanted: OpenRecordState): readonly OpenRecord[] => open.filter(record => record.state === wanted)
   const [held, waiting, parked] = [of(HANDED_OUT), of(WAITING), of(PARKED)]
   const shown = (records: readonly OpenRecord[]): OpenRecordMessage[] =>
-    records.slice(0, SHOWN_MAX).map(record => openRecordMessage(partition.partition, record, members))
+    records.slice(0, SHOWN_MAX).map(record => openRecordMessage(partition.partition, record, holders))
   view.handedOut = held.length
   view.parked = parked.length
   view.waiting = waiting.length
@@ -133,8 +133,12 @@ async function addOldest(
   if (timeMs !== undefined) view.oldestTime = BigInt(timeMs)
 }
 
+export function holdersOf(host: ConsumerHost, group: number): Holders {
+  return { members: membersOf(host, group), reportOf: (fence, offset) => host.reportOf(group, fence, offset) }
+}
+
 /** Those that are connected, or have records. */
-export function membersOf(host: ConsumerHost, group: number): ReadonlyMap<number, GroupMember> {
+function membersOf(host: ConsumerHost, group: number): ReadonlyMap<number, GroupMember> {
   const views = new Map<number, GroupMember>()
   const view = (member: number): GroupMember => {
     const known = views.get(member) ?? create(GroupMemberSchema, { member: BigInt(member) })

@@ -14,7 +14,7 @@ import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { SharedMethod } from '../cluster/node-call.ts'
 import { giveWay } from '../support/give-way.ts'
 import { findGroup, type GroupInTopic } from './group-admin.ts'
-import { membersOf, othersUnlessWhole } from './group-view.ts'
+import { holdersOf, othersUnlessWhole } from './group-view.ts'
 import { FailureReasons, openRecordMessage, openRecords } from './open-records.ts'
 
 const SIZE_DEFAULT = 100
@@ -86,14 +86,14 @@ async function listHere(
     const open = openRecords(state).filter(record => isWanted(record.state, wanted))
     if (isFirstPage) for (const record of open) reasons.add(record.error, 1, record.sinceMs)
     const after = number === afterPartition ? Number(afterOffset) : -1
-    const members = membersOf(host, group.id)
+    const holders = holdersOf(host, group.id)
     const page = open
       .filter(record => record.offset > after)
       .filter(record => hasReason(record.error))
       .filter(record => member === 0n || record.member === Number(member))
       .sort((a, b) => a.offset - b.offset)
       .slice(0, size + 1 - records.length)
-    records.push(...page.map(record => openRecordMessage(number, record, members)))
+    records.push(...page.map(record => openRecordMessage(number, record, holders)))
   }
   return create(ListOpenRecordsResponseSchema, {
     records: records.slice(0, size),

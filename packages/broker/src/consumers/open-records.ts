@@ -1,5 +1,5 @@
 /** Records of a group in one partition that members have, that wait for another attempt, or that are parked. No I/O. */
-import { create } from '@bufbuild/protobuf'
+import { create, type MessageInitShape } from '@bufbuild/protobuf'
 import {
   FailedRecordSchema,
   type FailureReason,
@@ -8,9 +8,11 @@ import {
   type OpenRecord as OpenRecordMessage,
   OpenRecordSchema,
   OpenRecordState,
+  type RecordReportSchema,
 } from '@millrace/proto'
 import { reasonOf } from '@millrace/record'
-import { type ConsumerGroupState, fenceTimeMs, type ListedRecord } from '@millrace/topics/consumers'
+import type { RecordReport } from '@millrace/topics'
+import { type ConsumerGroupState, fenceTimeMs, type HandOut, type ListedRecord } from '@millrace/topics/consumers'
 
 export interface OpenRecord {
   readonly offset: number
@@ -23,6 +25,15 @@ export interface OpenRecord {
   readonly sinceMs: number | undefined
   /** Who has it; 0: nobody. */
   readonly member: number
+  /** Of the hand-out; 0: nobody has it. */
+  readonly fence: number
+}
+
+/** What the leader knows of a group beside its state. */
+export interface Holders {
+  /** Those that may have records. */
+  readonly members: ReadonlyMap<number, GroupMember>
+  readonly reportOf: (fence: number, offset: number) => RecordReport | undefined
 }
 
 /** Reasons that are listed, the most frequent ones. */
@@ -31,27 +42,44 @@ const REASONS_MAX = 100
 /** @returns all of them, in no order */
 export function openRecords({ handOuts, listed }: Pick<ConsumerGroupState, 'handOuts' | 'listed'>): OpenRecord[] {
   const open: OpenRecord[] = []
-  for (const { fence, member, records } of handOuts.values()) {
-    const held = { state: OpenRecordState.HANDED_OUT, dueMs: undefined, error: '', sinceMs: fenceTimeMs(fence), member }
-    for (const [offset, { attempts, deaths }] of records) open.push({ offset, attempts, deaths, ...held })
-  }
+  for (const handOut of handOuts.values())
+    for (const [offset, tries] of handOut.records) open.push(heldRecord(offset, tries, handOut))
   for (const [offset, record] of listed) open.push(listedRecord(offset, record))
   return open
 }
 
+/** One of {@link openRecords}, without making the others. */
+export function openRecordAt({ handOuts, listed }: ConsumerGroupState, offset: number): OpenRecord | undefined {
+  for (const handOut of handOuts.values()) {
+    const tries = handOut.records.get(offset)
+    if (tries !== undefined) return heldRecord(offset, tries, handOut)
+  }
+  const record = listed.get(offset)
+  return record && listedRecord(offset, record)
+}
+
+function heldRecord(
+  offset: number,
+  { attempts, deaths }: Pick<OpenRecord, 'attempts' | 'deaths'>,
+  { fence, member }: HandOut,
+): OpenRecord {
+  const state = OpenRecordState.HANDED_OUT
+  return { offset, attempts, deaths, state, dueMs: undefined, error: '', sinceMs: fenceTimeMs(fence), member, fence }
+}
+
 function listedRecord(offset: number, { attempts, deaths, dueMs, waitMs, error, parkedMs }: ListedRecord): OpenRecord {
-  const failed = { offset, attempts, deaths, dueMs, error, member: 0 }
+  const failed = { offset, attempts, deaths, dueMs, error, member: 0, fence: 0 }
   if (dueMs === undefined) return { ...failed, state: OpenRecordState.PARKED, sinceMs: parkedMs }
   return { ...failed, state: OpenRecordState.WAITING, sinceMs: dueMs - waitMs }
 }
 
-/** @param members those that may have records */
 export function openRecordMessage(
   partition: number,
-  { offset, state, attempts, deaths, dueMs, error, sinceMs, member }: OpenRecord,
-  members: ReadonlyMap<number, GroupMember>,
+  { offset, state, attempts, deaths, dueMs, error, sinceMs, member, fence }: OpenRecord,
+  { members, reportOf }: Holders,
 ): OpenRecordMessage {
   const holder = members.get(member)
+  const report = reportOf(fence, offset)
   const due = dueMs === undefined ? {} : { dueTime: BigInt(dueMs) }
   return create(OpenRecordSchema, {
     partition,
@@ -59,7 +87,12 @@ export function openRecordMessage(
     record: create(FailedRecordSchema, { offset: BigInt(offset), attempts, deaths, error, ...due }),
     ...(sinceMs !== undefined && { since: BigInt(sinceMs) }),
     ...(holder !== undefined && { member: holder }),
+    ...(report !== undefined && { report: reportMessage(report) }),
   })
+}
+
+function reportMessage({ percent, note, timeMs }: RecordReport): MessageInitShape<typeof RecordReportSchema> {
+  return { ...(percent !== undefined && { percent }), note, time: BigInt(Math.round(timeMs)) }
 }
 
 /** Why records failed, the most frequent reason first. */

@@ -10,6 +10,7 @@ import { giveWay } from '../support/give-way.ts'
 import { outcomeOf } from './consume-stream.ts'
 import { findGroup } from './group-admin.ts'
 import { parseReceipt } from './receipts.ts'
+import { checkReport, keepReport } from './reports.ts'
 
 /** Resolves when everything is committed, with the receipts of records that the caller no longer held. */
 export const settleRecords: PartitionMethod<typeof GroupService.method.settleRecords> = {
@@ -22,6 +23,7 @@ export const settleRecords: PartitionMethod<typeof GroupService.method.settleRec
       const { outcome, delayMs, receipt } = settlement
       if (outcome !== SettledAs.UNSPECIFIED) outcomeOf(outcome)
       if (delayMs !== undefined) checkNumber('delayMs', delayMs)
+      checkReport(settlement.report)
       const { partition } = parseReceipt(receipt)
       checkPartition(topic, partition)
       const known = requests.get(partition)
@@ -32,7 +34,14 @@ export const settleRecords: PartitionMethod<typeof GroupService.method.settleRec
   },
   handle: async (context, partition, request) => {
     const { group } = await findGroup(context, request)
-    return { lost: [...(await settleHere(context.topics.consumers.host(partition), group, request.settlements))] }
+    const host = context.topics.consumers.host(partition)
+    const lost = [...(await settleHere(host, group, request.settlements))]
+    for (const [at, { receipt, report }] of request.settlements.entries()) {
+      if (report === undefined) continue
+      keepReport(host, group.id, parseReceipt(receipt), report)
+      if (isStepEnd(at)) await giveWay()
+    }
+    return { lost }
   },
   join: answers => ({ lost: answers.flatMap(({ lost }) => lost ?? []) }),
 }

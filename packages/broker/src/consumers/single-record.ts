@@ -8,8 +8,8 @@ import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { PartitionMethod } from '../cluster/node-call.ts'
 import { findGroup } from './group-admin.ts'
 import { startOf } from './group-moves.ts'
-import { membersOf } from './group-view.ts'
-import { openRecordMessage, openRecords } from './open-records.ts'
+import { holdersOf } from './group-view.ts'
+import { openRecordAt, openRecordMessage } from './open-records.ts'
 
 type Calls = typeof GroupService.method
 
@@ -48,10 +48,10 @@ export const findRecord: PartitionMethod<Calls['findRecord']> = {
     const offset = Number(request.offset)
     checkThere(partition, offset)
     const state = host.state(group.id)
-    const record = state && openRecords(state).find(open => open.offset === offset)
+    const record = state && openRecordAt(state, offset)
     if (record !== undefined) {
-      const members = membersOf(host, group.id)
-      return { place: RecordPlace.OPEN, record: openRecordMessage(request.partition, record, members) }
+      const holders = holdersOf(host, group.id)
+      return { place: RecordPlace.OPEN, record: openRecordMessage(request.partition, record, holders) }
     }
     const place = placeOf(offset, partition, group, state)
     const before = place === RecordPlace.AHEAD ? recordsBefore(offset, partition, group, state) : 0

@@ -60,12 +60,13 @@ export function openRecordsJson({ records, reasons, more, nodesMissing }: ListOp
   }
 }
 
-function recordJson({ partition, state, record, since, member }: OpenRecord): object {
+function recordJson({ partition, state, record, since, member, report }: OpenRecord): object {
   return {
     partition,
     state: nameIn(STATES, state),
     ...plainFields({ ...record, since }),
     ...(member !== undefined && { member: memberJson(member) }),
+    ...(report !== undefined && { report: plainFields(report) }),
   }
 }
 

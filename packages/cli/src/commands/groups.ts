@@ -1,5 +1,5 @@
 /** `millrace groups`: see, move, pause and delete consumer groups, and release their parked records. */
-import type { Client, OpenRecord, OpenRecordsPage } from '@millrace/client'
+import type { Client, FoundRecord, OpenRecord, OpenRecordsPage } from '@millrace/client'
 import { ConsoleService } from '@millrace/proto'
 import { GROUP_FIELDS, GROUP_MEANINGS } from '@millrace/record'
 import { Command, Option } from 'commander'
@@ -127,6 +127,10 @@ interface RecordFlags extends JsonFlags {
   readonly offset: number
 }
 
+interface FindFlags extends RecordFlags {
+  readonly follow?: boolean
+}
+
 function ofRecord(name: string, description: string): Command {
   return inGroup(name, description)
     .requiredOption('--partition <N>', 'its partition', text => parseCount(text, '--partition', 0))
@@ -134,13 +138,16 @@ function ofRecord(name: string, description: string): Command {
 }
 
 function findCommand(terminal: Terminal): Command {
-  return ofRecord('find', 'show where a record is for the group').action(
-    async (topic: string, group: string, { partition, offset, ...flags }: RecordFlags) => {
-      const found = await withClient(flags, client => client.groups.find(topic, group, { partition, offset }))
-      if (flags.json === true) terminal.print(JSON.stringify(found))
-      else printFoundRecord(terminal, found)
-    },
-  )
+  return ofRecord('find', 'show where a record is for the group')
+    .option('-f, --follow', 'show each change, until it is done or parked')
+    .action(async (topic: string, group: string, { partition, offset, follow, ...flags }: FindFlags) => {
+      const print = (found: FoundRecord): void =>
+        flags.json === true ? terminal.print(JSON.stringify(found)) : printFoundRecord(terminal, found)
+      await withClient(flags, async ({ groups }) => {
+        if (follow === true) for await (const found of groups.follow(topic, group, { partition, offset })) print(found)
+        else print(await groups.find(topic, group, { partition, offset }))
+      })
+    })
 }
 
 function cancelCommand(terminal: Terminal): Command {

@@ -151,15 +151,24 @@ function printState(terminal: Terminal, group: GroupDescription, state: OpenReco
   terminal.print(`${formatCount(more)} more: millrace groups records ${group.topic} ${group.group} --state ${state}`)
 }
 
-function recordLine({ partition, offset, state, since, member, ...failed }: OpenRecord, nowMs: number): string {
+function recordLine({ partition, offset, state, since, member, report, ...failed }: OpenRecord, nowMs: number): string {
   const { attempts, deaths, dueTime, error } = failed
   const place = `partition ${partition} offset ${offset}`
   const ago = since === undefined ? '' : age(nowMs - since)
-  if (state === 'handedOut') return `${place}: ${member === undefined ? 'a member' : nameOf(member)} has it for ${ago}`
+  if (state === 'handedOut')
+    return `${place}: ${member === undefined ? 'a member' : nameOf(member)} has it for ${ago}${reportText(report, nowMs)}`
   const tries = formatCounted(attempts, 'attempt')
   const count = deaths === 0 ? tries : `${tries}, ${formatCounted(deaths, 'lost member')}`
   const next = dueTime === undefined ? 'parked' : `again at ${new Date(dueTime).toISOString()}`
   return `${place}: ${count}, ${next}: ${printable(error)}${ago && ` (${ago} ago)`}`
+}
+
+/** `: 40%, row 400 (2s ago)` */
+function reportText(report: OpenRecord['report'], nowMs: number): string {
+  if (report === undefined) return ''
+  const { percent, note, time } = report
+  const parts = [percent === undefined ? '' : `${Math.floor(percent)}%`, printable(note)].filter(part => part !== '')
+  return parts.length === 0 ? '' : `: ${parts.join(', ')} (${age(nowMs - time)} ago)`
 }
 
 export function printOpenRecords(

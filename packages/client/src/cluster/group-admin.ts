@@ -25,7 +25,7 @@ import {
   startPosition,
   warnOfOtherSettings,
 } from './consume-options.ts'
-import { type FoundRecord, foundRecord, type RecordName, wireName } from './found-record.ts'
+import { type FoundRecord, followRecord, foundRecord, type RecordName, wireName } from './found-record.ts'
 import {
   type FailedRecord,
   failedRecord,
@@ -332,6 +332,22 @@ export class GroupAdmin {
     const { signal } = options
     const find = () => this.#directory.call(({ groups }, call) => groups.findRecord(request, call), signal)
     return foundRecord(await this.#directory.inTurn(topic, request.partition, find, signal))
+  }
+
+  /**
+   * Waits for a record: gives what `find` says, and again when that has changed, such as the report of its handler. The last
+   * state is `done`, `parked` or `removed`. It asks at least twice a second, and may miss what lasts less.
+   *
+   * @throws as `find`; CANCELLED
+   */
+  async *follow(
+    topic: string,
+    group: string,
+    record: RecordName,
+    options: CallOptions = {},
+  ): AsyncGenerator<FoundRecord, void, undefined> {
+    checkOptions('groups.follow()', options, SIGNAL)
+    yield* followRecord(() => this.find(topic, group, record, options), options.signal)
   }
 
   /** @deprecated use `retry` or `drop` */

@@ -37,6 +37,16 @@ export interface FailedRecord {
   readonly error: string
 }
 
+/** What a handler has said last with `delivery.report()`. */
+export interface RecordReport {
+  /** From 0 to 100; undefined: it has not said that. */
+  readonly percent: number | undefined
+  /** Empty also for callers that may neither read the topic nor consume it as this group. */
+  readonly note: string
+  /** When it arrived, milliseconds since 1970. */
+  readonly time: number
+}
+
 export interface OpenRecord extends FailedRecord {
   readonly partition: number
   /** A member has it; it failed and comes again; or somebody has to retry or drop it. */
@@ -45,6 +55,8 @@ export interface OpenRecord extends FailedRecord {
   readonly since: number | undefined
   /** Who has it. */
   readonly member: GroupMember | undefined
+  /** Of the handler that has it now. */
+  readonly report?: RecordReport
 }
 
 export interface OpenRecordsOptions extends CallOptions {
@@ -85,7 +97,7 @@ export function wireState(state: OpenRecord['state'] | undefined): OpenRecordSta
   throw new MillraceError('INVALID_ARGUMENT', `state: ${JSON.stringify(state)} is none of ${known}`)
 }
 
-export function openRecord({ partition, record, state, since, member }: WireRecord): OpenRecord {
+export function openRecord({ partition, record, state, since, member, report }: WireRecord): OpenRecord {
   const [name] = Object.entries(STATES).find(([, value]) => value === state) ?? ['parked']
   return {
     partition,
@@ -93,6 +105,7 @@ export function openRecord({ partition, record, state, since, member }: WireReco
     state: name as OpenRecord['state'],
     since: numberOf(since),
     member: member && groupMember(member),
+    ...(report && { report: { percent: report.percent, note: report.note, time: Number(report.time) } }),
   }
 }
 

@@ -3,6 +3,7 @@ import { checkOptions, isInRange, MillraceError, optionsError, outOfRange } from
 import { warnOnce } from '../base/warning.ts'
 import type { HandedOutRecord } from '../member/handed-out-record.ts'
 import type { HandledAs, SettleDetails } from '../member/held-record.ts'
+import type { Report } from '../member/report-queue.ts'
 import type { Processable } from '../observe/delivery.ts'
 import { isUndecodable } from '../observe/undecodable.ts'
 import { refusalOf } from '../producer/append-call.ts'
@@ -12,6 +13,7 @@ import type { OutgoingRecord } from '../results/outgoing-record.ts'
 import type { ResultsContext } from '../results/results-context.ts'
 import { Confirmation } from './confirmation.ts'
 import { failureReason } from './failure-reason.ts'
+import { validReport } from './valid-report.ts'
 
 export interface AckOptions {
   /** Results of the job, made by `topic.record()`. They are appended once, and exactly if this acknowledgement counts. */
@@ -37,6 +39,7 @@ export interface RecordHolder {
   readonly results: ResultsContext
   settleWithResults(held: HandedOutRecord, results: JobResults): void
   settle(held: HandedOutRecord, outcome: HandledAs, details?: SettleDetails): void
+  report(held: HandedOutRecord, report: Report): void
   /** Resolves when the result counts. @throws RECORD_TAKEN_BACK */
   confirmed(held: HandedOutRecord): Promise<void>
 }
@@ -132,6 +135,16 @@ export class GroupDelivery<T, K = string> implements Processable<T, K> {
     if (refusal === undefined) return this.#end('failed', { ...delay, ...(error !== undefined && { error }) })
     if (!this.settled) this.#refusal = refusal
     return refused(refusal, this.#end('failed', { ...delay, error: [refusal.message, error ?? []].flat().join('; ') }))
+  }
+
+  /**
+   * Says how far the handler is, for `groups.find`, `groups.follow` and the console. It replaces the last report, is not
+   * stored, and ends with this attempt. It may be called in a loop: the latest one leaves at most ten times a second, when
+   * the handler awaits something. A wrong one is left out with a warning; nothing is thrown.
+   */
+  report(report: Report): void {
+    const valid = validReport(report, this.record.topic)
+    if (valid !== undefined) this.#holder.report(this.#held, valid)
   }
 
   /** Why `ack`, `nack` or `release` has not taken its options. */

@@ -109,6 +109,7 @@ export function joinTopic<T, K>(
         partition.settleWithResults(held, records)
         member.settled(held)
       },
+      report: (held, report) => partition.report(held, report),
       confirmed: held => partition.confirmed(held),
     })
     const start = (held: HandedOutRecord, partition: MemberPartition): void => {

@@ -10,6 +10,7 @@ import { openHandedOut } from './handed-out-records.ts'
 import { type HandledAs, isSettled, type SettleDetails, type SettledResults } from './held-record.ts'
 import { HeldRecords } from './held-records.ts'
 import type { NodeLink } from './node-link.ts'
+import type { Report } from './report-queue.ts'
 
 export class MemberPartition {
   readonly partition: number
@@ -26,6 +27,8 @@ export class MemberPartition {
   #mayBeGivenUp = false
   /** Hand-outs of which more is to come. */
   readonly #parts = new Map<number, readonly HandedOutRecord[]>()
+  /** The last one of each handler, for the next leader. */
+  readonly #reports = new WeakMap<HandedOutRecord, Report>()
 
   constructor(topic: string, partition: number) {
     this.partition = partition
@@ -75,7 +78,12 @@ export class MemberPartition {
     this.#parts.clear()
     link.join(this.partition, this.#held.join())
     this.#held.announceAgain(link.notice)
-    link.begin(this.partition, this.#held.begun)
+    const { begun } = this.#held
+    link.begin(this.partition, begun)
+    for (const record of begun) {
+      const report = this.#reports.get(record)
+      if (report !== undefined) link.report(this.partition, record, report)
+    }
     for (const settled of this.#held.unanswered) link.settle(this.partition, settled)
   }
 
@@ -149,6 +157,13 @@ export class MemberPartition {
     } catch (reason) {
       fail(reason)
     }
+  }
+
+  /** Does nothing where the record is no longer the handler's. */
+  report(record: HandedOutRecord, report: Report): void {
+    if (record.state !== 'running') return
+    this.#reports.set(record, report)
+    this.link?.report(this.partition, record, report)
   }
 
   /** Gives back the records that were not started, or the last `count` of them. @returns how many */

@@ -22,6 +22,7 @@ import { afterInput, elapsedMs, runningMs, timeLimit } from '../base/running-clo
 import type { ReadLease } from '../transport/connection.ts'
 import { rpcError } from '../transport/rpc-error.ts'
 import type { HandledAs, HeldRecord, Notice, SettledRecord } from './held-record.ts'
+import { type Report, ReportQueue } from './report-queue.ts'
 import { UnsentResults } from './unsent-results.ts'
 
 /** What the member is told. */
@@ -76,6 +77,7 @@ export class NodeLink {
   readonly #done = new OffsetsByFence()
   readonly #returned = new OffsetsByFence()
   readonly #begun = new OffsetsByFence()
+  readonly #reports = new ReportQueue(() => this.#sendSoon())
   readonly #results = new UnsentResults()
   /** When the node last heard what is done. */
   #doneMs = 0
@@ -140,6 +142,10 @@ export class NodeLink {
       this.#next.settlements.push(settlement(partition, fence, [offset], outcome, sent))
     }
     this.#sendSoon()
+  }
+
+  report(partition: number, record: HeldRecord, report: Report): void {
+    this.#reports.add(partition, record, report)
   }
 
   grant(records: number): void {
@@ -256,6 +262,7 @@ export class NodeLink {
     } catch (reason) {
       this.close(rpcError(reason, 'not-sent'))
     } finally {
+      this.#reports.close()
       this.#lease.release()
     }
   }
@@ -288,6 +295,7 @@ export class NodeLink {
       request.begun.push(
         create(BegunRecordsSchema, { partition, fence: BigInt(fence), offsets: encodeOffsets(offsets) }),
       )
+    this.#reports.take(request.reports)
     const { notice } = this
     this.notice = newNotice()
     this.#isGathering = true

@@ -11,6 +11,7 @@ import { useRates } from '../base/use-rates.ts'
 import { ActionButton } from '../parts/button.tsx'
 import { Dialog } from '../parts/dialog.tsx'
 import { ACTIONS, Heads } from '../parts/heads.tsx'
+import { Report } from '../parts/report.tsx'
 import type { Missing } from '../parts/session.tsx'
 import { Freshness, Sheet } from '../parts/sheet.tsx'
 import type { Described, GroupName } from './group-page.tsx'
@@ -23,7 +24,7 @@ const WORKER_COLUMNS = [
   { title: 'Longest', isNumber: true },
 ]
 
-const RECORD_COLUMNS = [{ title: 'Record' }, { title: 'For', isNumber: true }, ACTIONS]
+const RECORD_COLUMNS = [{ title: 'Record' }, { title: 'Progress' }, { title: 'For', isNumber: true }, ACTIONS]
 
 interface Worker {
   readonly id: string
@@ -199,12 +200,15 @@ function WorkerDialog({ name: { topic, group }, worker, missing, onClose }: Work
           <table>
             <Heads columns={RECORD_COLUMNS} />
             <tbody>
-              {records.map(({ partition, record, since }) => (
+              {records.map(({ partition, record, since, report }) => (
                 <tr key={`${partition}:${record!.offset}`}>
                   <td class="code">
                     <a href={link(['topics', topic], { record: `${partition}:${record!.offset}` })}>
                       {partition} : {count(record!.offset)}
                     </a>
+                  </td>
+                  <td>
+                    <Report report={report} />
                   </td>
                   <td class="n">{since === undefined ? '' : duration(nowMs() - Number(since))}</td>
                   <td class="n">

@@ -11,6 +11,7 @@ import { clock, nowMs } from '../base/time.ts'
 import { usePoll } from '../base/use-poll.ts'
 import type { Answer } from '../base/wire.ts'
 import { ActionButton, Button } from '../parts/button.tsx'
+import { Report } from '../parts/report.tsx'
 import { type Missing, useCaller } from '../parts/session.tsx'
 import { Freshness } from '../parts/sheet.tsx'
 import { AppendDialog } from './append-dialog.tsx'
@@ -218,6 +219,7 @@ function Fate({ topic, partition, offset, missing }: FateProps): VNode {
                 {found!.record !== undefined && found!.record.record!.error !== '' && (
                   <>: {visible(found!.record.record!.error)}</>
                 )}
+                <Report report={found!.record?.report} />
               </span>
               <span class="end">
                 {state === 'OPEN_RECORD_STATE_PARKED' && (

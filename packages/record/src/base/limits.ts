@@ -24,6 +24,8 @@ export const LIMITS = {
   topicNameBytesMax: 249,
   /** Names of consumer groups. */
   groupNameBytesMax: 249,
+  /** Of the note in a report of a handler. */
+  noteCharactersMax: 200,
   partitionsPerTopicMax: 1_024,
   /** Names of streams, as UTF-8. */
   streamNameBytesMax: 512,

@@ -36,6 +36,7 @@ export type NumberName =
   | 'delayMs'
   | 'window'
   | 'weight'
+  | 'percent'
   | 'stopGraceMs'
   | 'handlerTimeoutMs'
   | 'member'
@@ -93,6 +94,7 @@ export const NUMBER_RANGES: Readonly<Record<NumberName, NumberRange>> = {
   delayMs: { min: 0, max: UINT32_MAX, fractions: true },
   window: { min: 1, max: UINT32_MAX },
   weight: { min: 1, max: 1_000 },
+  percent: { min: 0, max: 100, fractions: true },
   stopGraceMs: { min: 0, max: Number.POSITIVE_INFINITY, fractions: true },
   handlerTimeoutMs: ABOVE_ZERO,
   member: { min: 0, max: EXACT_MAX },

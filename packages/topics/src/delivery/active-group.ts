@@ -6,6 +6,7 @@ import type { GroupChange } from '../consumers/state/consumer-change.ts'
 import type { ConsumerGroupInfo } from '../consumers/state/consumer-group-info.ts'
 import type { ChangeEffect } from '../consumers/state/consumer-group-state.ts'
 import type { KeyBatch } from './recent-keys.ts'
+import { RecordReports } from './record-reports.ts'
 
 /** The way to one member. */
 export interface MemberChannel {
@@ -25,6 +26,7 @@ type Waiter = PromiseWithResolvers<void>
 
 export class ActiveGroup {
   readonly info: ConsumerGroupInfo
+  readonly reports: RecordReports = new RecordReports()
   /** Whether keys are being read from the log. */
   isReading = false
   /** What was read of them last. */
@@ -142,6 +144,7 @@ export class ActiveGroup {
 
   applied(change: GroupChange, effect: ChangeEffect): void {
     if (change.open === undefined) this.#leader?.applied(change, effect)
+    this.reports.ended(effect.ended)
     this.deliver()
     for (const { resolve } of this.#underWay.shift() ?? []) resolve()
   }

@@ -29,6 +29,7 @@ import type { ActiveGroup, MemberChannel } from './active-group.ts'
 import { ActiveGroups, type ActiveGroupsOptions } from './active-groups.ts'
 import { EntryPlanner, type EntryPlannerOptions } from './entry-planner.ts'
 import { KeyAnswers } from './key-answers.ts'
+import type { RecordReport, ReportedRecord } from './record-reports.ts'
 
 export type ConsumerHostOptions = ActiveGroupsOptions & EntryPlannerOptions
 
@@ -96,6 +97,17 @@ export class ConsumerHost {
   /** A member begins to handle records of a hand-out. */
   begun(id: number, member: number, fence: number, offsets: readonly number[]): void {
     this.#groups.get(id)?.tell(leader => leader.begun(member, fence, offsets))
+  }
+
+  /** A handler says how far it is. */
+  report(id: number, record: ReportedRecord, percent: number | undefined, note: string): void {
+    const group = this.#groups.get(id)
+    group?.tell(({ state }) => group.reports.set(state, record, { percent, note, timeMs: this.#options.timeMs() }))
+  }
+
+  /** What the handler that has a record under this fence has said last. */
+  reportOf(id: number, fence: number, offset: number): RecordReport | undefined {
+    return this.#groups.get(id)?.reports.get(fence, offset)
   }
 
   /** A member of the group has more room, or settled something. */
