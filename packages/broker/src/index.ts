@@ -9,6 +9,7 @@ export { type ConfigSources, loadConfig } from './config/load-config.ts'
 export { type MachineNode, machineNodes } from './config/machine-nodes.ts'
 export { nearestName } from './config/nearest-name.ts'
 export type { ClusterNodeConfig, LimitsConfig, LogLevel, NodeConfig } from './config/node-config.ts'
+export type { IdleOptions } from './node/idle-options.ts'
 export {
   type InitOptions,
   initCluster,

@@ -32,6 +32,8 @@ import { lockStorage, memoryStorage, type Storage } from '../storage/node-storag
 import { BrokerCounters } from '../support/counters.ts'
 import { MovableClock } from '../support/movable-clock.ts'
 import { StartError } from '../support/start-error.ts'
+import { untilIdle } from './group-idle.ts'
+import type { IdleOptions } from './idle-options.ts'
 import { initNode } from './init-node.ts'
 import { type NodePorts, openPorts } from './ports.ts'
 import { type RunningNode, runNode } from './running-node.ts'
@@ -72,11 +74,19 @@ export interface Broker {
   readonly adminToken?: string
   /**
    * Puts the clock of a broker in memory forward: records that are scheduled until then come, each with the time at which it
-   * was due. Resolves when they can be read.
+   * was due. Resolves when they can be read. Retries, released records, leases and rate limits of consumer groups follow the
+   * clock too; it does not wait for handlers, which `idle` does.
    *
    * @throws MillraceError UNSUPPORTED with `dataDir`
    */
   advanceTime(ms: number): Promise<void>
+  /**
+   * Resolves when no worker of a consumer group has a record, none is due, and the results of its jobs have arrived. Records
+   * that are parked, scheduled, or wait for a later attempt are not due, nor are those of their keys behind such an attempt.
+   *
+   * @throws MillraceError CANCELLED after the time limit, saying what is still open; UNKNOWN_TOPIC
+   */
+  idle(topic: string, group: string, options?: IdleOptions): Promise<void>
   close(): Promise<void>
   [Symbol.asyncDispose](): Promise<void>
 }
@@ -124,7 +134,8 @@ export async function startBroker(options: StartBrokerOptions = {}): Promise<Bro
   const { url, address, kafka, clusterId, close } = node
   const token = adminToken === undefined ? {} : { adminToken }
   const advanceTime = (ms: number): Promise<void> => advance(node.context, clock, ms)
-  return { url, address, kafka, clusterId, ...token, advanceTime, close, [Symbol.asyncDispose]: close }
+  const idle: Broker['idle'] = (topic, group, limits) => untilIdle(node.context, topic, group, limits)
+  return { url, address, kafka, clusterId, ...token, advanceTime, idle, close, [Symbol.asyncDispose]: close }
 }
 
 /** Before anything is opened. @throws MillraceError INVALID_ARGUMENT */
@@ -213,14 +224,20 @@ async function advance({ topics }: BrokerContext, clock: MovableClock | undefine
       'advanceTime() moves the clock of brokers in memory only: start one without dataDir',
     )
   let leftMs = checkNumber('time', ms, 'ms')
+  const step = (stepMs: number): void => {
+    clock.advance(stepMs)
+    for (const host of topics.consumers.hosts()) host.skip(stepMs)
+  }
+  // The wait of a record begins when its failure is committed.
+  await Promise.all(topics.consumers.hosts().map(host => host.allCommitted()))
   for (;;) {
     await topics.schedules.allReleased()
     const stepMs = Math.max(0, topics.schedules.nextMs - clock.wallMs())
     if (stepMs > leftMs) break
-    clock.advance(stepMs)
+    step(stepMs)
     leftMs -= stepMs
   }
-  clock.advance(leftMs)
+  step(leftMs)
 }
 
 /** A node that starts has no catalogue leader yet. */

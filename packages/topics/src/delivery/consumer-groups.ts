@@ -233,6 +233,11 @@ export class ConsumerGroups {
     return this.#failed.get(id) ?? 0
   }
 
+  /** The hosts that have been used, of the partitions of this node. */
+  hosts(): readonly ConsumerHost[] {
+    return this.#options.replicas().flatMap(replica => this.#hosts.get(replica) ?? [])
+  }
+
   /** Must be called when the catalogue has changed. */
   follow(): void {
     for (const replica of this.#options.replicas()) {

@@ -29,6 +29,7 @@ import type { ActiveGroup, MemberChannel } from './active-group.ts'
 import { ActiveGroups, type ActiveGroupsOptions } from './active-groups.ts'
 import { EntryPlanner, type EntryPlannerOptions } from './entry-planner.ts'
 import { KeyAnswers } from './key-answers.ts'
+import { type OpenWork, openWork } from './open-work.ts'
 import type { RecordReport, ReportedRecord } from './record-reports.ts'
 
 export type ConsumerHostOptions = ActiveGroupsOptions & EntryPlannerOptions
@@ -255,6 +256,32 @@ export class ConsumerHost {
   /** Records that wait behind one of their key that comes again later. They are known only while the group has members. */
   countBehindWaiting(id: number): number {
     return this.#groups.get(id)?.leader?.dispatcher.countBehindWaiting() ?? 0
+  }
+
+  /**
+   * Commits what members have settled.
+   *
+   * @returns what counts the work that is left, so that a caller can count several partitions in one turn
+   * @throws MillraceError as {@link committed}
+   */
+  async workCounter(info: ConsumerGroupInfo): Promise<() => OpenWork> {
+    let leader: GroupLeader
+    await this.#change(info, current => {
+      leader = current
+      current.commitNow()
+    })
+    return () => openWork(leader, this.#replica.highWatermark, this.#options.timeMs())
+  }
+
+  /** Resolves when what has happened to the groups is committed, or they have ended. */
+  async allCommitted(): Promise<void> {
+    await Promise.allSettled(Array.from(this.#groups, ({ info }) => this.committed(info)))
+  }
+
+  /** The clock was put forward by a test. */
+  skip(ms: number): void {
+    for (const { leader } of this.#groups) leader?.skip(ms)
+    if (this.#groups.size > 0) this.#planner.wakeAll()
   }
 
   get #name(): string {

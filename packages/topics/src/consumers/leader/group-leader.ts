@@ -327,6 +327,11 @@ export class GroupLeader {
     return this.#underWay.at(-1)?.interruptsSearch === true
   }
 
+  /** The clock of `tick` was put forward, which `tick` alone would take for a pause of this process. */
+  skip(ms: number): void {
+    this.#members.skip(ms)
+  }
+
   /** To be called several times a second, and before `nextChange`. */
   tick(nowMs: number): void {
     this.#members.tick(nowMs)

@@ -140,6 +140,13 @@ export class MemberTable {
     this.#tickedMs = nowMs
   }
 
+  /** The clock of `tick` was put forward. Leases run out; a member that is connected had no time to give a sign of life. */
+  skip(ms: number): void {
+    this.#nowMs += ms
+    if (this.#tickedMs !== undefined) this.#tickedMs += ms
+    for (const known of this.#members.values()) if (known.connection === 'open') known.lastActiveMs += ms
+  }
+
   join(member: number, leaseMs: number, credit: Credit, info: MemberInfo | undefined): void {
     this.#members.set(member, { ...newMember(leaseMs, credit, 'open'), lastActiveMs: this.#nowMs, info })
   }

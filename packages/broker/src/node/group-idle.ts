@@ -1,0 +1,136 @@
+/** `broker.idle()`: waits until a consumer group of a single node has nothing to do. For tests. */
+import { checkNumber, checkOptions, ERRORS, MillraceError, validateGroupName } from '@millrace/record'
+import { performance, sleep } from '@millrace/record/real-timers'
+import type { OpenWork, TopicInfo } from '@millrace/topics'
+import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
+import { findTopic } from '../catalogue/topic-lookup.ts'
+import type { BrokerContext } from '../cluster/broker-context.ts'
+import { within } from '../support/timing.ts'
+import type { IdleOptions } from './idle-options.ts'
+
+/** Below the 5 s that Vitest and Jest give a test, so that the test shows what is open. */
+const STALLED_MS = 4_000
+const POLL_MS = 5
+/** One look may take so long, however little time is left. */
+const LOOK_MS = 1_000
+/** Of each partition, in a message. */
+const OFFSETS_SHOWN = 3
+
+interface Look {
+  /** What is still to do, in words; empty: nothing. */
+  readonly open: readonly string[]
+  /** Rises when records are done. */
+  readonly over: number
+  /** Rises when records are appended. */
+  readonly appended: number
+}
+
+/** @throws MillraceError CANCELLED, saying what is open; UNKNOWN_TOPIC, INVALID_NAME, INVALID_ARGUMENT, SHUTTING_DOWN */
+export async function untilIdle(
+  context: BrokerContext,
+  topic: string,
+  group: string,
+  options: IdleOptions = {},
+): Promise<void> {
+  checkOptions('idle()', options, ['timeoutMs'])
+  if (typeof topic !== 'string' || typeof group !== 'string')
+    throw new MillraceError(
+      'INVALID_ARGUMENT',
+      "idle() takes the names of a topic and of a group: idle('rows', 'import')",
+    )
+  validateGroupName(group)
+  const { timeoutMs } = options
+  const limitMs = timeoutMs === undefined ? STALLED_MS : checkNumber('timeoutMs', timeoutMs)
+  let deadline = performance.now() + limitMs
+  let over = 0
+  for (;;) {
+    const look = await lookTwice(context, topic, group)
+    if (look.open.length === 0) return
+    if (timeoutMs === undefined && look.over > over) deadline = performance.now() + limitMs
+    over = Math.max(over, look.over)
+    if (performance.now() >= deadline) {
+      const when = timeoutMs === undefined ? `has done no record for ${limitMs} ms` : `is not idle after ${limitMs} ms`
+      const message = `group ${group} of ${topic} ${when}: ${look.open.join('; ')}. If it needs longer, raise timeoutMs`
+      throw new MillraceError('CANCELLED', message)
+    }
+    await sleep(POLL_MS, context.stopping)
+  }
+}
+
+/** The group is idle if it had nothing to do before and after everything on its way arrived, and did nothing in between. */
+async function lookTwice(context: BrokerContext, topic: string, group: string): Promise<Look> {
+  const before = await lookAt(context, topic, group)
+  if (before.open.length > 0) return before
+  if (!(await isQuick(arrived(context)))) return { ...before, open: ['records are on their way to their topics'] }
+  const after = await lookAt(context, topic, group)
+  const hasChanged = after.over !== before.over || after.appended !== before.appended
+  return after.open.length === 0 && hasChanged ? { ...after, open: ['records keep coming'] } : after
+}
+
+async function arrived({ topics }: BrokerContext): Promise<void> {
+  await topics.schedules.allReleased()
+}
+
+async function lookAt(context: BrokerContext, topicName: string, groupName: string): Promise<Look> {
+  const stuck = (why: string): Look => ({ open: [why], over: 0, appended: 0 })
+  if (context.stopping.aborted)
+    throw new MillraceError('SHUTTING_DOWN', `the broker was closed before group ${groupName} of ${topicName} was idle`)
+  const topic = await findTopic(context, topicName)
+  const group = context.topics.consumers.find(topic.id, groupName)
+  // Its first worker may be about to create it.
+  if (group === undefined) return stuck('the group does not exist, since no worker has joined it')
+  const counters = countersOf(context, topic, group)
+  try {
+    if (!(await isQuick(counters))) return stuck('the broker cannot commit what the group has done')
+  } catch (error) {
+    const mayPass = error instanceof MillraceError && (ERRORS[error.code].retryable || error.code === 'GROUP_DELETED')
+    if (mayPass) return stuck(error.message)
+    throw error
+  }
+  // All in one turn: a handler may append to a partition that was counted before its own.
+  const works = (await counters).map(count => count())
+  return { open: openIn(works, group), over: sum(works, 'over'), appended: sum(works, 'highWatermark') }
+}
+
+function countersOf(
+  { topics }: BrokerContext,
+  { name, partitions }: TopicInfo,
+  group: ConsumerGroupInfo,
+): Promise<readonly (() => OpenWork)[]> {
+  return Promise.all(
+    partitions.map(async ({ partition: number }) => {
+      const partition = topics.partition(name, number)
+      if (partition === undefined) throw new MillraceError('NO_LEADER', `${name}/${number} has no leader yet`)
+      return await topics.consumers.host(partition).workCounter(group)
+    }),
+  )
+}
+
+/** Whether it has ended in the time of a look. @throws what it throws in that time */
+async function isQuick(promise: Promise<unknown>): Promise<boolean> {
+  const hasEnded = await within(LOOK_MS, Promise.allSettled([promise]))
+  if (hasEnded) await promise
+  return hasEnded
+}
+
+function openIn(works: readonly OpenWork[], group: ConsumerGroupInfo): readonly string[] {
+  const open = works.flatMap(({ handedOut }, partition) => {
+    if (handedOut.length === 0) return []
+    const more = handedOut.length > OFFSETS_SHOWN ? ` and ${handedOut.length - OFFSETS_SHOWN} more` : ''
+    const offsets = `${handedOut.length === 1 ? 'offset' : 'offsets'} ${handedOut.slice(0, OFFSETS_SHOWN).join(', ')}`
+    return [`workers have not settled ${offsets}${more} of partition ${partition}`]
+  })
+  const due = sum(works, 'due')
+  if (due === 0) return open
+  return [...open, `${due} ${due === 1 ? 'record is' : 'records are'} due${obstacle(works, group)}`]
+}
+
+function obstacle(works: readonly OpenWork[], { isPaused, ratePerSecond = 0 }: ConsumerGroupInfo): string {
+  if (isPaused) return ', and the group is paused'
+  if (!works.some(({ hasMembers }) => hasMembers)) return ', and no worker is connected'
+  return ratePerSecond > 0 ? `, at a rate of ${ratePerSecond} a second` : ''
+}
+
+function sum(works: readonly OpenWork[], name: 'due' | 'over' | 'highWatermark'): number {
+  return works.reduce((all, work) => all + work[name], 0)
+}

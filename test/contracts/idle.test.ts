@@ -1,0 +1,143 @@
+/** What a test of a worker uses instead of waiting: `broker.idle()`, and `advanceTime()` for what comes again later. */
+import { type Broker, startBroker } from '@millrace/broker'
+import { type Client, connect, type Topic, text } from '@millrace/client'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+
+const HOUR_MS = 3_600_000
+
+let broker: Broker
+let client: Client
+let rows: Topic<string>
+beforeEach(async () => {
+  broker = await startBroker({ topics: { rows: { partitions: 3 }, checked: {}, mails: {} } })
+  client = connect(broker)
+  rows = client.topic('rows', { value: text })
+})
+afterEach(async () => {
+  vi.useRealTimers()
+  await client.close()
+  await broker.close()
+})
+
+const idle = () => broker.idle('rows', 'import')
+const whatIsOpen = () => broker.idle('rows', 'import', { timeoutMs: 0 })
+
+test('resolves when a worker that has just begun has done all, also what its handlers append', async () => {
+  await rows.appendMany(Array.from({ length: 50 }, () => ({ value: '' })))
+  let handled = 0
+  rows.consume({ group: 'import', concurrency: 4 }).run(async ({ value, partition }) => {
+    if (value.length < 3) await rows.append({ value: `${value}x`, partition: (partition + 2) % 3 })
+    handled++
+  })
+  await idle()
+  expect(handled).toBe(200)
+})
+
+test('what is parked, scheduled or waits for an attempt is not due, nor is its key; advanceTime makes it so', async () => {
+  const seen: string[] = []
+  rows.consume({ group: 'import', backoffMinMs: HOUR_MS, backoffMaxMs: HOUR_MS }).run(({ value }, delivery) => {
+    const isFirst = !seen.includes(value)
+    seen.push(value)
+    if (value === 'parked') delivery.park('odd')
+    if (value === 'released' && isFirst) delivery.release({ delayMs: 3 * HOUR_MS })
+    if (value === 'failed' && isFirst) throw new Error('busy')
+  })
+  await rows.appendMany(['failed', 'behind'].map(value => ({ key: 'a', value })))
+  await rows.appendMany(['parked', 'released'].map(value => ({ value })))
+  await rows.schedule({ value: 'later', delayMs: 5 * HOUR_MS })
+  await idle()
+  expect(seen.toSorted()).toEqual(['failed', 'parked', 'released'])
+  const after = async (ms: number): Promise<string[]> => {
+    const before = seen.length
+    await broker.advanceTime(ms)
+    await idle()
+    return seen.slice(before)
+  }
+  expect(await after(HOUR_MS / 4)).toEqual([])
+  expect(await after(HOUR_MS)).toEqual(['failed', 'behind'])
+  expect(await after(2 * HOUR_MS)).toEqual(['released'])
+  expect(await after(2 * HOUR_MS)).toEqual(['later'])
+})
+
+test('records behind one that waits are not due when the worker has gone', async () => {
+  await rows.appendMany(['failed', 'behind'].map(value => ({ key: 'a', value })))
+  const worker = rows.consume({ group: 'import' }).run((_, delivery) => delivery.nack({ delayMs: HOUR_MS }))
+  await idle()
+  await worker.stop()
+  await idle()
+  await broker.advanceTime(HOUR_MS)
+  await expect(whatIsOpen()).rejects.toThrow('2 records are due, and no worker is connected')
+})
+
+test('advanceTime takes nothing from a worker that is connected, and ends a lease', async () => {
+  await rows.append({ value: 'x' })
+  const take = async () => {
+    const response = await fetch(`${broker.url}/v1/topics/rows/groups/other/take?waitMs=10000`, { method: 'POST' })
+    return await response.json()
+  }
+  const end = Promise.withResolvers<void>()
+  const signals: AbortSignal[] = []
+  rows.consume({ group: 'import' }).run((_, { signal }) => {
+    signals.push(signal)
+    return end.promise
+  })
+  await expect.poll(() => signals.length).toBe(1)
+  expect(await take()).toMatchObject({ records: [{ value: 'x' }] })
+  await broker.advanceTime(HOUR_MS)
+  expect(await take()).toMatchObject({ records: [{ value: 'x' }] })
+  end.resolve()
+  await idle()
+  expect(signals.map(({ aborted }) => aborted)).toEqual([false])
+})
+
+test('advanceTime lets the next record through a rate limit', async () => {
+  await rows.appendMany(['a', 'b'].map(value => ({ value, partition: 0 })))
+  const seen: string[] = []
+  rows.consume({ group: 'import', ratePerSecond: 0.001 }).run(({ value }) => void seen.push(value))
+  await expect.poll(() => seen).toEqual(['a'])
+  await expect(whatIsOpen()).rejects.toThrow('1 record is due, at a rate of 0.001 a second')
+  await broker.advanceTime(HOUR_MS)
+  await idle()
+  expect(seen).toEqual(['a', 'b'])
+})
+
+test('after its time it says what is open', async () => {
+  await expect(whatIsOpen()).rejects.toThrow('group import of rows is not idle after 0 ms: the group does not exist')
+  await rows.appendMany(['a', 'b', 'c'].map(value => ({ value, partition: 1 })))
+  const begun = Promise.withResolvers<void>()
+  const end = Promise.withResolvers<void>()
+  rows.consume({ group: 'import' }).run(() => {
+    begun.resolve()
+    return end.promise
+  })
+  await begun.promise
+  await client.groups.pause('rows', 'import')
+  const error = await broker.idle('rows', 'import', { timeoutMs: 30 }).catch((reason: unknown) => reason)
+  end.resolve()
+  expect(error).toMatchObject({
+    code: 'CANCELLED',
+    message:
+      'group import of rows is not idle after 30 ms: workers have not settled offset 0 of partition 1; 2 records are due, and the group is paused. If it needs longer, raise timeoutMs',
+  })
+})
+
+test('wrong names and options are refused, and closing the broker ends the wait', async () => {
+  await expect(broker.idle('typo', 'import')).rejects.toMatchObject({ code: 'UNKNOWN_TOPIC' })
+  await expect(broker.idle('rows', undefined as never)).rejects.toThrow('the names of a topic and of a group')
+  await expect(broker.idle('rows', 'import', { timeoutMs: -1 })).rejects.toThrow('timeoutMs: -1')
+  await expect(broker.idle('rows', 'import', { timeout: 1 } as never)).rejects.toThrow('option timeout of idle()')
+  const waiting = expect(broker.idle('rows', 'import', { timeoutMs: Infinity })).rejects.toMatchObject({
+    code: 'SHUTTING_DOWN',
+  })
+  await broker.close()
+  await waiting
+})
+
+test('works under fake timers', async () => {
+  vi.useFakeTimers()
+  await rows.append({ value: 'x' })
+  const seen: string[] = []
+  rows.consume({ group: 'import' }).run(({ value }) => void seen.push(value))
+  await idle()
+  expect(seen).toEqual(['x'])
+})
