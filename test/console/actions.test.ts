@@ -171,11 +171,12 @@ describe.runIf(hasChromium).each([
     await button('Settings').click()
     await field('Attempts').fill('7')
     await field('First wait').fill('2s')
+    await field('Rate of one key').fill('5000')
     // What others change while the dialog is open stays.
     await client.groups.alter('orders', 'packing', { deathsMax: 9 })
     await inDialog('Save').click()
     await isClosed()
-    expect(await packing()).toMatchObject({ attemptsMax: 7, backoffMinMs: 2_000, deathsMax: 9 })
+    expect(await packing()).toMatchObject({ attemptsMax: 7, backoffMinMs: 2_000, deathsMax: 9, keyRatePerSecond: 5_000 })
     await button('Move…').click()
     await page.getByLabel('Continue').selectOption('latest')
     await page.getByText('The group is there already.').waitFor()

@@ -135,6 +135,8 @@ describe('settings of a consumer group', () => {
     backoffMaxMs: 60_000,
     deathsMax: 5,
     ratePerSecond: 250,
+    keyConcurrency: 4,
+    keyRatePerSecond: 25,
     paused: true,
   }
   beforeAll(async () => {

@@ -70,7 +70,7 @@ export const createGroup: Handler<Calls['createGroup']> = async (
     name,
     order: orderOf(order),
     start: await startOffsets(context, topic, start),
-    ...changedSettings(GROUP_DEFAULTS, settings),
+    ...changedSettings(orderOf(order), GROUP_DEFAULTS, settings),
   })
   return { group: groupMessage(topic, group), created }
 }
@@ -81,7 +81,7 @@ export async function checkNewGroup(
   { options }: RequestOf<Calls['createGroup']>,
   { signal }: HandledCall,
 ): Promise<void> {
-  const settings = changedSettings(GROUP_DEFAULTS, options?.settings)
+  const settings = changedSettings(orderOf(options?.order ?? 0), GROUP_DEFAULTS, options?.settings)
   await levelHasRisen(context, signal)
   context.topics.consumers.assertSupported(settings)
 }
@@ -123,7 +123,7 @@ export function createdOnce(create: Run<Calls['createGroup']>): Run<Calls['creat
 export const alterGroup: Handler<Calls['alterGroup']> = async (context, request) => {
   const { topic, group } = await findGroup(context, request)
   const changed = await context.topics.consumers.alter(group.id, settings =>
-    changedSettings(settings, request.settings),
+    changedSettings(group.order, settings, request.settings),
   )
   await announceChange(context, topic.name)
   return { group: groupMessage(topic, changed) }
@@ -132,7 +132,7 @@ export const alterGroup: Handler<Calls['alterGroup']> = async (context, request)
 /** An older leader of the catalogue would leave out what it does not know. */
 export async function checkSettings(context: BrokerContext, request: RequestOf<Calls['alterGroup']>): Promise<void> {
   const { group } = await findGroup(context, request)
-  context.topics.consumers.assertSupported(changedSettings(group, request.settings))
+  context.topics.consumers.assertSupported(changedSettings(group.order, group, request.settings))
 }
 
 /** Resolves when no reachable node hands out records for the group. */

@@ -34,7 +34,11 @@ export function groupMessage(topic: TopicInfo, group: ConsumerGroupInfo): Consum
 }
 
 /** @throws MillraceError INVALID_ARGUMENT naming the setting */
-export function changedSettings(settings: GroupSettings, change: GroupSettingsMessage | undefined): GroupSettings {
+export function changedSettings(
+  order: Order,
+  settings: GroupSettings,
+  change: GroupSettingsMessage | undefined,
+): GroupSettings {
   const named = fieldsIn(NUMBERS, change ?? {})
   // Waits may be 0 here: only the SDK and the routes refuse that.
   for (const [name, value] of Object.entries(named)) {
@@ -46,5 +50,17 @@ export function changedSettings(settings: GroupSettings, change: GroupSettingsMe
   if (backoffMinMs > backoffMaxMs) {
     throw new MillraceError('INVALID_ARGUMENT', `backoffMinMs: ${backoffMinMs} is above backoffMaxMs, ${backoffMaxMs}`)
   }
+  checkKeyLimits(order, changed)
   return { ...changed, isPaused: change?.paused ?? settings.isPaused }
+}
+
+function checkKeyLimits(order: Order, { keyConcurrency = 0, keyRatePerSecond = 0 }: Partial<GroupSettings>): void {
+  if (keyConcurrency > 0 && order !== 'none') {
+    const why = `with the order ${order}, records of one key are handled one at a time`
+    throw new MillraceError('INVALID_ARGUMENT', `keyConcurrency: needs a group with the order none; ${why}`)
+  }
+  if (keyRatePerSecond > 0 && order === 'partition') {
+    const why = 'with the order partition, a key that waits would hold up all others'
+    throw new MillraceError('INVALID_ARGUMENT', `keyRatePerSecond: needs a group with the order key or none; ${why}`)
+  }
 }

@@ -26,7 +26,7 @@ const METRICS: readonly LabelledMetric<GroupTotals>[] = [
   {
     name: 'millrace_group_ready_records',
     type: 'gauge',
-    help: 'Records that workers could get now, unless the group is paused: not handed out, parked or waiting for a later time.',
+    help: 'Records that workers could get now, unless the group is paused: not handed out, parked, or waiting for a later time or the limit of their key.',
     read: ({ unsettled, handedOut, delayed, parked }) => Math.max(0, unsettled - handedOut - delayed - parked),
   },
   {

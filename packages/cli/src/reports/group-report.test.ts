@@ -34,6 +34,7 @@ test('a group shows its members once, and parked, waiting and held records apart
   const group: GroupDescription = {
     ...{ topic: 'jobs', group: 'g', order: 'key', paused: false },
     ...{ attemptsMax: 10, backoffMinMs: 1_000, backoffMaxMs: 300_000, deathsMax: 3, ratePerSecond: 0.5 },
+    ...{ keyConcurrency: 0, keyRatePerSecond: 0 },
     kafkaMembers: [],
     partitions: [
       partition(0, {
@@ -72,6 +73,7 @@ test('Kafka consumers are shown with their partitions, also one that has none', 
   const group: GroupDescription = {
     ...{ topic: 'jobs', group: 'g', order: 'key', paused: false },
     ...{ attemptsMax: 10, backoffMinMs: 1_000, backoffMaxMs: 300_000, deathsMax: 3, ratePerSecond: 0 },
+    ...{ keyConcurrency: 0, keyRatePerSecond: 0 },
     kafkaMembers: [reader, { ...reader, member: 8, name: 'spare' }],
     partitions: [0, 1].map(number => partition(number, { members: [reader] })),
   }

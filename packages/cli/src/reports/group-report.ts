@@ -15,9 +15,9 @@ import { formatCount, formatCounted, formatDuration, formatQuantity } from '../t
 import { left, right, tableLines } from '../terminal/table.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 
-/** Both waits are in one column, and few groups have a rate. */
+/** Both waits are in one column, and few groups have limits. */
 const NUMBERS = Object.entries(numbersOf(GROUP_FIELDS)).filter(
-  ([name]) => name !== 'backoffMaxMs' && name !== 'ratePerSecond',
+  ([name]) => !['backoffMaxMs', 'ratePerSecond', 'keyConcurrency', 'keyRatePerSecond'].includes(name),
 )
 
 export function printGroups(terminal: Terminal, groups: readonly ConsumerGroup[]): void {
@@ -34,6 +34,8 @@ export function printGroups(terminal: Terminal, groups: readonly ConsumerGroup[]
     [
       ...(group.paused ? [terminal.paint('yellow', 'paused')] : []),
       ...(group.ratePerSecond > 0 ? [`at most ${group.ratePerSecond}/s`] : []),
+      ...(group.keyConcurrency > 0 ? [`${group.keyConcurrency} at a time per key`] : []),
+      ...(group.keyRatePerSecond > 0 ? [`${group.keyRatePerSecond}/s per key`] : []),
     ].join(', '),
   ])
   for (const line of tableLines(columns, rows)) terminal.print(line)

@@ -27,6 +27,10 @@ export interface GroupSettings {
   readonly deathsMax?: number | undefined
   /** Records handed out in a second, of all partitions together. Default 0: any number. */
   readonly ratePerSecond?: number | undefined
+  /** Records of one key that all workers together have at a time. Needs `order: 'none'`. Default 0: any number. */
+  readonly keyConcurrency?: number | undefined
+  /** Records of one key handed out in a second. Not with `order: 'partition'`. Default 0: any number. */
+  readonly keyRatePerSecond?: number | undefined
 }
 
 export interface NewGroupOptions extends GroupSettings {

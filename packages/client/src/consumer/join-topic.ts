@@ -79,6 +79,8 @@ export const CONSUME_OPTIONS: Readonly<Record<keyof ConsumeOptions, true>> = {
   backoffMaxMs: true,
   deathsMax: true,
   ratePerSecond: true,
+  keyConcurrency: true,
+  keyRatePerSecond: true,
   window: true,
   ...RUN_OPTIONS,
 }

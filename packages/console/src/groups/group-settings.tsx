@@ -1,4 +1,4 @@
-/** How a group handles failures. */
+/** How a group handles failures, and its limits. */
 
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
@@ -29,6 +29,8 @@ const SETTINGS = {
   backoffMaxMs: { flag: '--backoff-max', parse: parseDuration },
   deathsMax: { flag: '--deaths', parse: Number },
   ratePerSecond: { flag: '--rate-per-second', parse: Number },
+  keyConcurrency: { flag: '--key-concurrency', parse: Number },
+  keyRatePerSecond: { flag: '--key-rate-per-second', parse: Number },
 }
 
 export function GroupSettingsDialog({ name, described, missing, onClose }: GroupSettingsProps): VNode {
@@ -40,6 +42,8 @@ export function GroupSettingsDialog({ name, described, missing, onClose }: Group
     backoffMaxMs: shortDuration(settings!.backoffMaxMs ?? 0),
     deathsMax: String(settings!.deathsMax),
     ratePerSecond: String(settings!.ratePerSecond ?? 0),
+    keyConcurrency: String(settings!.keyConcurrency ?? 0),
+    keyRatePerSecond: String(settings!.keyRatePerSecond ?? 0),
   })
   const [texts, setTexts] = useState(opened)
   const [isDeleting, setDeleting] = useState(false)
@@ -79,6 +83,14 @@ export function GroupSettingsDialog({ name, described, missing, onClose }: Group
         <Field label="Lost workers" {...input('deathsMax')} hint="After so many a record is parked" />
         <Field label="Records a second" {...input('ratePerSecond')} hint="0: any number" />
       </div>
+      {order !== 'CONSUMER_ORDER_PARTITION' && (
+        <div class="pair">
+          <Field label="Rate of one key" {...input('keyRatePerSecond')} hint="In a second; 0: any number" />
+          {order === 'CONSUMER_ORDER_NONE' && (
+            <Field label="Concurrency of one key" {...input('keyConcurrency')} hint="Of all workers; 0: any number" />
+          )}
+        </div>
+      )}
       <p>
         <button type="button" class="link bad" onClick={() => setDeleting(true)}>
           Delete this group…

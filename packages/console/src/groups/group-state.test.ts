@@ -20,6 +20,7 @@ const QUIET: GroupNumbers = {
   appended: 100,
   done: 100,
   rateMax: 0,
+  hasKeyLimits: false,
 }
 const WAITING = { open: 1_200, oldestTime: NOW - 30_000 }
 
@@ -59,6 +60,12 @@ test.each<[string, Partial<GroupNumbers>, { appended?: number; done?: number }]>
   [
     'bad: Falling behind: 600 more wait each minute. Its settings allow 10/s.',
     { ...WAITING, rateMax: 10 },
+    { appended: 20, done: 10 },
+  ],
+  ['ok: Keeps up. 1,200 records wait for the limit of a key.', { ...WAITING, delayed: 1_200, hasKeyLimits: true }, {}],
+  [
+    'bad: Falling behind: 600 more wait each minute. Some keys are at their limit.',
+    { ...WAITING, delayed: 500, hasKeyLimits: true },
     { appended: 20, done: 10 },
   ],
   [

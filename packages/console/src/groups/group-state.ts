@@ -14,7 +14,7 @@ export interface GroupNumbers {
   readonly heldSince: number | undefined
   /** They failed, and come again. */
   readonly waiting: number
-  /** Of `waiting` and `open`: they wait for a later time, or behind such a record of their key. */
+  /** Of `waiting` and `open`: they wait for a later time, behind such a record of their key, or for its limits. */
   readonly delayed: number
   /** Records done in a second, as the nodes remember it. */
   readonly rate: number
@@ -28,6 +28,7 @@ export interface GroupNumbers {
   readonly done: number
   /** Records that may be handed out in a second; 0: any number. */
   readonly rateMax: number
+  readonly hasKeyLimits: boolean
   /** Only the description of a group tells its Kafka consumers from other members. */
   readonly kafka?: { readonly members: number; readonly partitions: number }
 }
@@ -51,6 +52,7 @@ export function numbersOfRow(row: GroupRow): GroupNumbers {
     appended: Number(row.appended),
     done: Number(row.done),
     rateMax: row.group!.settings!.ratePerSecond ?? 0,
+    hasKeyLimits: hasKeyLimits(row.group),
   }
 }
 
@@ -84,8 +86,14 @@ export function numbersOf({ group, partitions, kafkaMembers }: Described, row?: 
     appended,
     done: appended - unsettled,
     rateMax: group!.settings!.ratePerSecond ?? 0,
+    hasKeyLimits: hasKeyLimits(group),
     ...(kafkaMembers.length > 0 && { kafka: { members: kafkaMembers.length, partitions: partitions.length } }),
   }
+}
+
+function hasKeyLimits(group: Described['group']): boolean {
+  const { keyConcurrency = 0, keyRatePerSecond = 0 } = group!.settings!
+  return keyConcurrency + keyRatePerSecond > 0
 }
 
 function optional(value: string | undefined): number | undefined {
@@ -148,7 +156,9 @@ function recordsWait(records: number): string {
   return `${counted(records, 'record')} ${records === 1 ? 'waits' : 'wait'}`
 }
 
-function delayText({ waiting, delayed }: GroupNumbers): string {
+function delayText({ waiting, delayed, hasKeyLimits }: GroupNumbers): string {
+  if (hasKeyLimits && delayed > waiting)
+    return `${recordsWait(delayed)} for ${waiting > 0 ? 'another attempt or ' : ''}the limit of a key.`
   if (waiting === 0) return ''
   const others = delayed > waiting ? `, and ${count(delayed - waiting)} more with the same keys` : ''
   return `${recordsWait(waiting)} for another attempt${others}.`
@@ -179,11 +189,12 @@ function behind(open: number, { appended, done }: Parameters<typeof stateOf>[1],
   return { tone: 'bad', title: 'Falling behind:', text: `${text} ${advice(numbers, done)}` }
 }
 
-function advice({ kafka, rateMax, handedOut }: GroupNumbers, done: number): string {
+function advice({ kafka, rateMax, hasKeyLimits, delayed, waiting, handedOut }: GroupNumbers, done: number): string {
   if (kafka !== undefined && kafka.members >= kafka.partitions)
     return 'Each partition has its Kafka consumer, so more of them would not help.'
   // Partitions have shares of the limit, so a group seldom reaches all of it.
   if (kafka === undefined && rateMax > 0 && done > rateMax / 2) return `Its settings allow ${rate(rateMax)}.`
+  if (kafka === undefined && hasKeyLimits && delayed > waiting) return 'Some keys are at their limit.'
   const isIdle = kafka === undefined && rateMax === 0 && handedOut === 0 && done === 0
   return isIdle ? 'Its workers take none: their handlers may hang.' : 'More workers would help.'
 }

@@ -157,6 +157,8 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     is_paused: 2,
     deaths_max: 5,
     rate_per_second: 6,
+    key_concurrency: 12,
+    key_rate_per_second: 12,
   },
   'millrace.v1alpha1.ConsumerOrder': {
     CONSUMER_ORDER_UNSPECIFIED: 2,

@@ -7,6 +7,8 @@ export const GROUP_FIELDS = {
   backoffMaxMs: { kind: 'duration', min: 1, max: 4_294_967_295, fallback: 300_000 },
   deathsMax: { kind: 'number', min: 1, max: 4_294_967_295, fallback: 3 },
   ratePerSecond: { kind: 'number', min: 0, max: 1_000_000, fallback: 0, fractions: true },
+  keyConcurrency: { kind: 'number', min: 0, max: 16_384, fallback: 0 },
+  keyRatePerSecond: { kind: 'number', min: 0, max: 1_000_000, fallback: 0, fractions: true },
   paused: { kind: 'choice', choices: [true, false], fallback: false },
 } as const
 
@@ -17,5 +19,7 @@ export const GROUP_MEANINGS: Readonly<Record<keyof typeof GROUP_FIELDS, string>>
   backoffMaxMs: 'the longest wait',
   deathsMax: 'workers that may be lost with a record, until it is parked',
   ratePerSecond: 'records handed out in a second; 0: any number',
+  keyConcurrency: 'records of one key that are handed out at a time, with the order none; 0: any number',
+  keyRatePerSecond: 'records of one key handed out in a second; 0: any number',
   paused: 'whether nothing is handed out for now',
 }

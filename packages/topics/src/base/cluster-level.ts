@@ -31,6 +31,8 @@ const USER_NAMES: Readonly<Record<string, string>> = {
   'ConsumerGroupChange.commit': 'Kafka clients',
   'ConsumerGroupChange.is_unused': 'deletions of offsets',
   'ConsumerGroupSettings.deaths_max': 'consumer groups with deathsMax',
+  'ConsumerGroupSettings.key_concurrency': 'consumer groups with keyConcurrency',
+  'ConsumerGroupSettings.key_rate_per_second': 'consumer groups with keyRatePerSecond',
   'ConsumerGroupSettings.rate_per_second': 'consumer groups with ratePerSecond',
   'Identity.expire_time': 'identities with an end',
   'Identity.signer_key': 'signers',

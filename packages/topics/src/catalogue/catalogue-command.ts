@@ -369,7 +369,7 @@ export function consumerGroupFields(
   }
 }
 
-/** Older software could not read `deathsMax` and `ratePerSecond`, so they are only there where they are not the default. */
+/** Older software could not read `deathsMax` and the limits, so they are only there where they are not the default. */
 function settingsFields({
   attemptsMax,
   backoffMinMs,
@@ -377,10 +377,13 @@ function settingsFields({
   deathsMax,
   isPaused,
   ratePerSecond = 0,
+  keyConcurrency = 0,
+  keyRatePerSecond = 0,
 }: GroupSettings): MessageInitShape<typeof ConsumerGroupSettingsSchema> {
   const deaths = deathsMax === DEATHS_MAX_DEFAULT ? {} : { deathsMax }
   const rate = ratePerSecond === 0 ? {} : { ratePerSecond }
-  return { attemptsMax, backoffMinMs, backoffMaxMs, isPaused, ...deaths, ...rate }
+  const ofKeys = { ...(keyConcurrency > 0 && { keyConcurrency }), ...(keyRatePerSecond > 0 && { keyRatePerSecond }) }
+  return { attemptsMax, backoffMinMs, backoffMaxMs, isPaused, ...deaths, ...rate, ...ofKeys }
 }
 
 /** @throws InvariantError when only a newer version can have written it */
@@ -396,8 +399,17 @@ function consumerSettingsOf(settings: ConsumerGroupSettings | undefined): GroupS
   if (settings === undefined) throw new InvariantError('a consumer group in the catalogue has no settings')
   assertKnown(settings)
   const { attemptsMax, backoffMinMs, backoffMaxMs, isPaused } = settings
-  const { deathsMax = DEATHS_MAX_DEFAULT, ratePerSecond = 0 } = settings
-  return { attemptsMax, backoffMinMs, backoffMaxMs, deathsMax, isPaused, ratePerSecond }
+  const { deathsMax = DEATHS_MAX_DEFAULT, ratePerSecond = 0, keyConcurrency = 0, keyRatePerSecond = 0 } = settings
+  return {
+    attemptsMax,
+    backoffMinMs,
+    backoffMaxMs,
+    deathsMax,
+    isPaused,
+    ratePerSecond,
+    keyConcurrency,
+    keyRatePerSecond,
+  }
 }
 
 /** @throws InvariantError when only a newer version can have written it */

@@ -4,6 +4,7 @@
  */
 import type { NodeEvent } from '@millrace/raft-node'
 import { framePayload, MillraceError, nextOffsetAfter } from '@millrace/record'
+import { type KeyQueues, NO_KEY } from '../consumers/leader/key-queues.ts'
 import type { PartitionReplica } from '../partition/partition-replica.ts'
 import type { ActiveGroup } from './active-group.ts'
 import type { ActiveGroups } from './active-groups.ts'
@@ -52,6 +53,20 @@ export class RecordKeys {
     const batch = this.#recent.from(offset) ?? this.#readAheadFrom(group, offset)
     if (batch === undefined && offset < this.#replica.highWatermark) void this.#read(group, offset)
     return batch
+  }
+
+  /** Tells the queues the keys that they lack, up to the first one that has to be read, which begins now. */
+  tellUnknown(group: ActiveGroup, queues: Pick<KeyQueues, 'unknownAt' | 'learned'>): void {
+    for (let offset = queues.unknownAt; offset !== undefined; offset = queues.unknownAt) {
+      // A member may still hold a record that retention has removed.
+      if (offset < this.#replica.logStartOffset) {
+        queues.learned(NO_KEY)
+        continue
+      }
+      const batch = this.from(group, offset)
+      if (batch === undefined) return
+      queues.learned(batch.hashes[offset - batch.baseOffset]!)
+    }
   }
 
   /** The leadership has ended: other records may take the places of those that are not committed. */

@@ -72,6 +72,12 @@ test.each<[string, number, () => Promise<unknown>]>([
   ['Kafka clients', 7, async () => topics.consumers.host(replica).commit(await group(), POSITION)],
   ['permissions for streams', 11, () => identity({ grants: [{ permission: 'stream', topics: 't/*' }] })],
   ['signers', 11, () => identity({ signerKey: 'ab'.repeat(32), grants: [] }, new Uint8Array())],
+  [
+    'consumer groups with keyConcurrency',
+    12,
+    () => topics.consumers.create({ ...GROUP, order: 'none', keyConcurrency: 2 }),
+  ],
+  ['consumer groups with keyRatePerSecond', 12, () => topics.consumers.create({ ...GROUP, keyRatePerSecond: 0.5 })],
 ])('%s are not stored below level %i, and are from then on (%#)', async (what, level, store) => {
   await startAt(level - 1)
   const { lastIndex } = replica.handle.status()

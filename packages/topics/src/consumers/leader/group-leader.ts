@@ -15,6 +15,7 @@
  * A record is sent only when the entry that hands it out is committed, so a leader that was deposed hands out nothing.
  */
 import type { GroupChange, GroupCommit, HandOutEnd, HandOutStart, Release } from '../state/consumer-change.ts'
+import type { ConsumerOrder } from '../state/consumer-group-info.ts'
 import {
   type ChangeEffect,
   type ConsumerGroupState,
@@ -23,8 +24,9 @@ import {
   type OpenRecord,
 } from '../state/consumer-group-state.ts'
 import { NO_LOCK } from '../state/consumer-limits.ts'
-import { Dispatcher } from './dispatcher.ts'
+import { Dispatcher, type KeyLimits } from './dispatcher.ts'
 import { HandOutRate } from './hand-out-rate.ts'
+import { KeyRates } from './key-rates.ts'
 import {
   type Credit,
   lostEnds,
@@ -37,7 +39,7 @@ import {
 import type { MovedKeys } from './moved-keys.ts'
 import { type RecordEnd, type Settlement, Settlements } from './settlements.ts'
 
-export interface GroupSettings {
+export interface GroupSettings extends KeyLimits {
   /** Failures after which a record is parked. */
   readonly attemptsMax: number
   readonly backoffMinMs: number
@@ -52,6 +54,8 @@ export interface GroupSettings {
 
 /** The settings as they count in one partition: `ratePerSecond` is its share. */
 export interface PartitionSettings extends GroupSettings {
+  /** Default `key`. */
+  readonly order?: ConsumerOrder
   /** Whether logs may hold records that wait although they have not failed. */
   readonly mayPostpone?: boolean
 }
@@ -136,6 +140,7 @@ export class GroupLeader {
   readonly #random: () => number
   readonly #settings: () => PartitionSettings
   readonly #rate = new HandOutRate()
+  readonly #keyRates = new KeyRates()
   #dispatcher: Dispatcher
   #releases: Release[] = []
   #takeBacks: TakeBack[] = []
@@ -154,7 +159,7 @@ export class GroupLeader {
     this.#settings = settings
     this.#random = random
     this.moved = moved
-    this.#dispatcher = new Dispatcher(state, 0, timeMs, moved)
+    this.#dispatcher = new Dispatcher(state, 0, timeMs, moved, this.#keyRates)
     this.#members = new MemberTable(state.handOuts.values(), awaitedMs)
   }
 
@@ -176,6 +181,8 @@ export class GroupLeader {
   get isIdle(): boolean {
     const waiting = this.#releases.length + this.#takeBacks.length
     const isSettled = this.#settlements.isEmpty && this.#settleByMs === Number.POSITIVE_INFINITY
+    // Callers without a stream come and go, and a new leader would let each of them exceed the rates.
+    if (!this.#keyRates.isIdle || Number.isFinite(this.#rate.nextMs)) return false
     return this.#members.size + waiting + this.#underWay.length === 0 && isSettled && !this.hasMore
   }
 
@@ -247,7 +254,8 @@ export class GroupLeader {
         // What others died with is given out one by one.
         isUrgent ||=
           (!records!.isFresh && records!.get(offset)!.deaths > 0) ||
-          this.#dispatcher.isAwaited(records!.lockOf(offset)!)
+          this.#dispatcher.isAwaited(records!.lockOf(offset)!) ||
+          this.#dispatcher.keyQueues?.isAwaited(offset) === true
       }
       if (held.length === 0) continue
       this.#settleByMs = Math.min(this.#settleByMs, this.#members.nowMs + (isUrgent ? 0 : SETTLE_DELAY_MS))
@@ -336,6 +344,8 @@ export class GroupLeader {
   tick(nowMs: number): void {
     this.#members.tick(nowMs)
     this.#dispatcher.advance(this.#members.nowMs)
+    const settings = this.#settings()
+    this.#dispatcher.limitKeys(settings.order ?? 'key', settings)
   }
 
   /**
@@ -395,7 +405,7 @@ export class GroupLeader {
   applied(change: GroupChange, { ended, started, cancelled, commit }: ChangeEffect): void {
     const { starts = [], takeBacks = [], lost, cancels = [], commits = [] } = this.#underWay.shift() ?? {}
     if (change.seek === undefined && commit !== 'back') this.#dispatcher.ended(ended)
-    else this.#dispatcher = new Dispatcher(this.state, this.#members.nowMs, 0, this.moved)
+    else this.#dispatcher = new Dispatcher(this.state, this.#members.nowMs, 0, this.moved, this.#keyRates)
     for (const { offsets, waiting } of change.releases ?? []) {
       if (waiting === true) this.#dispatcher.endWait(offsets)
       else this.#dispatcher.released(offsets)

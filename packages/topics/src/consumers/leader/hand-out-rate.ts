@@ -3,6 +3,11 @@
 /** Part of a second whose records may go out at once. */
 const BURST_SECONDS = 0.1
 
+/** How many records may go out at once. */
+export function burstOf(perSecond: number): number {
+  return Math.max(1, perSecond * BURST_SECONDS)
+}
+
 export class HandOutRate {
   /** Records that may go out now; a fraction is left over. */
   #left = 1
@@ -11,8 +16,7 @@ export class HandOutRate {
 
   /** @param perSecond 0: no limit */
   advance(nowMs: number, perSecond: number): void {
-    const burst = Math.max(1, perSecond * BURST_SECONDS)
-    this.#left = Math.min(burst, this.#left + ((nowMs - this.#nowMs) / 1_000) * perSecond)
+    this.#left = Math.min(burstOf(perSecond), this.#left + ((nowMs - this.#nowMs) / 1_000) * perSecond)
     this.#nowMs = nowMs
     this.#perSecond = perSecond
   }
@@ -22,7 +26,8 @@ export class HandOutRate {
   }
 
   took(records: number): void {
-    this.#left -= records
+    // What went out without a limit is no debt once there is one.
+    if (this.#perSecond > 0) this.#left -= records
   }
 
   /** When the next record may go out, on the clock of {@link advance}; infinite: nothing has to wait. */

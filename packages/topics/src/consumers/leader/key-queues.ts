@@ -1,0 +1,257 @@
+/**
+ * The records of a group without order that has limits for each key: which of them wait for their key, and which keys may go
+ * on. Only a `Dispatcher` has one, and only while there are such limits.
+ *
+ * A key has a *turn* in a ready queue for each record that it could start now. Turns only decide who is next: the limits are
+ * checked again when one is used, so a turn that is left over does no harm.
+ *
+ * Such records have no lock, so neither members nor the replicated state know their keys. The keys of records from before this
+ * object are read from the log, and no record with a key is handed out until those that members hold are counted.
+ */
+import { Fifo } from '@millrace/record'
+import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
+import type { KeyRates } from './key-rates.ts'
+import type { Ready } from './locks.ts'
+import { PendingOffsets } from './pending-offsets.ts'
+
+/** In the place of the hash of a key: the record has none, and no limit. */
+export const NO_KEY = 0
+
+interface KeyQueue {
+  /** Records that were not tried yet. */
+  readonly fresh: PendingOffsets
+  /** Records that come again. They go first: a group that has no room for new records can still hand them out. */
+  again: PendingOffsets | undefined
+  held: number
+  turns: number
+}
+
+export interface KeyQueuesOptions {
+  readonly state: Pick<ConsumerGroupState, 'listed'>
+  readonly rates: KeyRates
+  /** Of the dispatcher. Gets the records without a key, and the turns of records that did not have to wait. */
+  readonly ready: Fifo<Ready>
+  /** The records that members hold now. */
+  readonly held: Iterable<number>
+  /** Whether a record can still be handed out. */
+  readonly isOpen: (offset: number) => boolean
+}
+
+export class KeyQueues {
+  readonly #state: KeyQueuesOptions['state']
+  readonly #rates: KeyRates
+  readonly #ready: Fifo<Ready>
+  readonly #isOpen: (offset: number) => boolean
+  readonly #queues = new Map<number, KeyQueue>()
+  /** Turns of keys whose records had to wait. */
+  readonly #resumed = new Fifo<Ready>()
+  #isResumedNext = false
+  /** By offset: the keys of records that members hold, and of those that wait for another attempt. */
+  readonly #heldKeys = new Map<number, number>()
+  readonly #waitingKeys = new Map<number, number>()
+  /** Records that members hold and whose keys are not known, and the same with the lowest offset last. */
+  readonly #uncounted: Set<number>
+  readonly #toCount: number[]
+  /** Records that were offered without their keys. */
+  readonly #unknown = new PendingOffsets()
+  #concurrency = Number.POSITIVE_INFINITY
+
+  /** Takes over what is in `ready`. */
+  constructor({ state, rates, ready, held, isOpen }: KeyQueuesOptions) {
+    this.#state = state
+    this.#rates = rates
+    this.#ready = ready
+    this.#isOpen = isOpen
+    this.#uncounted = new Set(held)
+    this.#toCount = [...this.#uncounted].sort((a, b) => b - a)
+    for (const offset of drain(ready).sort((a, b) => a - b)) this.#unknown.add(offset)
+  }
+
+  /** Turns beside those in the dispatcher's queue. */
+  get resumed(): number {
+    return this.#resumed.length
+  }
+
+  /** The record whose key {@link learned} has to be told next; undefined: all are known. */
+  get unknownAt(): number | undefined {
+    while (this.#toCount.length > 0 && !this.#uncounted.has(this.#toCount.at(-1)!)) this.#toCount.pop()
+    return this.#toCount.at(-1) ?? this.#unknown.first
+  }
+
+  /** The key of the record at {@link unknownAt}. */
+  learned(key: number): void {
+    const offset = this.#toCount.pop()
+    if (offset === undefined) {
+      this.offer(this.#unknown.shift()!, key)
+      return
+    }
+    this.#hold(offset, key)
+    this.#counted(offset)
+  }
+
+  /**
+   * @param concurrency 0: no limit
+   * @param hasNewRate whether the rate has changed since the last call
+   */
+  limit(concurrency: number, hasNewRate: boolean): void {
+    const before = this.#concurrency
+    this.#concurrency = concurrency === 0 ? Number.POSITIVE_INFINITY : concurrency
+    if (hasNewRate || this.#concurrency > before) this.#resumeAll()
+  }
+
+  /** The record can be handed out as soon as the limits of its key allow it. */
+  offer(offset: number, key: number | undefined = this.#waitingKeys.get(offset)): void {
+    this.#waitingKeys.delete(offset)
+    if (key === undefined) this.#unknown.add(offset)
+    else if (key === NO_KEY) this.#ready.push(offset)
+    else {
+      const queue = this.#queueOf(key)
+      if (this.#state.listed.has(offset)) {
+        queue.again ??= new PendingOffsets()
+        queue.again.add(offset)
+      } else queue.fresh.add(offset)
+      this.#giveTurns(key, queue, this.#ready)
+    }
+  }
+
+  /** What is next. Keys that had to wait alternate with all others, so that neither kind can starve the other. */
+  shift(): Ready | undefined {
+    this.#isResumedNext = !this.#isResumedNext
+    if (this.#isResumedNext) return this.#resumed.shift() ?? this.#ready.shift()
+    return this.#ready.shift() ?? this.#resumed.shift()
+  }
+
+  /**
+   * The record that a turn of the key stands for. The caller has to call {@link took}, or put the turn back.
+   *
+   * @returns undefined: there is none, and the turn is used up
+   */
+  nextOf(key: number): number | undefined {
+    const queue = this.#queues.get(key)!
+    const offset = this.#firstOpen(queue)
+    if (offset !== undefined && queue.held < this.#concurrency && this.#rates.allows(key)) return offset
+    queue.turns--
+    this.#forgetIfIdle(key, queue)
+    return undefined
+  }
+
+  /** A member holds the record from now on. */
+  took(offset: number, key: number): void {
+    this.#hold(offset, key)
+    const queue = this.#queues.get(key)
+    if (queue === undefined) return
+    queue.turns--
+    // Removes the record from its queue.
+    this.#firstOpen(queue)
+    this.#giveTurns(key, queue, this.#resumed)
+  }
+
+  /** @param comesAgain it will be offered again, unless it is {@link cancelled} */
+  letGo(offset: number, comesAgain: boolean): void {
+    const key = this.#heldKeys.get(offset)
+    if (key === undefined) {
+      this.#counted(offset)
+      return
+    }
+    this.#heldKeys.delete(offset)
+    if (comesAgain) this.#waitingKeys.set(offset, key)
+    if (key === NO_KEY) return
+    this.#queues.get(key)!.held--
+    this.resume(key)
+  }
+
+  /** A record that waited for another attempt does not come again. */
+  cancelled(offset: number): void {
+    this.#waitingKeys.delete(offset)
+  }
+
+  /** The limits of the key may allow more than before. */
+  resume(key: number): void {
+    const queue = this.#queues.get(key)
+    if (queue === undefined) return
+    this.#giveTurns(key, queue, this.#resumed)
+    this.#forgetIfIdle(key, queue)
+  }
+
+  /** Whether the next record of its key has to wait for the end of this one, which a member holds. */
+  isAwaited(offset: number): boolean {
+    if (this.#uncounted.has(offset)) return true
+    const queue = this.#queues.get(this.#heldKeys.get(offset) ?? NO_KEY)
+    return queue !== undefined && queue.held + queue.turns >= this.#concurrency
+  }
+
+  /** Known records that wait for the limits of their keys. */
+  countHeldBack(): number {
+    let count = 0
+    for (const queue of this.#queues.values()) count += Math.max(0, lengthOf(queue) - queue.turns)
+    return count
+  }
+
+  /** Forgets records that the group has passed while they waited, as after retention. */
+  dropPassed(): void {
+    for (const [key, queue] of this.#queues) {
+      this.#firstOpen(queue)
+      this.#forgetIfIdle(key, queue)
+    }
+  }
+
+  /** There are no limits any more: all records go to the dispatcher's queue. This object is of no use afterwards. */
+  dissolve(): void {
+    const offsets = drain(this.#ready).filter(ready => ready >= 0)
+    const lists = [...this.#queues.values()].flatMap(({ fresh, again }) => (again ? [again, fresh] : [fresh]))
+    for (const list of [this.#unknown, ...lists]) while (list.length > 0) offsets.push(list.shift()!)
+    for (const offset of offsets.sort((a, b) => a - b)) this.#ready.push(offset)
+  }
+
+  #hold(offset: number, key: number): void {
+    this.#heldKeys.set(offset, key)
+    if (key === NO_KEY) return
+    this.#queueOf(key).held++
+    this.#rates.took(key)
+  }
+
+  #counted(offset: number): void {
+    if (this.#uncounted.delete(offset) && this.#uncounted.size === 0) this.#resumeAll()
+  }
+
+  #resumeAll(): void {
+    for (const key of this.#queues.keys()) this.resume(key)
+  }
+
+  #giveTurns(key: number, queue: KeyQueue, to: Fifo<Ready>): void {
+    if (this.#uncounted.size > 0) return
+    const most = Math.min(lengthOf(queue), this.#concurrency - queue.held)
+    for (; queue.turns < most && this.#rates.allows(key, queue.turns + 1); queue.turns++) to.push(-key)
+  }
+
+  #firstOpen({ again, fresh }: KeyQueue): number | undefined {
+    if (again !== undefined) this.#dropClosed(again)
+    this.#dropClosed(fresh)
+    return again?.first ?? fresh.first
+  }
+
+  #dropClosed(offsets: PendingOffsets): void {
+    while (offsets.first !== undefined && !this.#isOpen(offsets.first)) offsets.shift()
+  }
+
+  #queueOf(key: number): KeyQueue {
+    let queue = this.#queues.get(key)
+    if (queue === undefined) {
+      queue = { fresh: new PendingOffsets(), again: undefined, held: 0, turns: 0 }
+      this.#queues.set(key, queue)
+    }
+    return queue
+  }
+
+  #forgetIfIdle(key: number, queue: KeyQueue): void {
+    if (queue.held + queue.turns + lengthOf(queue) === 0) this.#queues.delete(key)
+  }
+}
+
+function lengthOf({ fresh, again }: KeyQueue): number {
+  return fresh.length + (again?.length ?? 0)
+}
+
+function drain(ready: Fifo<Ready>): Ready[] {
+  return Array.from({ length: ready.length }, () => ready.shift()!)
+}

@@ -1,0 +1,109 @@
+/** Limits for each key of a consumer group, through the SDK and over HTTP. */
+import { type Broker, startBroker } from '@millrace/broker'
+import { type Client, connect, type Topic, text } from '@millrace/client'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+
+let broker: Broker
+let client: Client
+let jobs: Topic<string>
+beforeEach(async () => {
+  broker = await startBroker({ topics: { jobs: { partitions: 3 } } })
+  client = connect(broker)
+  jobs = client.topic('jobs', { value: text })
+})
+afterEach(async () => {
+  await client.close()
+  await broker.close()
+})
+
+/** All in one partition, so that those that come later stand behind them. Without a key the value is `none`. */
+function append(count: number, key?: string): Promise<unknown> {
+  const record = { value: key ?? 'none', partition: 0, ...(key !== undefined && { key }) }
+  return jobs.appendMany(Array.from({ length: count }, () => record))
+}
+
+async function http(method: string, path: string, body?: object): Promise<Record<string, unknown>> {
+  const init = { method, ...(body !== undefined && { body: JSON.stringify(body) }) }
+  const response = await fetch(`${broker.url}/v1/topics/jobs/groups${path}`, init)
+  return (await response.json()) as Record<string, unknown>
+}
+
+async function take(): Promise<readonly { readonly value: string; readonly receipt: string }[]> {
+  return (await http('POST', '/g/take?max=100')).records as []
+}
+
+test('all workers together have keyConcurrency records of a key, and other records go past it', async () => {
+  await append(600, 'busy')
+  await append(2, 'small')
+  await append(5)
+  const running: Record<string, number> = {}
+  const gate = Promise.withResolvers<void>()
+  let [most, done] = [0, 0]
+  const handle = async ({ value }: { readonly value: string }): Promise<void> => {
+    running[value] = (running[value] ?? 0) + 1
+    most = Math.max(most, running.busy ?? 0)
+    await gate.promise
+    running[value]--
+    done++
+  }
+  for (let i = 0; i < 3; i++) jobs.consume({ group: 'g', order: 'none', keyConcurrency: 3 }).run(handle, { concurrency: 8 })
+  await expect.poll(() => running).toEqual({ busy: 3, small: 2, none: 5 })
+  await client.groups.alter('jobs', 'g', { keyConcurrency: 10 })
+  await expect.poll(() => running.busy).toBe(10)
+  gate.resolve()
+  await expect.poll(() => done, { timeout: 10_000 }).toBe(607)
+  expect(most).toBe(10)
+})
+
+test('a limit that is set later counts the records that were handed out before', async () => {
+  await http('POST', '', { group: 'g', order: 'none' })
+  await append(2, 'busy')
+  expect(await take()).toHaveLength(2)
+  await http('PATCH', '/g', { keyConcurrency: 3 })
+  await append(5, 'busy')
+  expect(await take()).toHaveLength(1)
+  await http('PATCH', '/g', { keyConcurrency: 0 })
+  expect(await take()).toHaveLength(4)
+})
+
+test.each(['none', 'key'] as const)('with the order %s each key has its own rate, until that is changed', async order => {
+  await append(20, 'busy')
+  await append(1, 'small')
+  await append(3)
+  const handled: string[] = []
+  jobs.consume({ group: 'g', order, keyRatePerSecond: 0.001 }).run(({ value }) => handled.push(value))
+  await expect.poll(() => handled.toSorted()).toEqual(['busy', 'none', 'none', 'none', 'small'])
+  await client.groups.alter('jobs', 'g', { keyRatePerSecond: 100 })
+  await expect.poll(() => handled.length, { timeout: 5_000 }).toBe(24)
+})
+
+test.each(['keyRatePerSecond', 'ratePerSecond'])('%s holds for callers that come and go', async name => {
+  await http('POST', '', { group: 'g', order: 'none', [name]: 0.001 })
+  await append(2, 'busy')
+  const records = await take()
+  expect(records).toHaveLength(1)
+  expect(await http('POST', '/g/ack', { receipts: [records[0]!.receipt] })).toEqual({ lost: [] })
+  expect([await take(), await take()]).toEqual([[], []])
+})
+
+test('the limits stay when another setting is changed', async () => {
+  const limits = { keyConcurrency: 2, keyRatePerSecond: 0.5 }
+  await client.groups.ensure('jobs', 'g', { order: 'none', ...limits })
+  await client.groups.pause('jobs', 'g')
+  await http('PATCH', '/g', { attemptsMax: 2 })
+  expect(await client.groups.describe('jobs', 'g')).toMatchObject({ ...limits, attemptsMax: 2, paused: true })
+})
+
+test.each([
+  ['key', { keyConcurrency: 2 }, /^keyConcurrency: needs a group with the order none/],
+  ['partition', { keyConcurrency: 1 }, /^keyConcurrency: needs a group with the order none/],
+  ['partition', { keyRatePerSecond: 2 }, /^keyRatePerSecond: needs a group with the order key or none/],
+  ['none', { keyConcurrency: 1.5 }, /^keyConcurrency: /],
+  ['none', { keyRatePerSecond: -1 }, /^keyRatePerSecond: /],
+] as const)('a group with the order %s refuses %j', async (order, limit, message) => {
+  const error = { code: 'INVALID_ARGUMENT', message: expect.stringMatching(message) }
+  await expect(client.groups.ensure('jobs', 'g', { order, ...limit })).rejects.toMatchObject(error)
+  expect(await client.groups.ensure('jobs', 'g', { order })).toBe(true)
+  await expect(client.groups.alter('jobs', 'g', limit)).rejects.toMatchObject(error)
+  expect(await http('PATCH', '/g', limit)).toMatchObject({ error })
+})
