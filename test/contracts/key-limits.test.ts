@@ -46,7 +46,8 @@ test('all workers together have keyConcurrency records of a key, and other recor
     running[value]--
     done++
   }
-  for (let i = 0; i < 3; i++) jobs.consume({ group: 'g', order: 'none', keyConcurrency: 3 }).run(handle, { concurrency: 8 })
+  for (let i = 0; i < 3; i++)
+    jobs.consume({ group: 'g', order: 'none', keyConcurrency: 3 }).run(handle, { concurrency: 8 })
   await expect.poll(() => running).toEqual({ busy: 3, small: 2, none: 5 })
   await client.groups.alter('jobs', 'g', { keyConcurrency: 10 })
   await expect.poll(() => running.busy).toBe(10)
@@ -66,23 +67,26 @@ test('a limit that is set later counts the records that were handed out before',
   expect(await take()).toHaveLength(4)
 })
 
-test.each(['none', 'key'] as const)('with the order %s each key has its own rate, until that is changed', async order => {
-  await append(20, 'busy')
-  await append(1, 'small')
-  await append(3)
-  const handled: string[] = []
-  jobs.consume({ group: 'g', order, keyRatePerSecond: 0.001 }).run(({ value }) => handled.push(value))
-  await expect.poll(() => handled.toSorted()).toEqual(['busy', 'none', 'none', 'none', 'small'])
-  await client.groups.alter('jobs', 'g', { keyRatePerSecond: 100 })
-  await expect.poll(() => handled.length, { timeout: 5_000 }).toBe(24)
-})
+test.each(['none', 'key'] as const)(
+  'with the order %s each key has its own rate, until that is changed',
+  async order => {
+    await append(20, 'busy')
+    await append(1, 'small')
+    await append(3)
+    const handled: string[] = []
+    jobs.consume({ group: 'g', order, keyRatePerSecond: 0.001 }).run(({ value }) => handled.push(value))
+    await expect.poll(() => handled.toSorted()).toEqual(['busy', 'none', 'none', 'none', 'small'])
+    await client.groups.alter('jobs', 'g', { keyRatePerSecond: 100 })
+    await expect.poll(() => handled.length, { timeout: 5_000 }).toBe(24)
+  },
+)
 
 test.each(['keyRatePerSecond', 'ratePerSecond'])('%s holds for callers that come and go', async name => {
   await http('POST', '', { group: 'g', order: 'none', [name]: 0.001 })
   await append(2, 'busy')
   const records = await take()
   expect(records).toHaveLength(1)
-  expect(await http('POST', '/g/ack', { receipts: [records[0]!.receipt] })).toEqual({ lost: [] })
+  expect(await http('POST', '/g/settle', { ack: [records[0]!.receipt] })).toMatchObject({ settled: 1 })
   expect([await take(), await take()]).toEqual([[], []])
 })
 

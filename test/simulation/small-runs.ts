@@ -12,6 +12,7 @@ const TITLES: Readonly<Record<SmallSimulation, string>> = {
   appends: 'appends',
   consumers: 'consumer groups',
   'moved-keys': 'moved keys',
+  'key-limits': 'limits for each key',
   schedules: 'scheduled records',
   keys: 'keys',
   streams: 'streams',

@@ -25,6 +25,7 @@ export const SMALL_SIMULATIONS = [
   'appends',
   'consumers',
   'moved-keys',
+  'key-limits',
   'schedules',
   'keys',
   'streams',

@@ -4,6 +4,7 @@ import { CHANGES } from './changes.ts'
 import { CONSUMERS } from './consumers.ts'
 import { ELECTION } from './election.ts'
 import { HOST } from './host.ts'
+import { KEY_LIMITS } from './key-limits.ts'
 import { KEYS } from './keys.ts'
 import { LOG_STORE } from './log-store.ts'
 import { MANY_ELECTIONS } from './many-elections.ts'
@@ -27,6 +28,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...APPENDS,
   ...CONSUMERS,
   ...MOVED_KEYS,
+  ...KEY_LIMITS,
   ...SCHEDULES,
   ...KEYS,
   ...STREAMS,

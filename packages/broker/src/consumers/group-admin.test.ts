@@ -1,4 +1,4 @@
-import { GroupService } from '@millrace/proto'
+import { ConsumerOrder, GroupService } from '@millrace/proto'
 import { FEATURE_LEVEL } from '@millrace/record'
 import { expect, test } from 'vitest'
 import type { PeerClients } from '../cluster/node-directory.ts'
@@ -48,6 +48,28 @@ test.each([alterGroup, deleteGroup])('$name answers when every node knows of the
   expect(events).toEqual(['changed', 'caught up', 'answered'])
   await Promise.all(nodes.map(node => node.close()))
 })
+
+test.each([{ keyConcurrency: 2 }, { keyRatePerSecond: 2 }])(
+  '%j is not passed to a leader that may not know it',
+  async settings => {
+    const nodes = await startMemoryNodes(2, {}, { knownLevel: () => 11 })
+    const { topics, context } = nodes[0]!
+    await topics.create({ name: 'jobs', config: { partitions: 1 }, ifNotExists: false })
+    await expect.poll(() => topics.featureLevel).toBe(11)
+    const names = { topic: 'jobs', group: 'billing' }
+    const order = ConsumerOrder.NONE
+    await context.call(createGroup, {
+      ...names,
+      options: { order, settings: { keyConcurrency: 0, keyRatePerSecond: 0 } },
+    })
+    Object.defineProperty(topics, 'catalogue', { value: { leading: false, leaderNode: 3, term: 1 } })
+    const refusal = { message: expect.stringContaining(`${Object.keys(settings)[0]} need feature level 12`) }
+    await expect(context.call(alterGroup, { ...names, settings })).rejects.toMatchObject(refusal)
+    const other = { ...names, group: 'other', options: { order, settings } }
+    await expect(context.call(createGroup, other)).rejects.toMatchObject(refusal)
+    await Promise.all(nodes.map(node => node.close()))
+  },
+)
 
 test.each([6, FEATURE_LEVEL])(
   'at level %i a group is paused although its rate is changed at the same time',

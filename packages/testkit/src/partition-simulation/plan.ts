@@ -16,7 +16,16 @@ import { Sessions } from './workloads/sessions.ts'
 import { Workers, type WorkersFault } from './workloads/workers.ts'
 import type { Workload } from './workloads/workload.ts'
 
-export const FOCUSES = ['appends', 'consumers', 'moved-keys', 'schedules', 'keys', 'streams', 'mixed'] as const
+export const FOCUSES = [
+  'appends',
+  'consumers',
+  'moved-keys',
+  'key-limits',
+  'schedules',
+  'keys',
+  'streams',
+  'mixed',
+] as const
 
 /** What a run is mostly about. */
 export type Focus = (typeof FOCUSES)[number]
@@ -99,6 +108,35 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
           failures,
           hasSlowHandlers: true,
           isOrderly: false,
+        }),
+      ],
+    }
+  },
+
+  'key-limits'(random) {
+    const names = keyNames(random, random.between(2, 5))
+    const keys = [...names, ...names.map(() => names[0]!), null]
+    const keyConcurrency = random.int(4)
+    const keyRatePerSecond = random.pick(keyConcurrency === 0 ? [5, 25] : [0, 0, 5, 25])
+    const order = keyConcurrency === 0 && random.chance(0.7) ? 'key' : 'none'
+    const operations = ['seek', 'taken back', 'removed open records'] as const
+    return {
+      partitions: 1,
+      level: 12,
+      limits: random.chance(0.3) ? [[CONSUMER_LIMITS, { openMax: 10, offsetsAheadMax: 40 }]] : [],
+      faults: LEADER_FAULTS,
+      faultsEndMs: 10_000,
+      faultPauseMs: 2_500,
+      workloads: cluster => [
+        new KeyedRecords(cluster, { records: 80, keys: [keys], pauseMs: 100, isInTime: true }),
+        new Workers(cluster, {
+          members: 4,
+          faults: [...MEMBER_FAULTS, 'broken connection', ...some(random, operations)],
+          faultPauseMs: 2_500,
+          failures: ['failed', 'failed', 'parked', 'returned'],
+          hasSlowHandlers: false,
+          isOrderly: false,
+          keyLimits: { order, keyConcurrency, keyRatePerSecond },
         }),
       ],
     }

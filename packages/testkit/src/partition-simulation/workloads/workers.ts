@@ -5,6 +5,7 @@
 import type { HandledAs } from '@millrace/client/member'
 import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
 import { GroupChecks } from '../checks/group-checks.ts'
+import { KeyLimitChecks } from '../checks/key-limit-checks.ts'
 import { MovedKeyChecks } from '../checks/moved-key-checks.ts'
 import { ignoreRefusal, type SimCluster } from '../cluster/sim-cluster.ts'
 import type { SimPartition } from '../cluster/sim-partition.ts'
@@ -33,6 +34,8 @@ export interface WorkersPlan {
   readonly hasSlowHandlers: boolean
   /** As for {@link MovedKeyChecks}. */
   readonly isOrderly: boolean
+  /** Absent: the group has the order `key`, and no limits. */
+  readonly keyLimits?: Pick<ConsumerGroupInfo, 'order' | 'keyConcurrency' | 'keyRatePerSecond'>
 }
 
 const SETTINGS = { attemptsMax: 1_000, backoffMinMs: 20, backoffMaxMs: 200, deathsMax: 3, isPaused: false }
@@ -53,8 +56,10 @@ export class Workers implements Workload {
     const { world } = cluster
     this.#cluster = cluster
     this.#plan = plan
-    this.#group = cluster.createGroup({ name: 'workers', order: 'key', ...SETTINGS })
-    new MovedKeyChecks(cluster, this.#group.id, plan.isOrderly)
+    this.#group = cluster.createGroup({ name: 'workers', order: 'key', ...SETTINGS, ...plan.keyLimits })
+    const limitChecks = new KeyLimitChecks(world, this.#group)
+    if (plan.keyLimits !== undefined) cluster.onCommitted.push(committed => limitChecks.committed(committed))
+    else new MovedKeyChecks(cluster, this.#group.id, plan.isOrderly)
     cluster.onPartition.push(partition => this.#begin(partition))
     cluster.onCommitted.push(committed => this.#checks[committed.partition.number]!.committed(committed))
     world.repeat(plan.faultPauseMs, () => world.hasFaults && this.#injectFault(world.random.pick(plan.faults)))

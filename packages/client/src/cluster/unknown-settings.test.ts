@@ -1,0 +1,16 @@
+/** A node of an earlier version leaves out the settings of a group that it does not know. */
+import { create } from '@bufbuild/protobuf'
+import { ConsumerGroupSchema } from '@millrace/proto'
+import { expect, test } from 'vitest'
+import type { ClusterDirectory } from './cluster-directory.ts'
+import { GroupAdmin } from './group-admin.ts'
+
+const group = create(ConsumerGroupSchema, { topic: 'jobs', group: 'g', settings: { attemptsMax: 5, ratePerSecond: 0 } })
+const admin = new GroupAdmin({ call: async () => ({ group, created: true }) } as unknown as ClusterDirectory)
+
+test.each(['keyConcurrency', 'keyRatePerSecond'])('%s fails there, and other settings do not', async name => {
+  const error = { code: 'UNSUPPORTED', message: expect.stringMatching(`^${name}: .* upgrade all nodes`) }
+  await expect(admin.ensure('jobs', 'g', { order: 'none', [name]: 2 })).rejects.toMatchObject(error)
+  await expect(admin.alter('jobs', 'g', { [name]: 2 })).rejects.toMatchObject(error)
+  expect(await admin.alter('jobs', 'g', { attemptsMax: 5 })).toMatchObject({ attemptsMax: 5, [name]: 0 })
+})

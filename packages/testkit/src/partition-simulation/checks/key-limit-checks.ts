@@ -1,0 +1,59 @@
+/** What must hold of a consumer group with limits for each key, in one partition: looks at committed entries alone. */
+import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
+import { invariant } from '../../simulation/invariants/violation.ts'
+import type { Committed } from '../cluster/sim-partition.ts'
+import type { World } from '../cluster/world.ts'
+import { changeOf } from './group-checks.ts'
+
+/** Entries have whole milliseconds. */
+const ROUNDING_MS = 1
+
+export class KeyLimitChecks {
+  readonly #world: World
+  readonly #group: ConsumerGroupInfo
+  /** By term and key: the times of the entries that have handed out its records. */
+  readonly #handedOutMs = new Map<string, number[]>()
+
+  constructor(world: World, group: ConsumerGroupInfo) {
+    this.#world = world
+    this.#group = group
+  }
+
+  committed(committed: Committed): void {
+    const { partition, frame } = committed
+    for (const { records } of changeOf(committed, this.#group.id)?.effect.started ?? [])
+      for (const offset of records.keys()) {
+        const { key } = partition.records[offset]!
+        if (key === undefined) continue
+        this.#checkConcurrency(committed, key)
+        this.#checkRate(`${key} in term ${frame.header.term}`, frame.header.timestamp)
+      }
+  }
+
+  /** Also across changes of leaders. */
+  #checkConcurrency({ partition }: Committed, key: string): void {
+    const { keyConcurrency = 0, id } = this.#group
+    if (keyConcurrency === 0) return
+    const { consumers, logStartOffset } = partition.state
+    const held = [...consumers.get(id)!.handOuts.values()]
+      .flatMap(({ records }) => records.offsets())
+      .filter(offset => offset >= logStartOffset && partition.records[offset]!.key === key)
+    if (held.length === keyConcurrency) this.#world.count('keys at their limit')
+    invariant(held.length <= keyConcurrency, 'members hold no more records of a key than its limit', () => {
+      return `${key}: ${held.join(', ')}`
+    })
+  }
+
+  /** In any span of time a leader hands out what the rate allows, and a burst. */
+  #checkRate(name: string, timeMs: number): void {
+    const { keyRatePerSecond = 0 } = this.#group
+    if (keyRatePerSecond === 0) return
+    const times = [...(this.#handedOutMs.get(name) ?? []), timeMs]
+    this.#handedOutMs.set(name, times)
+    const burst = Math.max(1, keyRatePerSecond / 10)
+    const isTooFast = times.some((sinceMs, at) => {
+      return times.length - at > burst + ((timeMs - sinceMs + ROUNDING_MS) * keyRatePerSecond) / 1_000
+    })
+    invariant(!isTooFast, 'a key gets no more records than its rate allows', () => `${name}: ${times.join(', ')}`)
+  }
+}

@@ -1,0 +1,29 @@
+/** Defects of the limits that a consumer group has for each key. */
+import type { Mutant } from './mutant.ts'
+
+const QUEUES = 'topics/consumers/leader/key-queues.ts'
+const DISPATCHER = 'topics/consumers/leader/dispatcher.ts'
+const simulation = 'key-limits'
+
+export const KEY_LIMITS: readonly Mutant[] = [
+  {
+    name: 'new-leader-counts-no-held-records',
+    description: 'records that an earlier leader has handed out do not count for the limit of their key',
+    simulation,
+    edits: [{ file: QUEUES, from: 'this.#uncounted = new Set(held)', to: 'this.#uncounted = new Set()' }],
+  },
+  {
+    name: 'key-stays-at-its-limit',
+    description: 'the next record of a key is not offered when one of its records ends',
+    simulation,
+    edits: [{ file: QUEUES, from: '.held--\n    this.resume(key)', to: '.held--' }],
+  },
+  {
+    name: 'holder-of-a-key-ignores-its-rate',
+    description: 'a member that holds a record of a key gets the next ones at once',
+    simulation,
+    edits: [
+      { file: DISPATCHER, from: 'offset === undefined || !this.#rates.allows(lock)', to: 'offset === undefined' },
+    ],
+  },
+]
