@@ -95,7 +95,8 @@ test('a caller follows a record through its attempts, to its end', async () => {
   expect(await next()).toMatchObject({ state: 'waiting', error: 'busy' })
   await fetch(`${broker.url}/v1/topics/jobs/groups/g/retry-now`, { method: 'POST', body: '{}' })
   await (await delivery(1)).park('no use')
-  expect(await Array.fromAsync(states)).toMatchObject([{ state: 'parked', error: 'no use' }])
+  expect(await next()).toMatchObject({ state: 'parked', error: 'no use' })
+  expect(await states.next()).toMatchObject({ done: true })
 })
 
 test('following ends with its signal', async () => {
