@@ -18,11 +18,11 @@ import { itemsMaxOf, tooManyItems } from '../access/request-limits.ts'
 import { FEW_VALUES, roomForValues } from '../access/room-for-values.ts'
 import { nearestName } from '../config/nearest-name.ts'
 import { inPieces } from '../pieces/in-pieces.ts'
-import { countJsonValues, parseJsonInPieces } from '../pieces/json-pieces.ts'
+import { countJsonValues, parseJsonInPieces, quoteMembers } from '../pieces/json-pieces.ts'
 import { closedSignal, type NodeRequest, type NodeResponse } from '../support/node-http.ts'
 import { readBody } from './request-body.ts'
 
-/** More than any body with its lists at their limits has. */
+/** More than any body without records has, with its lists at their limits. */
 const BODY_VALUES_MAX = 70_000
 
 interface BodyCall {
@@ -59,6 +59,7 @@ function memberOf(name: string, field: Field): v.GenericSchema<unknown> {
 /**
  * @param example for messages, as somebody would send it
  * @param list of the method that is called: the arrays of the body together have its limit
+ * @param recordDepth number of objects and arrays around the members of records, whose `value` stays JSON text
  * @throws MillraceError INVALID_ARGUMENT naming the member and the rule
  */
 export async function readObject<const Entries extends v.ObjectEntries>(
@@ -66,15 +67,13 @@ export async function readObject<const Entries extends v.ObjectEntries>(
   schema: v.ObjectSchema<Entries, undefined>,
   example: string,
   list?: DescField,
+  recordDepth?: number,
 ): Promise<v.InferOutput<typeof schema>> {
-  const tree = await parseObject(call, example, list)
+  const tree = await parseObject(call, example, list, recordDepth)
   const names = Object.keys(schema.entries)
-  for (const name of Object.keys(tree)) {
-    if (names.includes(name)) continue
-    const nearest = nearestName(name, names)
-    const hint = nearest === undefined ? `known are ${names.join(', ')}` : `did you mean ${nearest}?`
-    throw new MillraceError('INVALID_ARGUMENT', `unknown member ${JSON.stringify(name)}: ${hint}`)
-  }
+  const unknown = Object.keys(tree).find(name => !names.includes(name))
+  if (unknown !== undefined)
+    throw new MillraceError('INVALID_ARGUMENT', `unknown member ${JSON.stringify(unknown)}: ${hintFor(unknown, names)}`)
   checkLists(tree, list)
   const result = v.safeParse(schema, tree, { abortEarly: true })
   if (result.success) return result.output
@@ -82,6 +81,22 @@ export async function readObject<const Entries extends v.ObjectEntries>(
   const where = issue.path?.map(item => String(item.key)).join('.') ?? 'body'
   const isMissing = issue.path?.length === 1 && !Object.hasOwn(tree, where)
   throw new MillraceError('INVALID_ARGUMENT', `${where}: ${isMissing ? 'is missing' : issue.message}`)
+}
+
+function hintFor(unknown: string, names: readonly string[]): string {
+  const nearest = nearestName(unknown, names)
+  return nearest === undefined ? `known are ${names.join(', ')}` : `did you mean ${nearest}?`
+}
+
+/** An object in a body that has no other members than these. @param example as somebody would send it */
+export function closedObject<const Entries extends v.ObjectEntries>(
+  entries: Entries,
+  example: string,
+): v.StrictObjectSchema<Entries, v.ErrorMessage<v.StrictObjectIssue>> {
+  return v.strictObject(entries, ({ expected, input }) => {
+    if (expected === 'never') return `is an unknown member: ${hintFor(String(input), Object.keys(entries))}`
+    return expected === 'Object' ? `must be an object such as ${example}` : 'is missing'
+  })
 }
 
 function checkLists(tree: object, list: DescField | undefined): void {
@@ -100,12 +115,14 @@ async function parseObject(
   { request, response, access }: BodyCall,
   example: string,
   list: DescField | undefined,
+  recordDepth: number | undefined,
 ): Promise<object> {
   const body = await readBody(request, LIMITS.recordSetBytesMax, 'recordSetBytesMax')
   const signal = closedSignal(response)
   let tree: unknown
   try {
-    const text = new TextDecoder('utf-8', { fatal: true }).decode(body)
+    const sent = new TextDecoder('utf-8', { fatal: true }).decode(body)
+    const text = recordDepth === undefined ? sent : await inPieces(quoteMembers(sent, 'value', recordDepth), signal)
     const values = await inPieces(countJsonValues(text), signal)
     if (values > BODY_VALUES_MAX) throw tooManyValues(list)
     // Each becomes several objects on its way to the method.

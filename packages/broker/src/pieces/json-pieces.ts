@@ -10,6 +10,7 @@ const MEMBERS_MAX = 4_096
 
 const QUOTE = 0x22
 const COMMA = 0x2c
+const COLON = 0x3a
 const BACKSLASH = 0x5c
 const isOpening = (code: number): boolean => code === 0x5b || code === 0x7b
 const isClosing = (code: number): boolean => code === 0x5d || code === 0x7d
@@ -28,6 +29,44 @@ export function* countJsonValues(text: string): Steps<number> {
     yield
   }
   return values
+}
+
+/**
+ * Puts the values of members with this name into strings, so that parsing leaves them as they were written: it would round
+ * large numbers. They are not checked.
+ *
+ * @param depth number of objects and arrays around such a member
+ * @throws SyntaxError
+ */
+export function* quoteMembers(text: string, name: string, depth: number): Steps<string> {
+  const parts: string[] = []
+  let copied = 0
+  let level = 0
+  let lastString = 0
+  let isInValue = false
+  let pauseAt = PIECE
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at)
+    if (isInValue && level === depth && (code === COMMA || isClosing(code))) {
+      parts.push(JSON.stringify(text.slice(copied, at).trim()))
+      copied = at
+      isInValue = false
+    }
+    if (code === QUOTE) {
+      lastString = at
+      at = stringEnd(text, at)
+    } else if (isOpening(code)) level++
+    else if (isClosing(code)) level--
+    else if (code === COLON && level === depth && !isInValue && JSON.parse(text.slice(lastString, at)) === name) {
+      parts.push(text.slice(copied, at + 1))
+      copied = at + 1
+      isInValue = true
+    }
+    if (at < pauseAt) continue
+    pauseAt = at + PIECE
+    yield
+  }
+  return parts.join('') + text.slice(copied)
 }
 
 /** As `JSON.parse`. @throws SyntaxError, also for what is nested too deeply or has too many members */

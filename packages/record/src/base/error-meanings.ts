@@ -10,6 +10,8 @@ export const ERROR_MEANINGS: Readonly<Record<ErrorCode, string>> = {
   UNKNOWN_TOPIC: 'There is no topic with this name.',
   UNKNOWN_PARTITION: 'The topic has no partition with this number.',
   UNKNOWN_KEY: 'The topic has no record with this key. Only over HTTP: the SDK returns `undefined`.',
+  UNKNOWN_FLOW:
+    'No flow has this name, or it has been over for more than a day. Only over HTTP: the SDK returns `undefined`.',
   TOPIC_EXISTS: 'A topic with this name exists and has another configuration.',
   TOPIC_REPLACED:
     'The topic was deleted, and another one now has its name. Saved positions of the old topic are not valid in the new one.',

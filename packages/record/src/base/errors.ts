@@ -28,6 +28,7 @@ export type ErrorCode =
   | 'UNKNOWN_TOPIC'
   | 'UNKNOWN_PARTITION'
   | 'UNKNOWN_KEY'
+  | 'UNKNOWN_FLOW'
   | 'TOPIC_EXISTS'
   | 'TOPIC_REPLACED'
   | 'UNKNOWN_GROUP'
@@ -119,6 +120,13 @@ export const ERRORS: Readonly<Record<ErrorCode, ErrorRow>> = {
     connect: 'not_found',
   },
   UNKNOWN_KEY: {
+    outcome: 'not_stored',
+    retryable: false,
+    otherNodeMayHelp: false,
+    status: 404,
+    connect: 'not_found',
+  },
+  UNKNOWN_FLOW: {
     outcome: 'not_stored',
     retryable: false,
     otherNodeMayHelp: false,

@@ -16,6 +16,8 @@ export function frontPage({ context, request, response }: RouteCall): void {
   GET    /v1/topics/{topic}/records    read; ?from=earliest|latest|<offset>|<time> ?last=10 ?partition= ?key= ?live=true ?max=
   GET    /v1/topics/{topic}/latest     the newest record of ?key=
   DELETE /v1/topics/{topic}/records    remove the oldest of a partition; ?partition= &before=OFFSET
+  POST   /v1/records                   append to several topics, all or none: {"records":[{"topic":"demo","value":1}]}
+  GET    /v1/topics/{topic}/flows      last records that wait for jobs; /{id} describes one
   GET    /v1/topics                    list topics
   POST   /v1/topics                    create one: {"name":"orders","partitions":3}
   GET    /v1/topics/{topic}            describe one

@@ -11,22 +11,22 @@ import { inPieces, mapped } from '../../pieces/in-pieces.ts'
 import { closedSignal, header, type NodeResponse } from '../../support/node-http.ts'
 import { sendJson, sendJsonText } from '../http-error.ts'
 import { numberParameter, parseQuery } from '../query.ts'
+import { topicToAppendTo } from '../records/addressed-records.ts'
 import { expectedOffset } from '../records/expected-offset.ts'
+import { FLOW_PARAMETERS, flowOfJobs, lastRecordOf } from '../records/flow-parameters.ts'
 import { recordsAtMost, requestRecords } from '../records/request-records.ts'
 import { ID_PARAMETERS, identified, SCHEDULE_PARAMETERS, scheduled } from '../records/scheduled-append.ts'
 import { checkEncoding, readBody } from '../request-body.ts'
+import { startFlow } from './flow-routes.ts'
 import type { RouteCall } from './route-table.ts'
 
-export async function appendRoute({
-  context,
-  roundRobin,
-  access,
-  topic: topicName,
-  query,
-  request,
-  response,
-}: RouteCall): Promise<void> {
-  const parameters = parseQuery(query, ['partition', 'key', 'expect', ...ID_PARAMETERS, ...SCHEDULE_PARAMETERS])
+const PARAMETERS = ['partition', 'key', 'expect', ...ID_PARAMETERS, ...SCHEDULE_PARAMETERS, ...FLOW_PARAMETERS]
+
+export async function appendRoute(route: RouteCall): Promise<void> {
+  const { context, roundRobin, access, topic: topicName, query, request, response } = route
+  const parameters = parseQuery(query, PARAMETERS)
+  const flow = flowOfJobs(parameters)
+  const last = lastRecordOf(parameters)
   const partition = numberParameter(parameters, 'partition')
   const after = expectedOffset(parameters)
   checkEncoding(request)
@@ -40,8 +40,11 @@ export async function appendRoute({
   const [type, signal] = [header(request, 'content-type'), closedSignal(response)]
   const atMost = recordsAtMost(type, body)
   const hold = atMost > FEW_VALUES ? await roomForValues(access.held, atMost, signal) : undefined
-  const { records, many } = await inPieces(requestRecords(type, body, key, Date.now()), signal)
-  hold?.resize(records.length * VALUE_BYTES)
+  const { records: given, many } = await inPieces(requestRecords(type, body, key, Date.now()), signal)
+  hold?.resize(given.length * VALUE_BYTES)
+  if (flow !== undefined) await topicToAppendTo(route, flow.topic)
+  const records = flow === undefined ? given : await inPieces(mapped(given, record => ({ ...record, partOf: flow })))
+  if (last !== undefined) return startFlow(route, topic, last, records)
   const call = {
     forwarded: header(request, FORWARDED_HEADER) !== undefined,
     deadline: performance.now() + context.settings.appendTimeoutMs,

@@ -1,11 +1,10 @@
-/** Routes below /v1/topics/{topic}/groups: take and settle records, and manage consumer groups. */
+/** Routes below /v1/topics/{topic}/groups: take records, and manage consumer groups. */
 import {
   CONSUMER_ORDERS,
   ConsoleService,
   decodeHeaders,
   GroupService,
   type ReadRecord,
-  SettledAs,
   type StartPosition,
 } from '@millrace/proto'
 import { checkNumber, definedOnly, fieldsIn, GROUP_FIELDS, MillraceError, numbersOf } from '@millrace/record'
@@ -49,53 +48,6 @@ function placed(topic: string, partition: number, { offset, timestamp, key, valu
     ...due,
   }
   return { topic, partition, offset: Number(offset), timestamp: Number(timestamp), record }
-}
-
-const receipt = v.string('must be a receipt, the text that came with a record')
-const failureObject = v.object(
-  {
-    receipt,
-    delayMs: v.optional(v.pipe(numberOf('delayMs'), v.transform(Math.round))),
-    reason: v.optional(v.string('must be text'), ''),
-  },
-  'must be a receipt, or {"receipt":…,"delayMs":5000,"reason":"…"}',
-)
-/** Not `v.union`, whose message does not say what is wrong in the object. */
-const failure = v.lazy(entry => (typeof entry === 'string' ? receipt : failureObject))
-const lists = { ack: v.optional(v.array(receipt), []), extend: v.optional(v.array(receipt), []) }
-const settleSchema = v.object({
-  ...lists,
-  nack: v.optional(v.array(failure), []),
-  park: v.optional(v.array(failure), []),
-  release: v.optional(v.array(failure), []),
-})
-
-/** Given back without a delay, a record would come again at once. */
-const LATER_MS = 1_000
-
-export async function settleRoute(route: RouteCall): Promise<void> {
-  const { call, topic, query, response, group } = route
-  parseQuery(query, [])
-  const { ack, nack, park, release, extend } = await readObject(
-    route,
-    settleSchema,
-    '{"ack":["RECEIPT"],"nack":["RECEIPT"]}',
-    groups.settleRecords.input.field.settlements,
-  )
-  const failed = (entries: typeof nack, outcome: SettledAs) =>
-    entries.map(entry => {
-      const { receipt: text, delayMs, reason } = typeof entry === 'string' ? { receipt: entry, reason: '' } : entry
-      return { receipt: text, outcome, error: reason, ...(delayMs !== undefined && { delayMs }) }
-    })
-  const settlements = [
-    ...ack.map(text => ({ receipt: text, outcome: SettledAs.DONE, error: '' })),
-    ...failed(nack, SettledAs.FAILED),
-    ...failed(park, SettledAs.PARKED),
-    ...failed(release, SettledAs.RETURNED).map(entry => ({ delayMs: LATER_MS, ...entry })),
-    ...extend.map(text => ({ receipt: text, outcome: SettledAs.UNSPECIFIED, error: '' })),
-  ]
-  const { lost } = await call(groups.settleRecords, { topic, group, settlements })
-  sendJson(response, 200, { settled: settlements.length - lost.length, lost })
 }
 
 export async function listGroupsRoute({ call, topic, query, response }: RouteCall): Promise<void> {

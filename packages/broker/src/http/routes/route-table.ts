@@ -11,8 +11,10 @@ import { frontPage } from '../pages/front-page.ts'
 import { appendToStreamRoute, createStreamRoute, deleteStreamRoute } from '../streams/change-routes.ts'
 import { describeStreamRoute, readStreamRoute } from '../streams/read-routes.ts'
 import { STREAMS_PREFIX } from '../streams/stream-path.ts'
+import { appendAllRoute } from './append-all-route.ts'
 import { appendRoute } from './append-route.ts'
 import { clusterRoute } from './cluster-route.ts'
+import { cancelFlowRoute, describeFlowRoute, finishFlowRoute, listFlowsRoute } from './flow-routes.ts'
 import {
   alterGroupRoute,
   cancelRoute,
@@ -27,7 +29,6 @@ import {
   retryNowRoute,
   retryRoute,
   seekRoute,
-  settleRoute,
   takeBackRoute,
   takeRoute,
 } from './group-routes.ts'
@@ -35,6 +36,7 @@ import { livezRoute, readyzRoute } from './health.ts'
 import { latestRoute } from './latest-route.ts'
 import { readRoute } from './read-route.ts'
 import { cancelScheduleRoute, listSchedulesRoute } from './schedule-routes.ts'
+import { settleRoute } from './settle-route.ts'
 import { alterRoute, createRoute, deleteRoute, describeRoute, listRoute, trimRoute } from './topic-routes.ts'
 
 export interface RouteCall {
@@ -44,7 +46,7 @@ export interface RouteCall {
   /** From the path; '' where there is none. */
   readonly topic: string
   readonly group: string
-  /** Of a scheduled record; the name of a file, or of a stream. */
+  /** Of a scheduled record or a flow; the name of a file, or of a stream. */
   readonly id: string
   readonly query: string
   readonly request: NodeRequest
@@ -70,6 +72,7 @@ export interface Route {
 const { APPEND, READ, CONSUME, MANAGE, MONITOR, KNOWN, KNOW_TOPIC } = Permission
 
 const TOPIC = '/v1/topics/{topic}'
+const FLOW = `${TOPIC}/flows/{id}`
 const GROUP = `${TOPIC}/groups/{group}`
 
 const STREAM = `${STREAMS_PREFIX}{topic}/{stream}`
@@ -99,6 +102,7 @@ export const ROUTES: readonly Route[] = [
   { method: 'GET', path: '/livez', needs: undefined, handle: ({ response }) => livezRoute(response) },
   { method: 'GET', path: '/readyz', needs: undefined, handle: readyzRoute },
   { method: 'GET', path: '/v1/cluster', needs: MONITOR, handle: clusterRoute },
+  { method: 'POST', path: '/v1/records', needs: APPEND, isNameInBody: true, handle: appendAllRoute },
   { method: 'GET', path: '/v1/topics', needs: KNOWN, handle: listRoute },
   { method: 'POST', path: '/v1/topics', needs: MANAGE, isNameInBody: true, handle: createRoute },
   { method: 'GET', path: TOPIC, needs: KNOW_TOPIC, handle: describeRoute },
@@ -110,6 +114,10 @@ export const ROUTES: readonly Route[] = [
   { method: 'GET', path: `${TOPIC}/latest`, needs: READ, handle: latestRoute },
   { method: 'GET', path: `${TOPIC}/schedules`, needs: READ, handle: listSchedulesRoute },
   { method: 'DELETE', path: `${TOPIC}/schedules/{id}`, needs: APPEND, handle: cancelScheduleRoute },
+  { method: 'GET', path: `${TOPIC}/flows`, needs: KNOW_TOPIC, handle: listFlowsRoute },
+  { method: 'GET', path: FLOW, needs: KNOW_TOPIC, handle: describeFlowRoute },
+  { method: 'POST', path: `${FLOW}/cancel`, needs: APPEND, handle: cancelFlowRoute },
+  { method: 'POST', path: `${FLOW}/finish`, needs: APPEND, handle: finishFlowRoute },
   { method: 'GET', path: `${TOPIC}/groups`, needs: KNOW_TOPIC, handle: listGroupsRoute },
   { method: 'POST', path: `${TOPIC}/groups`, needs: CONSUME, isNameInBody: true, handle: createGroupRoute },
   { method: 'GET', path: GROUP, needs: KNOW_TOPIC, handle: describeGroupRoute },
