@@ -25,6 +25,7 @@ const COMMANDS: Readonly<Record<string, MakeCommand>> = {
   consume: async terminal => (await import('./commands/consume.ts')).consumeCommand(terminal),
   topics: async terminal => (await import('./commands/topics.ts')).topicsCommand(terminal),
   schedules: async terminal => (await import('./commands/schedules.ts')).schedulesCommand(terminal),
+  flows: async terminal => (await import('./commands/flows.ts')).flowsCommand(terminal),
   groups: async terminal => (await import('./commands/groups.ts')).groupsCommand(terminal),
   cluster: async (terminal, setExitCode) =>
     (await import('./commands/cluster.ts')).clusterCommand(terminal, setExitCode),

@@ -1,8 +1,10 @@
 /** `millrace append`: records from a file or stdin, one per line, into a topic. */
-import { encodingNamed } from '@millrace/broker/text'
+import type { AfterCondition } from '@millrace/broker/text'
+import type { FlowName } from '@millrace/client'
 import { Command, Option } from 'commander'
 import { describeTopic } from '../cluster/topic-api.ts'
-import { addClusterOptions, type ClusterFlags, clusterOf } from '../options/common-options.ts'
+import { addClusterOptions, type ClusterFlags, clusterOf, encodingOption } from '../options/common-options.ts'
+import { afterOption, partOfOption } from '../options/flow-options.ts'
 import { addScheduleOptions, type ScheduleFlags, whenOf } from '../options/schedule-options.ts'
 import { stopSignal } from '../process/stop-signal.ts'
 import { appendStream } from '../records/append-stream.ts'
@@ -15,6 +17,7 @@ import { noteOtherEncoding } from '../records/other-text.ts'
 import { type InputRecord, jsonRecord, type ParseRecord, plainRecord, withKey } from '../records/record-input.ts'
 import { readRecords } from '../records/record-stream.ts'
 import { scheduleBatch } from '../records/schedule-batch.ts'
+import { appendAtomically, scheduleLastRecord } from '../records/whole-input.ts'
 import { CliError, describeError, exitCodeOf, Interrupted } from '../terminal/cli-error.ts'
 import { noteConnectionProblems } from '../terminal/connection-notes.ts'
 import { EXIT } from '../terminal/exit-code.ts'
@@ -30,9 +33,13 @@ interface AppendFlags extends ClusterFlags, ScheduleFlags {
   readonly array?: boolean
   readonly null?: boolean
   readonly encoding?: string
+  readonly atomic?: boolean
+  readonly partOf?: FlowName
+  readonly after?: readonly AfterCondition[]
 }
 
 const PROGRESS_MS = 250
+const LATER = ['delay', 'at', 'cron', 'every']
 
 export function appendCommand(terminal: Terminal): Command {
   return addClusterOptions(
@@ -52,7 +59,7 @@ export function appendCommand(terminal: Terminal): Command {
           `store all records or none, and only if their key has no record behind this one: 41, 2:41 as get --position prints it, or none; otherwise the exit code is ${EXIT.conditionFailed}`,
         )
           .argParser(parseExpected)
-          .conflicts(['delay', 'at', 'cron', 'every']),
+          .conflicts(LATER),
       )
       .option(
         '--id <ID>',
@@ -60,10 +67,18 @@ export function appendCommand(terminal: Terminal): Command {
       )
       .option('--array', 'the input is one JSON array, whose items are the records (implies --json)')
       .addOption(new Option('-0, --null', 'records end with a NUL byte instead of a line end').conflicts('array'))
-      .option(
-        '--encoding <NAME>',
-        'what the text is written in, such as windows-1252 or shift_jis (default: UTF-8, or what its byte-order mark says)',
-        parseEncoding,
+      .addOption(encodingOption('the text'))
+      .addOption(
+        new Option('--atomic', 'store all records or none, also in several partitions; at most 2MiB').conflicts([
+          ...LATER,
+          'id',
+        ]),
+      )
+      .addOption(partOfOption('records').conflicts(LATER).helpGroup('Flows:'))
+      .addOption(
+        afterOption()
+          .conflicts([...LATER, 'expect', 'atomic'])
+          .helpGroup('Flows:'),
       ),
   ).action(async (topic: string, file: string | undefined, flags: AppendFlags) => {
     const started = performance.now()
@@ -77,14 +92,6 @@ export function appendCommand(terminal: Terminal): Command {
   })
 }
 
-/** @throws CliError with names that are known */
-function parseEncoding(name: string): string {
-  const encoding = encodingNamed(name)
-  if (encoding !== undefined) return encoding
-  const some = 'utf-16le, windows-1252, iso-8859-2, macintosh, windows-1251, shift_jis, gb18030 or big5'
-  throw new CliError(`--encoding: "${name}" is not a name such as ${some}`, EXIT.usage)
-}
-
 interface AppendResult extends Omit<AppendSummary, 'topic' | 'seconds'> {
   readonly interrupted: boolean
 }
@@ -96,6 +103,9 @@ async function append(
   flags: AppendFlags,
 ): Promise<AppendResult> {
   const when = whenOf(flags)
+  const { id, expect: expected, partOf, after } = flags
+  if (after !== undefined && id === undefined)
+    throw new CliError('--after needs --id, by which the jobs name their flow', EXIT.usage)
   const { path, key } = keyOf(flags)
   const isJson = flags.json === true || path !== undefined || flags.array === true
   const parseValue = isJson ? jsonRecord(path) : plainRecord
@@ -113,7 +123,6 @@ async function append(
   const form = { json: isJson, nul: flags.null === true, items: flags.array === true, encoding: flags.encoding }
   const records = readRecords(input, form)
   const contentType = isJson ? 'application/json' : ''
-  const { id, expect: expected } = flags
   const first = { timeMs: Number.POSITIVE_INFINITY }
   const store = (batch: readonly InputRecord[]): Promise<BatchResult> => {
     if (when === undefined) return appendBatch(batch, () => topic.appendMany(batch))
@@ -126,14 +135,18 @@ async function append(
     if (id !== undefined && last !== undefined)
       throw new CliError(`record ${number}: --id names a single record, and the input has more`, EXIT.usage)
     last = record
-    return { ...record, contentType, ...(id !== undefined && { id }) }
+    return { ...record, contentType, ...(id !== undefined && { id }), ...(partOf !== undefined && { partOf }) }
   }
   const lines = isJson || form.nul ? records : noteOtherEncoding(records, line => terminal.note(line))
   const { signal } = stop
-  const result =
-    expected === undefined
-      ? { counts: await appendStream(lines, { parse, append: store, signal, onProgress: progressLine(terminal) }) }
-      : await appendUnderCondition(lines, { topic, partitions: described.partitions.length, expected, parse, signal })
+  const storeAll = async (): Promise<Pick<AppendSummary, 'counts' | 'place' | 'flow'>> => {
+    if (expected !== undefined)
+      return appendUnderCondition(lines, { topic, partitions: described.partitions.length, expected, parse, signal })
+    if (after !== undefined) return scheduleLastRecord(lines, { topic, id: id!, after, parse, signal })
+    if (flags.atomic === true) return { counts: await appendAtomically(lines, { client, topic, parse, signal }) }
+    return { counts: await appendStream(lines, { parse, append: store, signal, onProgress: progressLine(terminal) }) }
+  }
+  const result = await storeAll()
   terminal.live('')
   input.destroy()
   const isOneArray = isJson && !form.items && result.counts.appended === 1 && isFilledArray(last?.value)

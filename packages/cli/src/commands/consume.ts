@@ -1,5 +1,6 @@
 /** `millrace consume`: the records of a consumer group, printed or given to a command each. */
-import type { GroupStart } from '@millrace/client'
+import type { GroupDelivery, GroupStart } from '@millrace/client'
+import { LIMITS, MillraceError } from '@millrace/record'
 import { Command, Option } from 'commander'
 import { describeTopic } from '../cluster/topic-api.ts'
 import {
@@ -11,7 +12,9 @@ import {
   orderOption,
   startOption,
 } from '../options/common-options.ts'
+import { addResultOptions, type ResultFlags, resultTargetOf } from '../options/result-options.ts'
 import { stopSignal } from '../process/stop-signal.ts'
+import { resultsOf } from '../records/command-results.ts'
 import { CommandFailed, overdueCommandsEnded, runForRecord } from '../records/record-command.ts'
 import { jsonLine, plainLine } from '../records/record-text.ts'
 import { CliError, describeError, Interrupted } from '../terminal/cli-error.ts'
@@ -20,7 +23,7 @@ import { EXIT } from '../terminal/exit-code.ts'
 import { parseCount, parseQuantity } from '../terminal/quantities.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 
-interface ConsumeFlags extends ClusterFlags {
+interface ConsumeFlags extends ClusterFlags, ResultFlags {
   readonly group: string
   readonly name?: string
   readonly concurrency?: number
@@ -33,7 +36,7 @@ interface ConsumeFlags extends ClusterFlags {
 
 export function consumeCommand(terminal: Terminal): Command {
   return addClusterOptions(
-    new Command('consume')
+    addResultOptions(new Command('consume'))
       .description('handle records as a member of a consumer group: print each one, or give it to a command')
       .argument('<TOPIC>')
       .argument(
@@ -82,9 +85,13 @@ async function consume(
 ): Promise<void> {
   if (timeout < Number.POSITIVE_INFINITY && command.length === 0)
     throw new CliError('--timeout is for a command: add -- COMMAND', EXIT.usage)
+  const target = resultTargetOf(flags, line => terminal.note(line))
+  if (target !== undefined && command.length === 0)
+    throw new CliError('--append takes what a command prints: add -- COMMAND', EXIT.usage)
   const cluster = clusterOf(flags)
   // The SDK would wait for a cluster to come up; a person would rather know at once.
-  await describeTopic(cluster, topic)
+  for (const name of [topic, target?.topic, target?.partOf?.topic])
+    if (name !== undefined) await describeTopic(cluster, name)
   const { bytes, connect } = await import('@millrace/client')
   await using client = connect(cluster.urls, cluster.clientOptions)
   using _notes = noteConnectionProblems(client.status$, line => terminal.note(line))
@@ -99,23 +106,32 @@ async function consume(
   if (start !== undefined) options.start = groupStart(start)
   if (order !== undefined) options.order = order
   if (name !== undefined) options.name = name
+  const results = target && { ...target, topic: client.topic(target.topic, { key: bytes, value: bytes }) }
+  const handle = async (delivery: GroupDelivery<Uint8Array>): Promise<void> => {
+    const { record } = delivery
+    if (command.length === 0) return terminal.write(json ? jsonLine(record) : plainLine(record))
+    const input = json ? jsonLine(record) : (record.valueBytes ?? new Uint8Array())
+    const output = await runForRecord(command, input, record, delivery, results && LIMITS.resultBytesMax)
+    if (results === undefined) return
+    const printed = await resultsOf(output, record.keyBytes, results)
+    if (printed.length > 0) await delivery.ack({ append: printed.map(result => results.topic.record(result)) })
+  }
   const worker = client
     .topic(topic, { value: bytes })
     .consume({ group, ...options })
     .run(
       async (record, delivery) => {
-        const text = json ? jsonLine(record) : plainLine(record)
         try {
-          if (command.length === 0) await terminal.write(text)
-          else await runForRecord(command, json ? text : (record.valueBytes ?? new Uint8Array()), record, delivery)
+          await handle(delivery)
         } catch (error) {
-          if (error instanceof CommandFailed) {
+          if (isAboutRecord(error)) {
             terminal.note(`millrace: ${record.topic}/${record.partition} offset ${record.offset}: ${error.message}`)
-            await delivery.nack({ reason: error.message })
+            // Results that were refused have settled it.
+            if (!delivery.settled || error instanceof CommandFailed) await delivery.nack({ reason: error.message })
             if (delivery.parked) countOne()
             return
           }
-          // The command cannot run at all: no record is to blame.
+          // The command cannot run at all, or no result can be appended: no record is to blame.
           over.reject(error)
           delivery.release({ delayMs: 0 })
           return
@@ -141,4 +157,14 @@ async function consume(
 
 function isMissingCommand(error: unknown): boolean {
   return error instanceof Error && 'syscall' in error && String(error.syscall).startsWith('spawn')
+}
+
+/** Whether other records may fare better. Failures to reach the cluster pass, too. */
+function isAboutRecord(error: unknown): error is Error {
+  if (error instanceof CommandFailed) return true
+  if (!(error instanceof MillraceError)) return false
+  const { code, retryable, outcome } = error
+  return (
+    retryable || outcome === 'unknown' || ['RECORD_TOO_LARGE', 'RECORD_TAKEN_BACK', 'TOPIC_REPLACED'].includes(code)
+  )
 }

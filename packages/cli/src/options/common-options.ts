@@ -1,6 +1,6 @@
 /** Options that several commands share, and what they mean. */
 import { existsSync, readFileSync } from 'node:fs'
-import { variableText } from '@millrace/broker/text'
+import { encodingNamed, variableText } from '@millrace/broker/text'
 import type { GroupStart } from '@millrace/client'
 import { plainToken, readMaterial, type TlsSources, tokenProblem } from '@millrace/credentials'
 import { GROUP_FIELDS, GROUP_MEANINGS } from '@millrace/record'
@@ -156,4 +156,20 @@ export function urlsFrom(
       throw new CliError(`${name}: "${url}" is not a URL such as http://127.0.0.1:${DEFAULT_PORT}`, EXIT.usage)
   }
   return urls
+}
+
+/** @param what is converted to UTF-8 */
+export function encodingOption(what: string): Option {
+  return new Option(
+    '--encoding <NAME>',
+    `what ${what} is written in, such as windows-1252 or shift_jis (default: UTF-8, or what its byte-order mark says)`,
+  ).argParser(parseEncoding)
+}
+
+/** @throws CliError with names that are known */
+function parseEncoding(name: string): string {
+  const encoding = encodingNamed(name)
+  if (encoding !== undefined) return encoding
+  const some = 'utf-16le, windows-1252, iso-8859-2, macintosh, windows-1251, shift_jis, gb18030 or big5'
+  throw new CliError(`--encoding: "${name}" is not a name such as ${some}`, EXIT.usage)
 }

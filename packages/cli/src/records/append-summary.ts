@@ -1,5 +1,7 @@
 /** What `append` says at its end. */
+import type { Flow } from '@millrace/client'
 import { describeError } from '../terminal/cli-error.ts'
+import { printable } from '../terminal/printable.ts'
 import { formatBytes, formatCount, formatCounted } from '../terminal/quantities.ts'
 import type { AppendCounts } from './append-stream.ts'
 import { ConditionFailed, placeText, type RecordPlace } from './key-condition.ts'
@@ -16,10 +18,13 @@ export interface AppendSummary {
   readonly key?: string | undefined
   /** Of the last record that was stored under a condition. */
   readonly place?: RecordPlace | undefined
+  /** Of which the record is the last one. */
+  readonly flow?: Flow | undefined
 }
 
 /** For people. */
-export function summaryText({ topic, counts, seconds, hint, due, key, place }: AppendSummary): string {
+export function summaryText({ topic, counts, seconds, hint, due, key, place, flow }: AppendSummary): string {
+  if (flow !== undefined) return flowText(flow)
   const { appended, partitions, bytes } = counts
   const spread = [...partitions].map(([partition, count]) => `${partition}: ${formatCount(count)}`).join(', ')
   const where = spread === '' ? '' : ` (partition ${spread})`
@@ -36,12 +41,19 @@ export function summaryText({ topic, counts, seconds, hint, due, key, place }: A
   return hint === undefined ? text : `${text}\nmillrace: ${hint}`
 }
 
+function flowText({ topic, id, state }: Flow): string {
+  const what =
+    state === 'waiting' ? 'its last record waits for its jobs' : `it is ${state}, and takes no other last record`
+  return `flow ${printable(id)} of ${topic}: ${what}`
+}
+
 /** For programs: one line. */
-export function summaryJson({ topic, counts, seconds, hint, due, place }: AppendSummary): string {
+export function summaryJson({ topic, counts, seconds, hint, due, place, flow }: AppendSummary): string {
   const { appended, partitions, failed, bytes, error } = counts
+  const stored = due === undefined ? { appended } : { scheduled: appended, due: Number.isFinite(due) ? due : null }
   return JSON.stringify({
     topic,
-    ...(due === undefined ? { appended } : { scheduled: appended, due: Number.isFinite(due) ? due : null }),
+    ...(flow === undefined ? stored : { scheduled: appended, flow }),
     bytes,
     seconds,
     partitions: Object.fromEntries(partitions),

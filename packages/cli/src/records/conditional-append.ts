@@ -1,13 +1,13 @@
 /** Appends a whole input under one condition on its key. Nothing is sent unless the input was read to its end. */
 import type { Appended, Topic } from '@millrace/client'
-import { keyHash, LIMITS, MillraceError, partitionOf } from '@millrace/record'
+import { keyHash, MillraceError, partitionOf } from '@millrace/record'
 import { CliError } from '../terminal/cli-error.ts'
 import { EXIT } from '../terminal/exit-code.ts'
-import { formatBytes, formatCount } from '../terminal/quantities.ts'
 import type { AppendCounts } from './append-stream.ts'
 import { appendBatch } from './batch-result.ts'
 import { ConditionFailed, type Expected, type RecordPlace } from './key-condition.ts'
 import type { InputRecord, ParseRecord } from './record-input.ts'
+import { collectBatch, nothingSent } from './whole-input.ts'
 
 export interface ConditionalAppendOptions {
   readonly topic: Topic<Uint8Array>
@@ -23,14 +23,6 @@ export interface ConditionalResult {
   readonly counts: AppendCounts
   /** Of the last record, where they are stored. */
   readonly place?: RecordPlace | undefined
-}
-
-const NOTHING: AppendCounts = {
-  appended: 0,
-  partitions: new Map(),
-  failed: { not_stored: 0, unknown: 0 },
-  bytes: 0,
-  error: undefined,
 }
 
 /** Does not reject: the counts have the error, which is a ConditionFailed where a record is in the way. */
@@ -56,8 +48,7 @@ export async function appendUnderCondition(
     signal.throwIfAborted()
     return await store(topic, records, partition, expected.offset)
   } catch (error) {
-    const failed = { not_stored: records.length, unknown: 0 }
-    return { counts: { ...NOTHING, failed, error: signal.aborted ? undefined : error } }
+    return { counts: nothingSent(records, signal.aborted ? undefined : error) }
   }
 }
 
@@ -67,22 +58,12 @@ async function collect(
   parse: ParseRecord,
   records: InputRecord[],
 ): Promise<void> {
-  let number = 0
-  let bytes = 0
-  for await (const lines of input) {
-    for (const line of lines) {
-      const record = parse(line, ++number)
-      if (record === undefined) continue
-      records.push(record)
-      bytes += record.value.length
-      if (record.key !== records[0]!.key)
-        throw new CliError(`record ${number} of the input has another key: --expect is about one key`, EXIT.usage)
-      if (bytes > LIMITS.recordSetBytesMax || records.length > LIMITS.recordsPerSetMax) {
-        const most = `${formatCount(LIMITS.recordsPerSetMax)} records and ${formatBytes(LIMITS.recordSetBytesMax)}`
-        throw new CliError(`--expect stores the input as one batch, which has at most ${most}`, EXIT.usage)
-      }
-    }
+  const parseOfOneKey: ParseRecord = (line, number) => {
+    const record = parse(line, number)
+    if (record === undefined || records.length === 0 || record.key === records[0]!.key) return record
+    throw new CliError(`record ${number} of the input has another key: --expect is about one key`, EXIT.usage)
   }
+  await collectBatch(input, parseOfOneKey, records, '--expect')
   if (records.length === 0) throw new CliError('--expect needs a record, and the input has none', EXIT.usage)
 }
 

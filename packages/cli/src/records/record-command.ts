@@ -6,6 +6,7 @@ import { isUtf8 } from 'node:buffer'
 import { type ChildProcess, type ChildProcessByStdio, spawn } from 'node:child_process'
 import type { Readable, Writable } from 'node:stream'
 import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
+import { formatBytes } from '../terminal/quantities.ts'
 
 interface CommandRecord {
   readonly topic: string
@@ -20,7 +21,9 @@ interface CommandDelivery {
   readonly signal: AbortSignal
 }
 
-/** The command ran and did not end with exit code 0, or too late. */
+type CommandProcess = ChildProcessByStdio<Writable, Readable | null, Readable>
+
+/** The command ran and did not end with exit code 0, or too late, or its output is of no use. */
 export class CommandFailed extends Error {}
 
 /** How long a command that has reached its time limit may go on after SIGTERM. */
@@ -29,7 +32,7 @@ const KILL_MS = 5_000
 const REASON_CHARACTERS_MAX = 200
 
 const running = new Set<ChildProcess>()
-/** Those of them that have reached their time limit. */
+/** Those of them that have reached their time limit, or that of their output. */
 const overdue = new Set<ChildProcess>()
 // Whoever ends this process at once, as a second Ctrl-C does, means the commands as well.
 process.on('exit', () => {
@@ -42,11 +45,13 @@ export async function overdueCommandsEnded(): Promise<void> {
 }
 
 /**
- * Resolves when the command has ended with exit code 0. Its output is that of this process.
+ * Resolves when the command has ended with exit code 0.
  *
  * When the signal fires, the command gets SIGTERM, and SIGKILL after a while if its time limit was the reason.
  *
  * @param input for its stdin
+ * @param outputBytesMax its stdout is kept and returned; with more than this it is ended like one that is too late, and has
+ *   failed. Default: its stdout is that of this process
  * @throws CommandFailed with the last line that it wrote to stderr, or if the record does not fit into variables; the system's error when it cannot be started
  */
 export async function runForRecord(
@@ -54,8 +59,9 @@ export async function runForRecord(
   input: string | Uint8Array,
   { topic, partition, offset, keyBytes }: CommandRecord,
   { attempt, fence, signal }: CommandDelivery,
-): Promise<void> {
-  const child = started(program, args, {
+  outputBytesMax?: number,
+): Promise<readonly Buffer[]> {
+  const child = started(program, args, outputBytesMax === undefined ? 'inherit' : 'pipe', {
     ...process.env,
     ...keyVariables(keyBytes),
     MILLRACE_TOPIC: topic,
@@ -66,17 +72,25 @@ export async function runForRecord(
   })
   running.add(child)
   let kill: ReturnType<typeof setTimeout> | undefined
-  // Somebody else has the record now, or will have it.
-  const end = (): void => {
+  const endFirmly = (): void => {
+    if (overdue.has(child)) return
     endGroup(child)
-    if (!isTimeLimit(signal)) return
     overdue.add(child)
     child.once('close', () => overdue.delete(child))
     // Its output is open then, so processes of the group are left, and its number is theirs.
     if (hasProcessGroups()) kill = setTimeout(() => signalGroup(child, 'SIGKILL'), KILL_MS)
   }
+  // Somebody else has the record now, or will have it.
+  const end = (): void => (isTimeLimit(signal) ? endFirmly() : endGroup(child))
   signal.addEventListener('abort', end, { once: true })
   if (signal.aborted) end()
+  const output: Buffer[] = []
+  let roomBytes = outputBytesMax ?? 0
+  child.stdout?.on('data', (chunk: Buffer) => {
+    roomBytes -= chunk.length
+    if (roomBytes >= 0) output.push(chunk)
+    else endFirmly()
+  })
   let said = ''
   child.stderr.on('data', (chunk: Buffer) => {
     process.stderr.write(chunk)
@@ -89,12 +103,14 @@ export async function runForRecord(
     await new Promise<void>((resolve, reject) => {
       child.once('error', reject)
       child.once('close', (code, name) => {
-        if (isTimeLimit(signal)) reject(new CommandFailed(signal.reason.message))
+        if (roomBytes < 0) reject(new CommandFailed(`${program} printed more than ${formatBytes(outputBytesMax!)}`))
+        else if (isTimeLimit(signal)) reject(new CommandFailed(signal.reason.message))
         else if (code === 0) resolve()
         else if (signal.aborted) reject(new CommandFailed('the record was taken back'))
         else reject(new CommandFailed(reasonOf(said, program, name === null ? `exit code ${code}` : name)))
       })
     })
+    return output
   } finally {
     running.delete(child)
     clearTimeout(kill)
@@ -129,10 +145,15 @@ function signalGroup({ pid }: ChildProcess, signal: 'SIGTERM' | 'SIGKILL'): void
 function started(
   program: string,
   args: readonly string[],
+  stdout: 'inherit' | 'pipe',
   env: NodeJS.ProcessEnv,
-): ChildProcessByStdio<Writable, null, Readable> {
+): CommandProcess {
   try {
-    return spawn(program, args, { stdio: ['pipe', 'inherit', 'pipe'], detached: hasProcessGroups(), env })
+    return spawn(program, args, {
+      stdio: ['pipe', stdout, 'pipe'],
+      detached: hasProcessGroups(),
+      env,
+    }) as CommandProcess
   } catch (error) {
     const isTooLarge = error instanceof Error && 'code' in error && error.code === 'E2BIG'
     throw isTooLarge ? new CommandFailed(`${program} cannot start: its variables are too large`) : error

@@ -1,5 +1,6 @@
 /** Turns the bytes of a record on the command line into what is appended: value and key. */
 import { parseJson, TextError } from '@millrace/broker/text'
+import type { FlowName } from '@millrace/record'
 import { CliError } from '../terminal/cli-error.ts'
 import { EXIT } from '../terminal/exit-code.ts'
 import { inputError } from './input-error.ts'
@@ -9,6 +10,7 @@ export interface InputRecord {
   readonly key?: string
   readonly contentType?: string
   readonly id?: string
+  readonly partOf?: FlowName
 }
 
 export type ParseRecord = (bytes: Uint8Array, number: number) => InputRecord | undefined
@@ -20,10 +22,11 @@ export const plainRecord: ParseRecord = value => ({ value })
  * Records that must be JSON. Blank ones are left out; the bytes of the others stay as they are.
  *
  * @param keyPath where the key is, as `.user.id`: a string, number or boolean
+ * @param option that has given the path, for messages
  * @throws CliError from the returned function, naming the number of the record
  */
-export function jsonRecord(keyPath: string | undefined): ParseRecord {
-  const path = keyPath === undefined ? undefined : parseKeyPath(keyPath)
+export function jsonRecord(keyPath: string | undefined, option = '--key'): ParseRecord {
+  const path = keyPath === undefined ? undefined : parseKeyPath(keyPath, option)
   return (value, number) => {
     if (isBlank(value)) return undefined
     const json = parsed(value, number)
@@ -63,9 +66,9 @@ function hasField(value: Uint8Array, path: readonly string[]): boolean {
 }
 
 /** Field names of `.user.id`. */
-function parseKeyPath(path: string): readonly string[] {
+function parseKeyPath(path: string, option: string): readonly string[] {
   if (!/^(\.[^.\s]+)+$/.test(path))
-    throw new CliError(`--key: "${path}" is not a path to a field such as .user.id`, EXIT.usage)
+    throw new CliError(`${option}: "${path}" is not a path to a field such as .user.id`, EXIT.usage)
   return path.slice(1).split('.')
 }
 

@@ -1,0 +1,107 @@
+/** `millrace flows`: last records that wait for their jobs. */
+import type { EndedFlow, Flow, FlowName, FlowState, Flows } from '@millrace/client'
+import { Command, Option } from 'commander'
+import { describeTopic } from '../cluster/topic-api.ts'
+import { clusterCommand, clusterOf, type JsonFlags } from '../options/common-options.ts'
+import { flowLines, flowListLines } from '../reports/flow-report.ts'
+import { CliError } from '../terminal/cli-error.ts'
+import { printable } from '../terminal/printable.ts'
+import type { Terminal } from '../terminal/terminal.ts'
+
+const STATES: readonly FlowState[] = ['unscheduled', 'waiting', 'finished', 'cancelled']
+
+interface ListFlags extends JsonFlags {
+  readonly prefix?: string
+  readonly state?: FlowState
+}
+
+interface CancelFlags extends JsonFlags {
+  readonly jobs?: boolean
+}
+
+export function flowsCommand(terminal: Terminal): Command {
+  return new Command('flows')
+    .description('see, cancel and finish last records that wait for their jobs')
+    .addCommand(
+      clusterCommand('list', 'list the flows whose last record is for this topic, in the order of their ids')
+        .argument('<TOPIC>')
+        .option('--prefix <TEXT>', 'only ids that begin with it')
+        .addOption(new Option('--state <STATE>', 'only flows in this state (default: all)').choices(STATES))
+        .action((topic: string, flags: ListFlags) => list(terminal, topic, flags)),
+    )
+    .addCommand(
+      flowCommand('describe', 'show how far a flow is, and what is missing').action(
+        async (topic: string, id: string, flags: JsonFlags) => {
+          const flow = await onFlow(flags, { topic, id }, (flows, name) => flows.get(name))
+          for (const line of flags.json === true ? [JSON.stringify(flow)] : flowLines(flow)) terminal.print(line)
+        },
+      ),
+    )
+    .addCommand(
+      flowCommand('cancel', 'end a flow, so that its last record never comes')
+        .option('--jobs', 'also cancel the jobs that have not ended')
+        .action(async (topic: string, id: string, flags: CancelFlags) => {
+          const { jobs = false } = flags
+          const flow = await onFlow(flags, { topic, id }, (flows, name) => flows.cancel(name, { jobs }))
+          const effect = `its last record does not come, and its jobs ${jobs ? 'are cancelled within seconds' : 'go on'}`
+          reportEnd(terminal, flags, flow, 'cancelled', effect)
+        }),
+    )
+    .addCommand(
+      flowCommand('finish', 'let the last record come now, without waiting for the jobs').action(
+        async (topic: string, id: string, flags: JsonFlags) => {
+          const flow = await onFlow(flags, { topic, id }, (flows, name) => flows.finish(name))
+          reportEnd(terminal, flags, flow, 'finished', 'its last record comes now')
+        },
+      ),
+    )
+}
+
+function flowCommand(name: string, description: string): Command {
+  return clusterCommand(name, description)
+    .argument('<TOPIC>', 'of its last record')
+    .argument('<ID>', 'of its last record')
+}
+
+async function list(terminal: Terminal, topic: string, flags: ListFlags): Promise<void> {
+  const { prefix, state } = flags
+  const found: Flow[] = []
+  await withFlows(flags, topic, async flows => {
+    for await (const flow of flows.list(topic, { prefix, state })) found.push(flow)
+  })
+  const isFiltered = prefix !== undefined || state !== undefined
+  if (flags.json === true) terminal.print(JSON.stringify(found))
+  else if (found.length === 0) terminal.note(`${topic} has no ${isFiltered ? 'such ' : ''}flow`)
+  else for (const line of flowListLines(found)) terminal.print(line)
+}
+
+/** @throws CliError if the flow had ended in the other way before */
+function reportEnd(terminal: Terminal, { json }: JsonFlags, flow: EndedFlow, wanted: FlowState, effect: string): void {
+  const name = printable(flow.id)
+  if (json === true) terminal.print(JSON.stringify(flow))
+  if (flow.state !== wanted) throw new CliError(`flow ${name} was ${flow.state} before, and stays so`)
+  if (json === true) return
+  terminal.note(
+    flow.hasEndedNow ? `flow ${name} is ${wanted}: ${effect}` : `flow ${name} was ${wanted} before, and stays as it is`,
+  )
+}
+
+/** @throws CliError if nothing is known of the flow */
+async function onFlow<T>(
+  flags: JsonFlags,
+  name: FlowName,
+  run: (flows: Flows, name: FlowName) => Promise<T | undefined>,
+): Promise<T> {
+  const flow = await withFlows(flags, name.topic, flows => run(flows, name))
+  if (flow !== undefined) return flow
+  throw new CliError(`${name.topic} has no flow ${printable(name.id)}; one that is over is forgotten after a day`)
+}
+
+async function withFlows<T>(flags: JsonFlags, topic: string, run: (flows: Flows) => Promise<T>): Promise<T> {
+  const cluster = clusterOf(flags)
+  // The SDK would wait for a cluster to come up; a person would rather know at once.
+  await describeTopic(cluster, topic)
+  const { connect } = await import('@millrace/client')
+  await using client = connect(cluster.urls, cluster.clientOptions)
+  return await run(client.flows)
+}

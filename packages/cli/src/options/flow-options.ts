@@ -1,0 +1,39 @@
+/** Options that make records jobs of a flow, or its last record. */
+import {
+  type AfterCondition,
+  CONDITIONS_FORM,
+  FLOW_NAME_FORM,
+  parseConditions,
+  parseFlowName,
+} from '@millrace/broker/text'
+import type { FlowName } from '@millrace/record'
+import { Option } from 'commander'
+import { CliError } from '../terminal/cli-error.ts'
+import { EXIT } from '../terminal/exit-code.ts'
+
+/** @param what is part of the flow */
+export function partOfOption(what: 'records' | 'results'): Option {
+  return new Option(
+    '--part-of <TOPIC/ID>',
+    `the ${what} are jobs of the flow whose last record has this topic and id, such as reports/import-7`,
+  ).argParser(parsePartOf)
+}
+
+export function afterOption(): Option {
+  return new Option(
+    '--after <TOPIC/GROUP:JOBS>',
+    'the record is the last one of the flow --id, and comes when the group has ended so many of its jobs, such as rows/import:50000; without TOPIC/, in any topic; repeat it to wait for several',
+  ).argParser(parseAfter)
+}
+
+function parsePartOf(text: string): FlowName {
+  const flow = parseFlowName(text)
+  if (flow === undefined) throw new CliError(`--part-of: "${text}" is not ${FLOW_NAME_FORM}`, EXIT.usage)
+  return flow
+}
+
+function parseAfter(text: string, earlier: readonly AfterCondition[] = []): readonly AfterCondition[] {
+  const conditions = parseConditions(text)
+  if (conditions === undefined) throw new CliError(`--after: "${text}" is not ${CONDITIONS_FORM}`, EXIT.usage)
+  return [...earlier, ...conditions]
+}

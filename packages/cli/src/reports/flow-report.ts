@@ -1,0 +1,83 @@
+/** Flows for people: how far they are, and what is missing. Pure. */
+import type { Flow, FlowProgress } from '@millrace/client'
+import { printable } from '../terminal/printable.ts'
+import { formatCount, formatCounted } from '../terminal/quantities.ts'
+import { left, right, tableLines } from '../terminal/table.ts'
+
+export function flowListLines(flows: readonly Flow[]): readonly string[] {
+  const rows = flows.map(flow => [
+    printable(flow.id),
+    flow.state,
+    timeText(flow.endTime ?? flow.startTime),
+    flow.after.map(progress => `${groupText(progress)}: ${progressText(flow, progress)}`).join('; '),
+  ])
+  return tableLines(left('id', 'state', 'since', 'jobs'), rows)
+}
+
+const COUNTS = ['appended', 'done', 'dropped', 'cancelled', 'removed', 'parked'] as const
+
+export function flowLines(flow: Flow): readonly string[] {
+  const { topic, id, state, after, startTime, endTime } = flow
+  const time = endTime ?? startTime
+  const head = `flow ${printable(id)} of ${topic}: ${state}${time === undefined ? '' : ` since ${timeText(time)}`}`
+  const groups = after.map(progress => [
+    groupText(progress),
+    progressText(flow, { ...progress, parked: 0 }),
+    ...COUNTS.map(name => formatCount(progress[name])),
+  ])
+  const open = after.flatMap(({ group, open }) =>
+    open.map(({ topic, partition, appended, ended, parked }) => [
+      groupText({ topic, group }),
+      ...[partition, appended - ended, parked].map(formatCount),
+    ]),
+  )
+  const parts = [
+    [head],
+    groups.length === 0 ? [] : tableLines([...left('group', 'ended'), ...right(...COUNTS)], groups),
+    open.length === 0 ? [] : tableLines([...left('group'), ...right('partition', 'not ended', 'parked')], open),
+    missingLines(flow),
+  ]
+  return parts.filter(lines => lines.length > 0).flatMap((lines, at) => (at === 0 ? lines : ['', ...lines]))
+}
+
+function missingLines({ topic, id, state, after }: Flow): readonly string[] {
+  if (state === 'unscheduled')
+    return [`Missing: the last record. millrace append ${topic} --id ${shellWord(id)} --after GROUP:JOBS schedules it`]
+  return state === 'waiting' ? after.flatMap(missingJobs) : []
+}
+
+function missingJobs(progress: FlowProgress): readonly string[] {
+  const { group, needed, appended, ended, parked, open } = progress
+  if (ended >= needed) return []
+  const parkedIn = new Set(open.filter(jobs => jobs.parked > 0).map(({ topic }) => topic))
+  const commands = [...parkedIn].map(topic => `millrace groups retry ${topic} ${shellWord(group)}`).join(', ')
+  const reasons: readonly (readonly [jobs: number, text: string])[] = [
+    [appended - ended - parked, 'waiting or being handled'],
+    [parked, `parked until retried or dropped${commands === '' ? '' : `: ${commands}`}`],
+    [needed - appended, 'not appended yet'],
+  ]
+  return [
+    `Missing: ${formatCounted(needed - ended, 'job')} of ${groupText(progress)}`,
+    ...reasons.filter(([jobs]) => jobs > 0).map(([jobs, text]) => `  ${formatCount(jobs)} ${text}`),
+  ]
+}
+
+/** `31,204 of 50,000, 3 parked`. Without a last record, the goal is the jobs that there are. */
+function progressText({ startTime }: Flow, { ended, needed, appended, parked }: FlowProgress): string {
+  const goal = startTime === undefined ? appended : needed
+  return `${formatCount(ended)} of ${formatCount(goal)}${parked > 0 ? `, ${formatCount(parked)} parked` : ''}`
+}
+
+/** As `--after` takes it. */
+function groupText({ topic, group }: Pick<FlowProgress, 'topic' | 'group'>): string {
+  return topic === undefined ? group : `${topic}/${group}`
+}
+
+function timeText(timeMs: number | undefined): string {
+  return timeMs === undefined ? '' : new Date(timeMs).toISOString()
+}
+
+/** For a command that somebody copies. */
+function shellWord(text: string): string {
+  return /^[\w./:-]+$/.test(text) ? text : `'${printable(text).replaceAll("'", `'\\''`)}'`
+}
