@@ -53,6 +53,7 @@ import { Schedules } from './scheduling/schedules.ts'
 import type { ClusterTime, NodeClocks } from './time/cluster-time.ts'
 import { type NotesFile, RecordAges } from './time/record-ages.ts'
 import type { Topics } from './topics.ts'
+import { Results } from './transfers/results.ts'
 
 export interface TopicsOptions {
   readonly node: RaftNode
@@ -170,6 +171,7 @@ class Host implements TopicHost {
   readonly members: ClusterMembers
   readonly consumers: ConsumerGroups
   readonly schedules: Schedules
+  readonly results: Results
   readonly identities: Identities
   readonly #reconciler: MemberReconciler
   readonly #leftReplicas: LeftReplicas
@@ -225,27 +227,32 @@ class Host implements TopicHost {
     }
     this.#replicas = new ReplicaSet(stores, clock, noticed, (replica, plan) => {
       this.schedules.host(replica)
+      this.results.host(replica)
       this.#indexKeys(plan, replica)
     })
     this.#levels = this.#createFeatureLevels()
     this.members = clusterMembers(machine, handle, this.#proposals, this.#levels)
     this.identities = clusterIdentities(machine, this.#proposals, () => time.wallMs())
+    const replicas = (): PartitionReplica[] => Array.from(this.#replicas.open(), ({ replica }) => replica)
     this.consumers = new ConsumerGroups({
       clock,
       timeMs: () => time.wallMs(),
       machine,
       proposals: this.#proposals,
       hasSpace,
-      replicas: () => Array.from(this.#replicas.open(), ({ replica }) => replica),
+      hasRoomForResults: () => this.results.hasRoom,
+      replicas,
       log: options.log,
     })
+    const { consumers } = this
+    this.results = new Results({ clock, timeMs: () => time.wallMs(), machine, consumers, replicas, log: options.log })
     this.schedules = new Schedules({
       clock,
       time,
       machine,
       level: this.level,
       hasSpace,
-      replicas: () => Array.from(this.#replicas.open(), ({ replica }) => replica),
+      replicas,
       recordsMax: options.scheduledRecordsMax ?? TOPIC_LIMITS.scheduledRecordsMax,
       log: options.log,
     })

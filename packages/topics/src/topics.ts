@@ -10,6 +10,7 @@ import type { ConsumerGroups } from './delivery/consumer-groups.ts'
 import type { Partition } from './partition/partition.ts'
 import type { RetentionActivity } from './retention/retention.ts'
 import type { Schedules } from './scheduling/schedules.ts'
+import type { Results } from './transfers/results.ts'
 
 /**
  * Methods that change something work on the catalogue's leader; on other nodes they throw NOT_LEADER with the leader's
@@ -38,6 +39,7 @@ export interface Topics {
   partition(topic: string, partition: number): Partition | undefined
   readonly consumers: ConsumerGroups
   readonly schedules: Schedules
+  readonly results: Results
   readonly identities: Identities
   /** Node that leads a partition and accepts appends, as far as this node knows; 0: none. */
   leaderOf(topic: string, partition: number): number

@@ -3,6 +3,7 @@ import { type DescMethod, type Message, toBinary } from '@bufbuild/protobuf'
 import { LogService, Permission } from '@millrace/proto'
 import type { CallRights } from './call-rights.ts'
 import { checkFields } from './check-fields.ts'
+import { checkNamedTopics } from './named-topics.ts'
 import { groupIn, needOf, showsState, streamIn, topicIn } from './needs.ts'
 
 /** @throws MillraceError, as `CallRights.require` and {@link checkFields} */
@@ -20,6 +21,7 @@ export function checkRequest(access: CallRights, method: DescMethod, message: Me
     const isOpenState = need === Permission.KNOWN && showsState(method)
     access.require(isOpenState ? access.needForState : need, topic, groupIn(method, message))
   }
+  checkNamedTopics(access, message)
 }
 
 /** Answers are only measured for callers with limits. */

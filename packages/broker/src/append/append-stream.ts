@@ -19,6 +19,7 @@ import { Condition, MillraceError, validateTopicName } from '@millrace/record'
 import type { AppendDone, Appended, Partition } from '@millrace/topics'
 import type { Hold } from '../access/allowance.ts'
 import type { CallAccess } from '../access/call-access.ts'
+import { checkFlowTopics } from '../access/named-topics.ts'
 import { requireKeys } from '../catalogue/keyed-topic.ts'
 import { checkPartition, findTopic, localPartition } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
@@ -183,6 +184,7 @@ export class AppendStream {
         keyConditions: request.keyConditions,
       })
       checkSupported(this.#context, batch)
+      if (batch.hasFlows === true) checkFlowTopics(this.#access, batch.payload)
       // The pump waits meanwhile, so later batches cannot overtake this one.
       if (batch.conditions !== undefined) await this.#requireKeys(request)
       const partition = this.#partition(request) ?? (await this.#lookUp(request))

@@ -13,8 +13,10 @@ import {
   MillraceError,
   type RecordSetIndex,
   type RecordSetNotes,
+  recordSetFlows,
   recordSetIndex,
   recordSetNotes,
+  validateTopicName,
 } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import {
@@ -110,7 +112,7 @@ function hasFewValues(command: Uint8Array): boolean {
   }
 }
 
-function recordSetParts(parts: BatchParts): Pick<AppendBatch, 'codec' | 'count' | 'notes'> {
+function recordSetParts(parts: BatchParts): Pick<AppendBatch, 'codec' | 'count' | 'notes' | 'hasFlows'> {
   const { payload, forwarded } = parts
   const index = recordSetIndex(payload)
   checkIndex(index, parts)
@@ -118,7 +120,15 @@ function recordSetParts(parts: BatchParts): Pick<AppendBatch, 'codec' | 'count' 
   if (wasScheduled && forwarded !== true) throw new MillraceError('CORRUPT_BATCH', 'due_times: only nodes may set them')
   if (index.hasStreams)
     throw new MillraceError('CORRUPT_BATCH', 'stream_states: only the leader of a partition may set them')
-  return hasNotes ? { codec, count, notes: checkedNotes(recordSetNotes(payload)!) } : { codec, count }
+  const notes = hasNotes && { notes: checkedNotes(recordSetNotes(payload)!) }
+  return { codec, count, ...notes, ...(index.hasFlows && { hasFlows: hasFlows(payload) }) }
+}
+
+function hasFlows(payload: Uint8Array): true {
+  const flows = recordSetFlows(payload)
+  if (flows === undefined) throw new MillraceError('CORRUPT_BATCH', 'flow_names: they are of a wrong wire type')
+  for (const flow of new Set(flows)) if (flow !== undefined) validateTopicName(flow.topic)
+  return true
 }
 
 function checkedNotes(notes: RecordSetNotes): RecordSetNotes {
@@ -202,6 +212,17 @@ export function scheduleCounted(
   return context.topics.schedules.host(partition).appendInPieces(batch, counted, giveWay)
 }
 
+export function countAppended(
+  { counters }: Pick<BrokerContext, 'counters'>,
+  topic: string,
+  records: number,
+  bytes: number,
+): void {
+  counters.recordsAppended += records
+  counters.topicRecords.set(topic, (counters.topicRecords.get(topic) ?? 0) + records)
+  counters.bytesAppended += bytes
+}
+
 class CountedAppend implements AppendDone {
   readonly #context: CountingContext
   readonly #partition: Partition
@@ -219,13 +240,8 @@ class CountedAppend implements AppendDone {
   stored(place: Appended): void {
     const { counters } = this.#context
     counters.appendSeconds.observe((performance.now() - this.#startedMs) / 1_000)
-    if (!place.duplicate) {
-      const { topic } = this.#partition
-      const records = place.count - (place.known?.length ?? 0)
-      counters.recordsAppended += records
-      counters.topicRecords.set(topic, (counters.topicRecords.get(topic) ?? 0) + records)
-      counters.bytesAppended += this.#bytes
-    }
+    if (!place.duplicate)
+      countAppended(this.#context, this.#partition.topic, place.count - (place.known?.length ?? 0), this.#bytes)
     this.#done.stored(place)
   }
 

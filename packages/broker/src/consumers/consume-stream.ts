@@ -28,6 +28,7 @@ import {
   type ConsumerGroupInfo,
   type Credit,
   type HandOut,
+  type JobResults,
   type MemberInfo,
   type MemberMessage,
   type Settlement,
@@ -47,6 +48,7 @@ import { ensureGroup } from './group-admin.ts'
 import { handedOutParts } from './handed-out.ts'
 import { joinedMember, type MemberCall, memberInfo } from './member-info.ts'
 import { keepReport } from './reports.ts'
+import { hasResults, jobResultsOf } from './settled-results.ts'
 
 /**
  * @param signal fires when the call is over or the node stops
@@ -268,6 +270,9 @@ class MemberStream {
 
   async #take(request: ConsumeRequest): Promise<void> {
     const group = this.#group.id
+    const jobs = request.settlements.some(hasResults)
+      ? await jobResultsOf(this.#context, request.settlements)
+      : undefined
     this.credit.isStopping ||= request.stopping
     this.credit.overdueHandlers = request.overdueHandlers ?? this.credit.overdueHandlers ?? 0
     for (const { partition, fences } of request.joins) {
@@ -287,7 +292,7 @@ class MemberStream {
     }
     for (const settled of isLarge ? inSafeOrder(request.settlements) : request.settlements) {
       if (isLarge) await this.#pause()
-      this.#links.get(settled.partition)?.host.settle(group, this.member, [settlementOf(settled)])
+      this.#settle(settled, jobs?.get(settled))
     }
     if (this.#unsent > UNSENT_MAX) await this.#pause()
     if (request.urgent) for (const link of this.#links.values()) link.host.commitNow(group)
@@ -310,6 +315,12 @@ class MemberStream {
       this.#isOver = true
     }
     this.#changed.notify()
+  }
+
+  #settle(settled: SettledRecords, job: JobResults | undefined): void {
+    const host = this.#links.get(settled.partition)?.host
+    if (job === undefined) host?.settle(this.#group.id, this.member, [settlementOf(settled)])
+    else host?.settleWithResults(this.#group.id, this.member, job)
   }
 
   /** Lets other calls have their turn, and waits while the member does not read the answers to what it has said. */
@@ -432,13 +443,21 @@ function eventOf(message: Exclude<Message, { type: 'handOut' | 'waiting' }>): Co
   const { fence, offsets } = message
   const value = create(HandOutPartSchema, { fence: BigInt(fence), offsets: encodeOffsets(offsets) })
   if (message.type === 'ended') value.endedAs = ENDED_AS[message.as]
+  if (message.type === 'ended' && message.refusal !== undefined) value.refusal = errorDetail(message.refusal)
   return { case: message.type, value }
 }
 
-const ENDED_AS = { settled: EndedAs.SETTLED, parked: EndedAs.PARKED, taken: EndedAs.TAKEN } as const
+const ENDED_AS = {
+  settled: EndedAs.SETTLED,
+  parked: EndedAs.PARKED,
+  taken: EndedAs.TAKEN,
+  refused: EndedAs.REFUSED,
+  inDoubt: EndedAs.IN_DOUBT,
+} as const
 
 const OUTCOMES: Readonly<Record<number, Settlement['outcome']>> = {
   [SettledAs.DONE]: 'done',
+  [SettledAs.DONE_WITH_RESULTS]: 'done',
   [SettledAs.FAILED]: 'failed',
   [SettledAs.PARKED]: 'parked',
   [SettledAs.RETURNED]: 'returned',
@@ -457,7 +476,7 @@ function workOf(items: readonly { readonly offsets?: OffsetRuns | undefined }[])
 
 /** For settlements that go into several entries: a failure takes back later records of its key that are not settled yet. */
 function inSafeOrder(settlements: readonly SettledRecords[]): readonly SettledRecords[] {
-  const isDone = ({ outcome }: SettledRecords): boolean => outcome === SettledAs.DONE
+  const isDone = ({ outcome }: SettledRecords): boolean => OUTCOMES[outcome] === 'done'
   return [...settlements.filter(isDone), ...settlements.filter(settled => !isDone(settled)).reverse()]
 }
 

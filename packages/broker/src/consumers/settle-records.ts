@@ -6,11 +6,14 @@ import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
 import { checkPartition } from '../catalogue/topic-lookup.ts'
 import type { PartitionMethod } from '../cluster/node-call.ts'
 import { inPieces, isStepEnd, mapped } from '../pieces/in-pieces.ts'
+import { ResultsCheck } from '../results/check-results.ts'
+import { inTime } from '../results/in-time.ts'
 import { giveWay } from '../support/give-way.ts'
 import { outcomeOf } from './consume-stream.ts'
 import { findGroup } from './group-admin.ts'
 import { parseReceipt } from './receipts.ts'
 import { checkReport, keepReport } from './reports.ts'
+import { hasResults } from './settled-results.ts'
 
 /** Resolves when everything is committed, with the receipts of records that the caller no longer held. */
 export const settleRecords: PartitionMethod<typeof GroupService.method.settleRecords> = {
@@ -18,8 +21,10 @@ export const settleRecords: PartitionMethod<typeof GroupService.method.settleRec
   split: async (context, request) => {
     const { topic } = await findGroup(context, request)
     const requests = new Map<number, SettleRecordsRequest>()
-    for (const [at, settlement] of request.settlements.entries()) {
+    const check = new ResultsCheck(context)
+    for (const [at, sent] of request.settlements.entries()) {
       if (isStepEnd(at)) await giveWay()
+      const settlement = hasResults(sent) ? { ...sent, results: await check.check(sent.results) } : sent
       const { outcome, delayMs, receipt } = settlement
       if (outcome !== SettledAs.UNSPECIFIED) outcomeOf(outcome)
       if (delayMs !== undefined) checkNumber('delayMs', delayMs)
@@ -32,32 +37,38 @@ export const settleRecords: PartitionMethod<typeof GroupService.method.settleRec
     }
     return { topic, requests }
   },
-  handle: async (context, partition, request) => {
+  handle: async (context, partition, request, call) => {
     const { group } = await findGroup(context, request)
     const host = context.topics.consumers.host(partition)
-    const lost = [...(await settleHere(host, group, request.settlements))]
+    const settled = settleHere(host, group, request.settlements)
+    // Results may have to wait for room.
+    const answer = await (request.settlements.some(hasResults) ? inTime(settled, call) : settled)
     for (const [at, { receipt, report }] of request.settlements.entries()) {
       if (report === undefined) continue
       keepReport(host, group.id, parseReceipt(receipt), report)
       if (isStepEnd(at)) await giveWay()
     }
-    return { lost }
+    return answer
   },
-  join: answers => ({ lost: answers.flatMap(({ lost }) => lost ?? []) }),
+  join: answers => ({
+    lost: answers.flatMap(({ lost }) => lost ?? []),
+    inDoubt: answers.flatMap(({ inDoubt }) => inDoubt ?? []),
+  }),
 }
 
 async function settleHere(
   host: ConsumerHost,
   group: ConsumerGroupInfo,
   settlements: readonly ReceiptSettlement[],
-): Promise<readonly string[]> {
-  const resultOf = ({ receipt, outcome, delayMs, error }: ReceiptSettlement) => ({
+): Promise<{ lost: string[]; inDoubt: string[] }> {
+  const resultOf = ({ receipt, outcome, delayMs, error, results }: ReceiptSettlement) => ({
     receipt,
     ...parseReceipt(receipt),
     ...(outcome !== SettledAs.UNSPECIFIED && { outcome: outcomeOf(outcome) }),
     ...(delayMs !== undefined && { delayMs }),
     ...(error !== '' && { error }),
+    ...(results.length > 0 && { results }),
   })
-  const results = await inPieces(mapped(settlements, resultOf))
-  return (await host.settleTaken(group, results)).map(({ receipt }) => receipt)
+  const { lost, inDoubt } = await host.settleTaken(group, await inPieces(mapped(settlements, resultOf)))
+  return { lost: lost.map(({ receipt }) => receipt), inDoubt: inDoubt.map(({ receipt }) => receipt) }
 }

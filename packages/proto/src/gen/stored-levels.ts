@@ -204,7 +204,6 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     number: 12,
     open_from: 12,
     others: 12,
-    payload_crc: 12,
   },
   'millrace.v1alpha1.DeleteConsumerGroupCommand': {
     group: 2,

@@ -6,8 +6,8 @@
 /** Replicas halt at such an entry until an entry of their log has named this feature level. */
 export const PARTS_LEVEL = 8
 
-/** `schedules`: the ids of records, and what waits. */
-export const PARTITION_PARTS = ['producers', 'groups', 'schedules'] as const
+/** `schedules`: the ids of records, and what waits. `results`: the outbox, and flows. */
+export const PARTITION_PARTS = ['producers', 'groups', 'schedules', 'results'] as const
 export type PartitionPart = (typeof PARTITION_PARTS)[number]
 
 export interface Contradiction {
@@ -22,6 +22,7 @@ const CONSEQUENCES: Readonly<Record<PartitionPart, string>> = {
   groups: 'consumer groups continue at the first record that is not settled, so records may be handled again',
   schedules:
     'the ids of records are forgotten, so what comes a second time within their window is stored again; the leader says which records wait',
+  results: 'what this entry did to the outbox or to a flow may be missing; the leader says what holds',
 }
 
 /** For operators. */

@@ -1,6 +1,7 @@
 /** A consumer group that members use now, on the leader of one partition. */
 import type { MillraceError } from '@millrace/record'
 import type { GroupLeader } from '../consumers/leader/group-leader.ts'
+import type { JobResults } from '../consumers/leader/job-results.ts'
 import type { Credit, MemberInfo, MemberMessage } from '../consumers/leader/member-table.ts'
 import type { GroupChange } from '../consumers/state/consumer-change.ts'
 import type { ConsumerGroupInfo } from '../consumers/state/consumer-group-info.ts'
@@ -47,6 +48,8 @@ export class ActiveGroup {
   #waiters: Waiter[] = []
   /** Those who wait for each of the changes that are under way. */
   readonly #underWay: Waiter[][] = []
+  #endedBy: MillraceError | undefined
+  readonly #resultWaiters = new Set<Waiter & { readonly jobs: readonly Pick<JobResults, 'fence' | 'offset'>[] }>()
 
   constructor(info: ConsumerGroupInfo) {
     this.info = info
@@ -113,6 +116,15 @@ export class ActiveGroup {
     return waiter.promise
   }
 
+  /** @returns when the leader has no more of these results that wait for an entry, or whose entry is under way */
+  resultsApplied(jobs: readonly Pick<JobResults, 'fence' | 'offset'>[]): Promise<void> {
+    if (this.#endedBy !== undefined) return Promise.reject(this.#endedBy)
+    const waiter = { ...Promise.withResolvers<void>(), jobs }
+    this.#resultWaiters.add(waiter)
+    this.#answerResults()
+    return waiter.promise
+  }
+
   /** What the order of records depends on, for each of them. */
   locksOf(keyHashes: Uint32Array): Uint32Array {
     switch (this.info.order) {
@@ -128,6 +140,7 @@ export class ActiveGroup {
   /** Sends to the members what has happened. */
   deliver(): void {
     for (const { member, message } of this.#leader?.takeMessages() ?? []) this.#channels.get(member)?.send(message)
+    this.#answerResults()
   }
 
   /** The group's next change is on its way. Calls wait on if it cannot have all that they wait for. */
@@ -156,8 +169,19 @@ export class ActiveGroup {
 
   /** @param ofCalls why the calls fail that wait for a change */
   end(reason: MillraceError, ofCalls: MillraceError = reason): void {
+    this.#endedBy = ofCalls
     for (const channel of this.#channels.values()) channel.end(reason)
     this.#channels.clear()
     for (const { reject } of [...this.#underWay.splice(0).flat(), ...this.#waiters.splice(0)]) reject(ofCalls)
+    for (const { reject } of this.#resultWaiters) reject(ofCalls)
+    this.#resultWaiters.clear()
+  }
+
+  #answerResults(): void {
+    for (const waiter of this.#resultWaiters) {
+      if (waiter.jobs.some(job => this.#leader?.results.has(job))) continue
+      this.#resultWaiters.delete(waiter)
+      waiter.resolve()
+    }
   }
 }

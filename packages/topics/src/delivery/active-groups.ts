@@ -4,6 +4,7 @@ import type { Clock } from '@millrace/raft-node'
 import type { MillraceError } from '@millrace/record'
 import type { ClusterLevel } from '../base/cluster-level.ts'
 import { GroupLeader, type PartitionSettings } from '../consumers/leader/group-leader.ts'
+import type { GroupOutbox } from '../consumers/leader/job-results.ts'
 import type { KeyPlaces } from '../consumers/leader/key-places.ts'
 import { MovedKeys } from '../consumers/leader/moved-keys.ts'
 import type { ConsumerGroupInfo } from '../consumers/state/consumer-group-info.ts'
@@ -28,11 +29,13 @@ export class ActiveGroups implements Iterable<ActiveGroup> {
   readonly #partition: number
   readonly #level: ClusterLevel
   readonly #options: ActiveGroupsOptions
+  readonly #outbox: GroupOutbox
   readonly #byId = new Map<number, ActiveGroup>()
   /** When the leadership began. */
   #sinceMs = 0
 
-  constructor(partition: number, level: ClusterLevel, options: ActiveGroupsOptions) {
+  constructor(partition: number, level: ClusterLevel, options: ActiveGroupsOptions, outbox: GroupOutbox) {
+    this.#outbox = outbox
     this.#level = level
     this.#partition = partition
     this.#options = options
@@ -79,6 +82,7 @@ export class ActiveGroups implements Iterable<ActiveGroup> {
       group: group.id,
       state,
       settings,
+      outbox: this.#outbox,
       random: Math.random,
       timeMs: timeMs(),
       awaitedMs: nowMs - this.#sinceMs,

@@ -17,7 +17,7 @@ import { fenceTimeMs } from '../consumers/state/partition-consumers.ts'
 import { KAFKA_FORMS } from '../partition/batch-level.ts'
 import type { Partition } from '../partition/partition.ts'
 import { PartitionReplica } from '../partition/partition-replica.ts'
-import { ConsumerHost } from './consumer-host.ts'
+import { ConsumerHost, type ConsumerHostOptions } from './consumer-host.ts'
 import { firstOffset } from './first-offset.ts'
 import type { KafkaMembers } from './kafka-members.ts'
 
@@ -61,6 +61,7 @@ export interface ConsumerGroupsOptions {
   readonly machine: Pick<CatalogueMachine, 'state'>
   readonly proposals: CatalogueProposals
   readonly hasSpace: () => boolean
+  readonly hasRoomForResults?: ConsumerHostOptions['hasRoomForResults']
   readonly replicas: () => readonly PartitionReplica[]
   readonly log: (event: NodeEvent) => void
 }
@@ -137,6 +138,7 @@ export class ConsumerGroups {
         clock,
         timeMs,
         hasSpace,
+        hasRoomForResults: () => this.#options.hasRoomForResults?.() !== false,
         log,
         partitions: () => this.#options.machine.state.topic(partition.topic)?.info.partitions.length ?? 1,
         groupOf: id => this.#groupOf(id),

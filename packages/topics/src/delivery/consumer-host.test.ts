@@ -864,7 +864,7 @@ test('a result that comes while its record is being taken away does not count, a
     { fence, offset: 1 },
   ])
   await settle()
-  expect([(await lost).map(({ offset }) => offset), host.state(3)!.isSettled(0)]).toEqual([[0, 1], false])
+  expect([(await lost).lost.map(({ offset }) => offset), host.state(3)!.isSettled(0)]).toEqual([[0, 1], false])
 })
 
 /** Appends records of one stream: 'c' is a control record, 'd' has data. */

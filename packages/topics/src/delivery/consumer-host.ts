@@ -15,16 +15,18 @@
  *   what others have done, and the group would begin again.
  * - When the leadership ends, each channel is ended once, and each promise that waits for an entry is rejected.
  */
-import { ConsumerGroupChangeSchema, ReleasedRecordsSchema } from '@millrace/proto'
+import { ConsumerGroupChangeSchema, HandOutEndSchema, ReleasedRecordsSchema } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { notLeading } from '../base/proposal-errors.ts'
 import type { GroupLeader, TakeBack, TakenResult } from '../consumers/leader/group-leader.ts'
+import type { JobResults } from '../consumers/leader/job-results.ts'
 import type { KeyAnswer, KeyQuestion } from '../consumers/leader/moved-keys.ts'
 import type { Settlement } from '../consumers/leader/settlements.ts'
 import type { CommittedPosition, GroupCommit, Release } from '../consumers/state/consumer-change.ts'
 import type { ConsumerGroupInfo } from '../consumers/state/consumer-group-info.ts'
 import type { ConsumerGroupState } from '../consumers/state/consumer-group-state.ts'
 import type { PartitionReplica } from '../partition/partition-replica.ts'
+import { RESULT_LIMITS } from '../results/result-limits.ts'
 import type { ActiveGroup, MemberChannel } from './active-group.ts'
 import { ActiveGroups, type ActiveGroupsOptions } from './active-groups.ts'
 import { EntryPlanner, type EntryPlannerOptions } from './entry-planner.ts'
@@ -32,7 +34,17 @@ import { KeyAnswers } from './key-answers.ts'
 import { type OpenWork, openWork } from './open-work.ts'
 import type { RecordReport, ReportedRecord } from './record-reports.ts'
 
-export type ConsumerHostOptions = ActiveGroupsOptions & EntryPlannerOptions
+export type ConsumerHostOptions = ActiveGroupsOptions &
+  EntryPlannerOptions & {
+    /** Whether the outboxes of this node together have room. Default: they do. */
+    readonly hasRoomForResults?: () => boolean
+  }
+
+/** Settlements of a caller without a stream that have not counted, or of which that is not known. */
+export interface Unsettled<T> {
+  readonly lost: readonly T[]
+  readonly inDoubt: readonly T[]
+}
 
 export class ConsumerHost {
   readonly #replica: PartitionReplica
@@ -46,7 +58,12 @@ export class ConsumerHost {
   constructor(replica: PartitionReplica, options: ConsumerHostOptions) {
     this.#replica = replica
     this.#options = options
-    this.#groups = new ActiveGroups(replica.partition, replica.level, options)
+    this.#groups = new ActiveGroups(replica.partition, replica.level, options, {
+      hasRoomFor: results =>
+        replica.machine.results.hasRoomFor(results) && options.hasSpace() && options.hasRoomForResults?.() !== false,
+      hasCounted: (fence, offset) => replica.machine.results.counted.has(fence, offset),
+      limits: RESULT_LIMITS,
+    })
     this.#planner = new EntryPlanner(replica, this.#groups, options, () => this.follow())
     const leaderOf = (id: number): GroupLeader | undefined => this.#groups.get(id)?.leader
     this.#answers = new KeyAnswers(replica, { ...options, leaderOf })
@@ -120,8 +137,24 @@ export class ConsumerHost {
   settle(id: number, member: number, settlements: readonly Settlement[]): void {
     const group = this.#groups.get(id)
     if (group === undefined) return
-    group.tell(leader => leader.settle(member, settlements))
+    // The last record of a flow may wait for them.
+    const isAwaited = this.#replica.machine.results.tables.jobs.size > 0
+    group.tell(leader => leader.settle(member, settlements, isAwaited))
     this.#planner.wake(group)
+  }
+
+  /** @param job its results are checked, or it says why they are refused */
+  settleWithResults(id: number, member: number, job: JobResults): void {
+    const group = this.#groups.get(id)
+    if (group === undefined) return
+    const refusal = job.refusal ?? this.#replica.level.refusal(HandOutEndSchema.field.results)
+    group.tell(leader => leader.settleWithResults(member, { ...job, refusal }))
+    this.#planner.wake(group)
+  }
+
+  /** Records have left the outbox of the partition. */
+  outboxHasRoom(): void {
+    for (const group of this.#groups) if (group.leader?.results.isEmpty === false) this.#planner.wake(group)
   }
 
   /** Somebody waits for what was settled. */
@@ -144,16 +177,24 @@ export class ConsumerHost {
   /**
    * Settles records that members took without a stream, or starts their leases again, and waits until that is committed.
    *
-   * @returns those that nobody holds any more under their fence
-   * @throws MillraceError as {@link committed}
+   * @throws MillraceError as {@link cancel}; THROTTLED while too many results wait, and then nothing is settled
    */
-  async settleTaken<T extends TakenResult>(info: ConsumerGroupInfo, results: readonly T[]): Promise<readonly T[]> {
+  async settleTaken<T extends TakenResult>(info: ConsumerGroupInfo, taken: readonly T[]): Promise<Unsettled<T>> {
     const group = this.#activate(info)
+    const jobs = taken.filter(({ results }) => results !== undefined)
+    const refusal = this.#replica.level.refusal(HandOutEndSchema.field.results) ?? group.leader?.results.refusal
+    if (jobs.length > 0 && refusal !== undefined) throw refusal
     const held = new Set<T>()
-    await this.#change(info, leader => {
-      for (const result of results) if (leader.settleTaken(result)) held.add(result)
+    const changed = this.#change(info, leader => {
+      for (const one of taken) if (leader.settleTaken(one)) held.add(one)
     })
-    return results.filter(result => !held.has(result) || group.leader?.hasCounted(result) !== true)
+    await (jobs.length === 0 ? changed : changed.then(() => group.resultsApplied(jobs)).catch(rejectAsUnknown))
+    const outcomeOf = (one: T): string | undefined => {
+      if (one.results !== undefined) return group.leader?.results.outcomeOf(one)
+      return held.has(one) && group.leader?.hasCounted(one) === true ? 'settled' : 'taken'
+    }
+    const { taken: lost = [], inDoubt = [] } = Object.groupBy(taken, one => outcomeOf(one) ?? 'taken')
+    return { lost, inDoubt }
   }
 
   /** @throws MillraceError as {@link committed} */
@@ -194,6 +235,14 @@ export class ConsumerHost {
     const cancellation = { offset, isCancelled: false }
     await this.#change(info, leader => leader.cancel(cancellation))
     return cancellation.isCancelled
+  }
+
+  /** As {@link cancel}, for many records with one entry. */
+  async cancelAll(info: ConsumerGroupInfo, offsets: readonly number[]): Promise<void> {
+    this.#replica.level.assert(ConsumerGroupChangeSchema.field.cancelled)
+    await this.#change(info, leader => {
+      for (const offset of offsets) leader.cancel({ offset, isCancelled: false })
+    })
   }
 
   /**
@@ -304,4 +353,10 @@ export class ConsumerHost {
 
 function deleted(name: string): MillraceError {
   return new MillraceError('GROUP_DELETED', `consumer group ${name} was deleted`)
+}
+
+/** An entry with the results may have been proposed. The same call again finds out. */
+function rejectAsUnknown(error: unknown): never {
+  if (!(error instanceof MillraceError) || error.code === 'GROUP_DELETED') throw error
+  throw new MillraceError('LEADERSHIP_LOST', `the results may or may not count: ${error.message}`, { cause: error })
 }

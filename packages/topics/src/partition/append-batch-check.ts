@@ -1,5 +1,6 @@
 /** Checks that the numbers and sizes of a batch are within their limits. Pure. */
 import { LIMITS, MillraceError } from '@millrace/record'
+import { isMarked } from '../results/frame-marks.ts'
 import type { AppendBatch } from './partition.ts'
 
 const UINT32_MAX = 0xffff_ffff
@@ -18,6 +19,7 @@ export function checkAppendBatch(batch: AppendBatch): MillraceError | undefined 
   if (producer === undefined) return undefined
   if (producer.id.length !== 16) return invalid(`a producer id of ${producer.id.length} bytes: must be 16`)
   if (producer.id.every(byte => byte === 0)) return invalid('a producer id of zeroes: it stands for no producer')
+  if (isMarked(producer.id)) return invalid('a producer id that begins with mr-from: is reserved for nodes')
   if (!isUint32(producer.epoch)) return invalid(`producer epoch ${producer.epoch}: must be 0 to ${UINT32_MAX}`)
   if (!isUint32(producer.sequence))
     return invalid(`sequence ${producer.sequence}: must be 0 to ${UINT32_MAX}; start a new epoch`)

@@ -17,12 +17,13 @@ export const KAFKA_FORMS: StoredPart = ConsumerGroupChangeSchema.field.commit
 
 /** @returns UNSUPPORTED or CHANGE_IN_PROGRESS while a node could not read the batch */
 export function batchRefusal(
-  { notes, isCommand, producer }: AppendBatch,
+  { notes, isCommand, producer, hasFlows }: AppendBatch,
   level: ClusterLevel,
 ): MillraceError | undefined {
   return (
     (producer !== undefined && isKafkaProducer(producer.id) ? level.refusal(KAFKA_FORMS) : undefined) ??
     (isCommand === true ? level.refusal(PartitionCommandSchema.field.schedule) : undefined) ??
+    (hasFlows === true ? level.refusal(RecordSetSchema.field.flowNames) : undefined) ??
     (notes?.ids !== undefined ? level.refusal(RecordSetSchema.field.appendIds) : undefined)
   )
 }

@@ -1,5 +1,5 @@
 /** What the entries of a partition bring to a disk that is nearly full. */
-import { decodePartitionCommand, type PartitionCommand } from '@millrace/proto'
+import { decodePartitionCommand, type PartitionCommand, type ResultsCommand } from '@millrace/proto'
 import type { EntryContent } from '@millrace/raft-node'
 import { type FrameBody, FrameKind } from '@millrace/record'
 
@@ -10,11 +10,11 @@ const KINDS: Readonly<Record<Exclude<FrameKind, typeof FrameKind.command>, Entry
   [FrameKind.records]: 'data',
   [FrameKind.logStart]: 'control',
   [FrameKind.lostRange]: 'control',
-  // Nothing is handed out while the disk is nearly full.
+  // Nothing is handed out, and no results are taken, while the disk is nearly full.
   [FrameKind.cursor]: 'control',
 }
 
-const COMMANDS: Readonly<Record<NonNullable<PartitionCommand['command']['case']>, EntryContent>> = {
+const COMMANDS: Readonly<Record<Exclude<PartitionCommand['command']['case'], undefined | 'results'>, EntryContent>> = {
   schedule: 'data',
   copy: 'copies',
   pages: 'copies',
@@ -22,19 +22,30 @@ const COMMANDS: Readonly<Record<NonNullable<PartitionCommand['command']['case']>
   next: 'control',
   leave: 'control',
   left: 'control',
-  results: 'control',
+}
+
+const RESULTS: Readonly<Record<NonNullable<ResultsCommand['command']['case']>, EntryContent>> = {
+  decide: 'data',
+  startFlow: 'data',
+  restate: 'copies',
+  delivered: 'control',
+  forget: 'control',
+  endFlows: 'control',
+  forgetJobs: 'control',
 }
 
 export function contentOf({ kind, payload }: Pick<FrameBody, 'kind' | 'payload'>): EntryContent {
   if (kind !== FrameKind.command) return KINDS[kind]
   const command = commandIn(payload)
-  return command === undefined ? 'control' : COMMANDS[command]
+  if (command?.case !== 'results') return command?.case === undefined ? 'control' : COMMANDS[command.case]
+  const inner = command.value.command.case
+  return inner === undefined ? 'control' : RESULTS[inner]
 }
 
 /** @returns undefined also for what needs newer software: that is said when the entry is applied */
-function commandIn(payload: Uint8Array): PartitionCommand['command']['case'] {
+function commandIn(payload: Uint8Array): PartitionCommand['command'] | undefined {
   try {
-    return decodePartitionCommand(payload).command.case
+    return decodePartitionCommand(payload).command
   } catch {
     return undefined
   }

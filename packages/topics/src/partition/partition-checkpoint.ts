@@ -1,12 +1,13 @@
 /**
  * Converts a partition's state to checkpoint entries and back: one entry for the partition, one per producer, and those
- * of its consumer groups and schedules. Pure.
+ * of its consumer groups, schedules and results. Pure.
  */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
 import { PartitionStateSchema } from '@millrace/proto'
 import { InvariantError } from '../base/invariant-error.ts'
 import type { StateEntry } from '../checkpoints/state-store.ts'
 import { isConsumersEntry } from '../consumers/state/consumers-checkpoint.ts'
+import { isResultsEntry } from '../results/partition-results.ts'
 import { isSchedulesEntry } from '../schedules/partition-schedules.ts'
 import { decodeProducerEntry, encodeProducerEntry } from './producer-entry-codec.ts'
 import type { ProducerEntry } from './producer-table.ts'
@@ -47,6 +48,8 @@ export interface DecodedPartition {
   readonly consumers: readonly StateEntry[]
   /** The entries of what waits, and of known ids. */
   readonly schedules: readonly StateEntry[]
+  /** The entries of the outbox and of flows. */
+  readonly results: readonly StateEntry[]
 }
 
 /** @throws InvariantError when the entries are valid but do not belong to a partition */
@@ -55,6 +58,7 @@ export function decodePartition(entries: readonly StateEntry[]): DecodedPartitio
   const producers: (readonly [string, ProducerEntry])[] = []
   const consumers: StateEntry[] = []
   const schedules: StateEntry[] = []
+  const results: StateEntry[] = []
   for (const entry of entries) {
     const { key, value } = entry
     if (key[0] === PARTITION) position = decodePosition(value)
@@ -62,10 +66,11 @@ export function decodePartition(entries: readonly StateEntry[]): DecodedPartitio
       producers.push([Buffer.from(key.subarray(1)).toString('latin1'), decodeProducerEntry(value)])
     else if (isConsumersEntry(key)) consumers.push(entry)
     else if (isSchedulesEntry(key)) schedules.push(entry)
+    else if (isResultsEntry(key)) results.push(entry)
     else throw new InvariantError(`checkpoint of a partition with an entry of kind ${key[0]}`)
   }
   if (position === undefined) throw new InvariantError('checkpoint of a partition without its position')
-  return { position, producers, consumers, schedules }
+  return { position, producers, consumers, schedules, results }
 }
 
 function decodePosition(value: Uint8Array): PartitionPosition {

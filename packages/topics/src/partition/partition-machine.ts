@@ -1,5 +1,5 @@
 /**
- * The replicated state of one partition: log start, next offset, producers, consumer groups and schedules. The leader checks
+ * The replicated state of one partition: log start, next offset, producers, consumer groups, schedules and results. The leader checks
  * batches before it proposes them; committed frames are applied without such checks.
  *
  * Apply never reads a clock, and never fails for a reason that other replicas would not have. A frame that cannot belong to
@@ -17,7 +17,10 @@ import { InvariantError } from '../base/invariant-error.ts'
 import type { StateChanges } from '../checkpoints/checkpoint-writer.ts'
 import { CheckpointedMachine } from '../checkpoints/checkpointed-machine.ts'
 import type { StateEntry, StateStore, StoredState } from '../checkpoints/state-store.ts'
+import type { ChangePosition } from '../consumers/state/consumer-change.ts'
 import { type AppliedChange, PartitionConsumers } from '../consumers/state/partition-consumers.ts'
+import { isMarked } from '../results/frame-marks.ts'
+import { PartitionResults } from '../results/partition-results.ts'
 import { type CommandEffect, PartitionSchedules } from '../schedules/partition-schedules.ts'
 import type { AppendDecision } from './append-decision.ts'
 import { decideAppend } from './append-decision.ts'
@@ -76,6 +79,7 @@ export class PartitionMachine extends CheckpointedMachine {
   #producers: ProducerTable
   #consumers: PartitionConsumers
   #schedules: PartitionSchedules
+  #results: PartitionResults
   /** Entries before this index count neither towards the producer table nor towards what waits. */
   #forgottenAt: number
   readonly #pending = new PendingAppends()
@@ -99,6 +103,7 @@ export class PartitionMachine extends CheckpointedMachine {
     this.#producers = this.#tableOf(decoded?.producers)
     this.#consumers = new PartitionConsumers(decoded?.consumers, decoded?.position.logStartOffset)
     this.#schedules = new PartitionSchedules(decoded?.schedules, this.#forgottenAt > 0)
+    this.#results = new PartitionResults(decoded?.results ?? [], this.#consumers)
     this.#restoredIndex = this.applied.index
     this.#nextOffset = decoded?.position.nextOffset ?? base.nextOffset
     this.#logStartOffset = decoded?.position.logStartOffset ?? base.nextOffset
@@ -136,6 +141,11 @@ export class PartitionMachine extends CheckpointedMachine {
     return this.#schedules
   }
 
+  /** The outbox and flows. A different object after a snapshot has replaced the state. */
+  get results(): PartitionResults {
+    return this.#results
+  }
+
   /** Whether batches can be accepted: this replica leads, and has applied everything from before its term. */
   get accepting(): boolean {
     return this.#leaderOffset !== undefined
@@ -159,8 +169,7 @@ export class PartitionMachine extends CheckpointedMachine {
   override stateEntries(): readonly StateEntry[] {
     const entries = [this.#position()]
     for (const [key, entry] of this.#producers.entries()) entries.push(encodeProducer(key, entry))
-    entries.push(...this.#consumers.entries(), ...this.#schedules.entries())
-    return entries
+    return [...entries, ...this.#consumers.entries(), ...this.#schedules.entries(), ...this.#results.entries()]
   }
 
   /** @see StateMachine.contentOf */
@@ -194,7 +203,8 @@ export class PartitionMachine extends CheckpointedMachine {
     }
     this.skipTo(last)
     this.#nextOffset = nextOffset
-    this.#forget(givenUpAt)
+    // The entry that records the loss follows, and names the feature level.
+    this.#forget(givenUpAt, 0)
     this.#dropPending()
     this.#advanced()
   }
@@ -230,6 +240,7 @@ export class PartitionMachine extends CheckpointedMachine {
     this.#producers = this.#tableOf(decoded?.producers)
     this.#consumers = new PartitionConsumers(decoded?.consumers, decoded?.position.logStartOffset)
     this.#schedules = new PartitionSchedules(decoded?.schedules, this.#forgottenAt > 0)
+    this.#results = new PartitionResults(decoded?.results ?? [], this.#consumers)
     this.#restoredIndex = stored?.applied.index ?? snapshot.index
     this.#nextOffset = decoded?.position.nextOffset ?? snapshot.nextOffset
     this.#logStartOffset = decoded?.position.logStartOffset ?? snapshot.nextOffset
@@ -246,13 +257,14 @@ export class PartitionMachine extends CheckpointedMachine {
     if (header.baseOffset !== this.#nextOffset) {
       throw this.broken(frame, `has offset ${header.baseOffset} where ${this.#nextOffset} is due`)
     }
+    this.#results.next(header)
     switch (header.kind) {
       case FrameKind.noop:
       case FrameKind.configuration:
         return undefined
       case FrameKind.lostRange:
         // Also on replicas that had these entries, so that the table is the same on every replica from here on.
-        this.#forget(header.index)
+        this.#forget(header.index, header.level)
         return undefined
       case FrameKind.records:
         this.#applyRecords(frame)
@@ -273,8 +285,9 @@ export class PartitionMachine extends CheckpointedMachine {
     const keys = this.#producers.takeChanges()
     const consumers = this.#consumers.takeChanges()
     const schedules = this.#schedules.takeChanges()
-    const puts = [this.#position(), ...consumers.puts, ...schedules.puts]
-    const deletes = [...consumers.deletes, ...schedules.deletes]
+    const results = this.#results.takeChanges()
+    const puts = [this.#position(), ...consumers.puts, ...schedules.puts, ...results.puts]
+    const deletes = [...consumers.deletes, ...schedules.deletes, ...results.deletes]
     for (const key of keys) {
       const entry = this.#producers.get(key)
       if (entry === undefined) deletes.push(producerEntryKey(key))
@@ -284,6 +297,7 @@ export class PartitionMachine extends CheckpointedMachine {
       this.#producers.returnChanges(keys)
       consumers.retain()
       schedules.retain()
+      results.retain()
     }
     return { puts, deletes, retain }
   }
@@ -305,6 +319,7 @@ export class PartitionMachine extends CheckpointedMachine {
     const isKnown = header.index > this.#forgottenAt
     if (isKnown) this.#applyProducer(header)
     if (isKnown && this.#schedules.isActive) this.#applyNotes(frame)
+    this.#changeResults(header, () => this.#results.stored(frame))
     if (header.index !== this.#recordsIndex + 1) this.recordStarts.remember(this.#nextOffset, header.index)
     this.#recordsIndex = header.index
     this.#nextOffset += header.recordCount
@@ -313,7 +328,7 @@ export class PartitionMachine extends CheckpointedMachine {
 
   #applyProducer(header: FrameHeader): void {
     const key = producerKey(header.producerId)
-    if (key === NO_PRODUCER_KEY) return
+    if (key === NO_PRODUCER_KEY || isMarked(header.producerId)) return
     try {
       this.#producers.apply(key, header)
     } catch (error) {
@@ -342,8 +357,13 @@ export class PartitionMachine extends CheckpointedMachine {
     if (header.index <= this.#forgottenAt) return undefined
     this.#applyProducer(header)
     const { command, $unknown } = decodePartitionCommand(payload)
-    if ($unknown !== undefined || command.case === 'results')
+    if ($unknown !== undefined || (command.case === 'results' && command.value.$unknown !== undefined))
       throw this.broken(frame, 'is a command that needs newer software')
+    if (command.case === 'results') {
+      return this.#changeResults(header, () => {
+        if (this.#results.apply(command.value, header)) this.writeAllNext()
+      })
+    }
     try {
       const effect = this.#schedules.apply(command, header)
       if (effect.isReplaced) this.writeAllNext()
@@ -360,13 +380,21 @@ export class PartitionMachine extends CheckpointedMachine {
     if (offset > this.#nextOffset) {
       throw this.broken(frame, `starts the log at ${offset}, beyond the next offset ${this.#nextOffset}`)
     }
-    this.#logStartOffset = Math.max(this.#logStartOffset, offset)
+    const before = this.#logStartOffset
+    this.#logStartOffset = Math.max(before, offset)
     this.#consumers.removeBelow(this.#logStartOffset)
+    this.#changeResults(frame.header, () => this.#results.removed(before, offset, frame.header.timestamp))
   }
 
   #applyConsumers(frame: Frame): readonly AppliedChange[] {
     const { index, timestamp } = frame.header
-    const at = { index, timeMs: timestamp, logStartOffset: this.#logStartOffset, nextOffset: this.#nextOffset }
+    const at: ChangePosition = {
+      index,
+      timeMs: timestamp,
+      logStartOffset: this.#logStartOffset,
+      nextOffset: this.#nextOffset,
+      onResults: (fence, offset, results) => this.#results.acknowledged(fence, offset, results, timestamp),
+    }
     let applied: readonly AppliedChange[] | undefined
     try {
       applied = this.#consumers.apply(framePayload(frame), at)
@@ -375,7 +403,17 @@ export class PartitionMachine extends CheckpointedMachine {
       return []
     }
     if (applied === undefined) throw this.broken(frame, 'changes consumer groups in a way that needs newer software')
+    this.#changeResults(frame.header, () => this.#results.groupsChanged(applied, timestamp))
     return applied
+  }
+
+  #changeResults(header: FrameHeader, change: () => void): CommandEffect | undefined {
+    try {
+      change()
+      return undefined
+    } catch (error) {
+      return this.#endPart('results', header, error)
+    }
   }
 
   /**
@@ -398,17 +436,21 @@ export class PartitionMachine extends CheckpointedMachine {
       case 'schedules':
         this.#schedules.interrupt()
         break
+      case 'results':
+        this.#results.interrupt(level)
+        break
     }
     this.writeAllNext()
     this.#onContradiction?.({ part, index, reason: error instanceof Error ? error.message : String(error) })
     return CONTRADICTED
   }
 
-  #forget(at: number): void {
+  #forget(at: number, level: number): void {
     this.#forgottenAt = Math.max(this.#forgottenAt, at)
     this.#producers = this.#tableOf()
     this.#consumers.interrupt()
     this.#schedules.interrupt()
+    this.#results.interrupt(level)
     this.writeAllNext()
   }
 

@@ -463,15 +463,24 @@ export class PartitionReplica implements Partition {
   }
 
   #propose(batch: AppendBatch, key: string, done: AppendDone, identified?: SentWithIds): void {
+    try {
+      // After the decision, so that a batch that is stored already gets its place.
+      const refusal = batch.hasFlows === true ? this.machine.results.jobsRefusal : undefined
+      if (refusal !== undefined) throw refusal
+      batch.precede?.()
+    } catch (error) {
+      done.failed(error)
+      return
+    }
     const pending = new PendingAppend(batch, key, done, this.#leaderGone, identified)
     const result = this.handle.propose(
       {
         kind: batch.isCommand === true ? FrameKind.command : FrameKind.records,
         codec: batch.codec,
         recordCount: batch.count,
-        producerId: batch.producer?.id ?? NO_PRODUCER,
-        producerEpoch: batch.producer?.epoch ?? 0,
-        sequence: batch.producer?.sequence ?? 0,
+        producerId: batch.producer?.id ?? batch.mark?.producerId ?? NO_PRODUCER,
+        producerEpoch: batch.producer?.epoch ?? batch.mark?.producerEpoch ?? 0,
+        sequence: batch.producer?.sequence ?? batch.mark?.sequence ?? 0,
         payload: batch.payload,
         payloadCrc: batch.payloadCrc,
         payloadOwned: batch.payloadOwned === true,

@@ -5,6 +5,7 @@
 
 import type { Frame, FrameCodec, MillraceError, RecordData, RecordSetNotes } from '@millrace/record'
 import type { KeyWait } from '../keys/key-waiters.ts'
+import type { FrameMark } from '../results/frame-marks.ts'
 import type { StepAnswer, StreamStep } from '../streams/stream-step.ts'
 import type { IdAnswer, IdQuestion } from './identified-appends.ts'
 
@@ -57,6 +58,12 @@ export interface AppendBatch {
   readonly notes?: RecordSetNotes
   /** The payload is a `PartitionCommand`, and `count` is 0. */
   readonly isCommand?: boolean
+  /** Some records are jobs of flows, and the partition may refuse them. */
+  readonly hasFlows?: boolean
+  /** In place of a producer. Only leaders set it. */
+  readonly mark?: FrameMark
+  /** Proposes the entry that has to come right before the batch. @throws MillraceError to refuse the batch */
+  readonly precede?: () => void
 }
 
 /** A record that was not stored, because one with its id is there. */

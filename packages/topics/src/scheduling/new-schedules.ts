@@ -39,6 +39,7 @@ export function* newSchedules(payload: Uint8Array, timeMs: number): Generator<un
     throw new MillraceError('CORRUPT_BATCH', `${set.count} records with ${schedules.length} times`)
   if (set.codec !== FrameCodec.none) throw new MillraceError('CORRUPT_BATCH', 'scheduled records cannot be compressed')
   if (set.hasStreams) throw new MillraceError('CORRUPT_BATCH', 'stream_states: records of streams cannot be scheduled')
+  if (set.hasFlows) throw invalid('partOf: a record that waits for a time cannot be part of a flow')
   const times = new BatchTimes()
   const hashes: Uint8Array[] = []
   for (const [i, schedule] of schedules.entries()) {

@@ -4,7 +4,7 @@
  *
  * The contract with its owner (`EntryPlanner` and `ActiveGroup`):
  * - It exists as long as one leadership, and is made when all entries from before are applied to `state`.
- * - `join`, `begun`, `noteActivity`, `settle`, `settleTaken`, `commitNow`, `closed`, `release`, `takeBack`, `cancel`, `commit`,
+ * - `join`, `begun`, `noteActivity`, `settle`, `settleWithResults`, `settleTaken`, `commitNow`, `closed`, `release`, `takeBack`, `cancel`, `commit`,
  *   `seek` and `close` say what has happened, as it happens, on any turn. They propose and send nothing.
  * - `tick`, and then `nextChange`, are called soon after each of them, and several times a second. The change that is
  *   returned must be proposed at once. If that is refused, `refused` must follow before the next `nextChange`.
@@ -26,6 +26,7 @@ import {
 import { NO_LOCK } from '../state/consumer-limits.ts'
 import { Dispatcher, type KeyLimits } from './dispatcher.ts'
 import { HandOutRate } from './hand-out-rate.ts'
+import { endWithResults, type GroupOutbox, type JobResults, NO_OUTBOX, QueuedResults } from './job-results.ts'
 import { KeyRates } from './key-rates.ts'
 import {
   type Credit,
@@ -66,11 +67,14 @@ export const DEATHS_MAX_DEFAULT = 3
 export interface TakenResult extends Partial<Pick<Settlement, 'outcome' | 'delayMs' | 'error'>> {
   readonly fence: number
   readonly offset: number
+  /** Only with the outcome `done`. */
+  readonly results?: JobResults['results'] | undefined
 }
 
 /** A change that was proposed, with what is needed to take it back. */
 interface Proposed {
   readonly settlements: Settlements
+  readonly results?: readonly JobResults[]
   readonly releases: readonly Release[]
   readonly takeBacks?: readonly TakeBack[]
   readonly starts: readonly HandOutStart[]
@@ -116,6 +120,8 @@ export interface Commit {
 
 /** How long a settlement that nobody waits for may wait for an entry that leaves anyway. */
 const SETTLE_DELAY_MS = 1_000
+/** How long a record waits whose results cannot be taken now. */
+const REFUSED_WAIT_MS = 1_000
 
 export interface GroupLeaderOptions {
   readonly group: number
@@ -129,11 +135,15 @@ export interface GroupLeaderOptions {
   readonly awaitedMs?: number
   /** Absent: no record waits for another partition. */
   readonly moved?: MovedKeys | undefined
+  /** Absent: results are never taken. */
+  readonly outbox?: GroupOutbox
 }
 
 export class GroupLeader {
   readonly state: ConsumerGroupState
   readonly moved: MovedKeys | undefined
+  /** Acknowledgements with results that no entry has yet, or whose entry is under way. */
+  readonly results: QueuedResults
   readonly #group: number
   readonly #members: MemberTable
   #settlements = new Settlements()
@@ -153,12 +163,22 @@ export class GroupLeader {
   /** When settlements and control records have to be proposed. */
   #settleByMs = Number.POSITIVE_INFINITY
 
-  constructor({ group, state, settings, random, timeMs, awaitedMs = 0, moved }: GroupLeaderOptions) {
+  constructor({
+    group,
+    state,
+    settings,
+    random,
+    timeMs,
+    awaitedMs = 0,
+    moved,
+    outbox = NO_OUTBOX,
+  }: GroupLeaderOptions) {
     this.#group = group
     this.state = state
     this.#settings = settings
     this.#random = random
     this.moved = moved
+    this.results = new QueuedResults(state, outbox)
     this.#dispatcher = new Dispatcher(state, 0, timeMs, moved, this.#keyRates)
     this.#members = new MemberTable(state.handOuts.values(), awaitedMs)
   }
@@ -180,7 +200,7 @@ export class GroupLeader {
   /** Whether there is nothing to do until somebody joins. */
   get isIdle(): boolean {
     const waiting = this.#releases.length + this.#takeBacks.length
-    const isSettled = this.#settlements.isEmpty && this.#settleByMs === Number.POSITIVE_INFINITY
+    const isSettled = this.#settlements.isEmpty && this.results.isEmpty && this.#settleByMs === Number.POSITIVE_INFINITY
     // Callers without a stream come and go, and a new leader would let each of them exceed the rates.
     if (!this.#keyRates.isIdle || Number.isFinite(this.#rate.nextMs)) return false
     return this.#members.size + waiting + this.#underWay.length === 0 && isSettled && !this.hasMore
@@ -262,6 +282,28 @@ export class GroupLeader {
     }
   }
 
+  /** A record is done if its results count with it. The member hears exactly what has become of them. */
+  settleWithResults(member: number, job: JobResults): void {
+    const { fence, offset } = job
+    const offsets = [offset]
+    const handOut = this.state.handOuts.get(fence)
+    if (handOut?.member !== member || !handOut.records.has(offset)) {
+      this.#members.tell(member, { type: 'ended', fence, offsets, as: this.results.outcomeOf(job) })
+      return
+    }
+    if (this.results.has(job) || this.results.isRefused(job)) return
+    const refusal = job.refusal ?? this.results.refusal
+    if (refusal === undefined) {
+      this.results.add(job)
+      return
+    }
+    this.results.refuse(job, refusal)
+    const end = refusal.retryable
+      ? ({ outcome: 'returned', delayMs: REFUSED_WAIT_MS } as const)
+      : ({ outcome: 'failed' } as const)
+    this.settle(member, [{ fence, offsets, error: `its results were refused: ${refusal.message}`, ...end }])
+  }
+
   /** Answers what a member says of records that it does not hold. */
   #tellEnded(member: number, fence: number, offsets: readonly number[], outcome: Settlement['outcome']): void {
     const isKnown = (offset: number): boolean => this.#isAsSettled(offset, outcome)
@@ -278,11 +320,13 @@ export class GroupLeader {
    *
    * @returns false: nobody holds the record any more under this fence
    */
-  settleTaken({ fence, offset, outcome, ...details }: TakenResult): boolean {
+  settleTaken({ fence, offset, outcome, results, ...details }: TakenResult): boolean {
     const handOut = this.state.handOuts.get(fence)
     if (handOut?.records.has(offset) !== true) return false
     this.noteActivity(handOut.member)
-    if (outcome !== undefined) this.settle(handOut.member, [{ fence, offsets: [offset], outcome, ...details }], true)
+    if (results !== undefined) this.settleWithResults(handOut.member, { fence, offset, results })
+    else if (outcome !== undefined)
+      this.settle(handOut.member, [{ fence, offsets: [offset], outcome, ...details }], true)
     return true
   }
 
@@ -365,7 +409,9 @@ export class GroupLeader {
     const releases = this.#releases
     const takeBacks = this.#takeBacks
     const failing = this.#failingLocks(ends)
-    const isOpen = mayHandOut && this.state.stoppedAt === 0 && !isPaused
+    const { isBlocked, isEmpty } = this.results
+    // New records would only bring more results to wait.
+    const isOpen = mayHandOut && !isBlocked && this.state.stoppedAt === 0 && !isPaused
     this.#rate.advance(this.#members.nowMs, ratePerSecond)
     const starts = isOpen
       ? this.#dispatcher.plan(this.#members.withRoom(), this.#allFailing(failing), deathsMax, this.#rate.allowed)
@@ -373,8 +419,14 @@ export class GroupLeader {
     this.#members.tellOfWaiting(isOpen && this.#dispatcher.hasReady)
     const interruptsSearch = starts.length === 0 && this.room > 0 && this.#dispatcher.isFullOfControl
     this.#scheduleControl()
-    const isDue = lost.size + releases.length + takeBacks.length > 0 || this.#settleByMs <= this.#members.nowMs
+    const isDue =
+      (!isEmpty && !isBlocked) ||
+      lost.size + releases.length + takeBacks.length > 0 ||
+      this.#settleByMs <= this.#members.nowMs
     if (starts.length === 0 && !(isFirst && isDue)) return undefined
+    const results = this.results.take()
+    // What is over comes first.
+    if (results.length > 0) ends.unshift(...results.map(endWithResults))
     const settlements = this.#settlements
     this.#releases = []
     this.#takeBacks = []
@@ -383,7 +435,7 @@ export class GroupLeader {
     const control = this.#dispatcher.takeControl()
     // Settlements of records that were taken away meanwhile.
     if (ends.length + releases.length + starts.length + control.length === 0) return undefined
-    this.#underWay.push({ settlements, releases, takeBacks, starts, lost, failing, control, interruptsSearch })
+    this.#underWay.push({ settlements, results, releases, takeBacks, starts, lost, failing, control, interruptsSearch })
     for (const { member, offsets } of starts) {
       this.#members.gave(member, offsets.length)
       this.#rate.took(offsets.length)
@@ -403,7 +455,8 @@ export class GroupLeader {
 
   /** The oldest change that is under way is committed and applied to the state. */
   applied(change: GroupChange, { ended, started, cancelled, commit }: ChangeEffect): void {
-    const { starts = [], takeBacks = [], lost, cancels = [], commits = [] } = this.#underWay.shift() ?? {}
+    const { starts = [], takeBacks = [], lost, cancels = [], commits = [], results = [] } = this.#underWay.shift() ?? {}
+    this.results.applied(results)
     if (change.seek === undefined && commit !== 'back') this.#dispatcher.ended(ended)
     else this.#dispatcher = new Dispatcher(this.state, this.#members.nowMs, 0, this.moved, this.#keyRates)
     for (const { offsets, waiting } of change.releases ?? []) {
@@ -411,14 +464,16 @@ export class GroupLeader {
       else this.#dispatcher.released(offsets)
     }
     this.#dispatcher.cancelled(cancelled)
-    for (const cancellation of cancels) cancellation.isCancelled = cancelled.includes(cancellation.offset)
+    const isCancelled = new Set(cancels.length === 0 ? [] : cancelled)
+    for (const cancellation of cancels) cancellation.isCancelled = isCancelled.has(cancellation.offset)
     for (const each of commits) each.isCounted = commit !== 'old' && !isOlder(each.position, change.commit!)
     for (const { fence, member, offsets, outcome } of ended) {
       // A member that was given up did not return them, and may have said meanwhile that they are done.
       const wasTaken =
         outcome === 'returned' && (lost?.has(member) === true || this.#wasTakenBack(takeBacks, member, offsets))
       if (outcome === 'done') this.#members.countDone(member, offsets.length)
-      this.#members.tell(member, { type: 'ended', fence, offsets, as: wasTaken ? 'taken' : ENDED_AS[outcome] })
+      const message = { type: 'ended', fence, offsets, as: wasTaken ? 'taken' : ENDED_AS[outcome] } as const
+      for (const exact of this.results.withRefusals(message)) this.#members.tell(member, exact)
     }
     for (const handOut of started) this.#members.tell(handOut.member, { type: 'handOut', handOut })
     this.#takeBack(notStarted(starts, started))
@@ -435,6 +490,7 @@ export class GroupLeader {
     this.#releases.unshift(...proposed.releases)
     this.#takeBacks.unshift(...(proposed.takeBacks ?? []))
     this.#settlements.addAll(proposed.settlements)
+    this.results.putBack(proposed.results ?? [])
     this.#dispatcher.returnControl(proposed.control ?? [])
     if (!this.#settlements.isEmpty || proposed.control?.length) this.#settleByMs = this.#members.nowMs
     this.#takeBack(proposed.starts)

@@ -4,6 +4,7 @@
  *
  * A member must never be given up for a time in which this process stood still.
  */
+import type { MillraceError } from '@millrace/record'
 import type { HandOutEnd } from '../state/consumer-change.ts'
 import type { ConsumerGroupState, HandOut, OpenRecord } from '../state/consumer-group-state.ts'
 import type { Dispatcher, MemberRoom } from './dispatcher.ts'
@@ -29,7 +30,10 @@ export type MemberMessage =
       readonly type: 'ended'
       readonly fence: number
       readonly offsets: readonly number[]
-      readonly as: 'settled' | 'parked' | 'taken'
+      /** The last two only answer an acknowledgement with results. */
+      readonly as: 'settled' | 'parked' | 'taken' | 'refused' | 'inDoubt'
+      /** With `refused`. */
+      readonly refusal?: MillraceError
     }
   /** Records wait, and the member has no room here. */
   | { readonly type: 'waiting' }

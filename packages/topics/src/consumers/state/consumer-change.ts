@@ -1,4 +1,5 @@
 /** What an entry of kind `cursor` says about consumer groups, apart from its encoding. */
+import type { AddressedRecords } from '@millrace/proto'
 
 /** How a hand-out ends for some of its records. `postponed`: as `returned`, but they wait first. */
 export type Outcome = 'done' | 'retry' | 'parked' | 'returned' | 'died' | 'postponed'
@@ -14,6 +15,8 @@ export interface HandOutEnd {
   readonly error?: string
   /** Records that are parked keep the time of the entry. */
   readonly keepsTime?: boolean
+  /** Of a single record that is done: they count if it is still in the hand-out. */
+  readonly results?: readonly AddressedRecords[]
 }
 
 export interface HandOutStart {
@@ -75,4 +78,6 @@ export interface ChangePosition {
   /** Records below it are gone. */
   readonly logStartOffset: number
   readonly nextOffset: number
+  /** Takes the results of a record, at the moment at which it is done. */
+  readonly onResults?: (fence: number, offset: number, results: readonly AddressedRecords[]) => void
 }

@@ -75,7 +75,7 @@ function encodeChange(
     ...(change.seek !== undefined && { seek: BigInt(change.seek) }),
     isUnused: notesUnused && change.isUnused === true,
     close: change.close === true,
-    ends: (change.ends ?? []).map(({ fence, offsets, outcome, waitMs = 0, error = '' }) =>
+    ends: (change.ends ?? []).map(({ fence, offsets, outcome, waitMs = 0, error = '', results = [] }) =>
       create(HandOutEndSchema, {
         fence: BigInt(fence),
         ...(offsets !== undefined && { offsets: encodeOffsets(offsets) }),
@@ -83,6 +83,7 @@ function encodeChange(
         waitMs,
         error: error.slice(0, errorCharactersMax),
         keepsTime: keepsTimes && outcome === 'parked',
+        results: [...results],
       }),
     ),
     released: (change.releases ?? []).map(({ offsets, drop, waiting = false }) =>
@@ -107,8 +108,16 @@ function decodeChange(change: ConsumerGroupChange): GroupChange {
     const outcome = OUTCOME_NAMES.get(end.outcome)
     if (outcome === undefined || end.$unknown !== undefined) throw new Error(`outcome ${end.outcome}`)
     const offsets = end.offsets === undefined ? undefined : decodeOffsets(end.offsets)
-    const { waitMs, error, keepsTime } = end
-    return { fence: Number(end.fence), offsets, outcome, waitMs, error, keepsTime }
+    const { waitMs, error, keepsTime, results } = end
+    return {
+      fence: Number(end.fence),
+      offsets,
+      outcome,
+      waitMs,
+      error,
+      keepsTime,
+      ...(results.length > 0 && { results }),
+    }
   })
   const releases = change.released.map((released): Release => {
     return { offsets: decodeOffsets(released.offsets), drop: released.drop, ...(released.waiting && { waiting: true }) }

@@ -344,6 +344,7 @@ export class ConsumerGroupState {
     const { records } = handOut
     const offsets = end.offsets?.filter(offset => records.has(offset)) ?? records.offsets()
     if (offsets.length === 0) return
+    if (end.results !== undefined) at.onResults?.(end.fence, offsets[0]!, end.results)
     const failed = new Map<number, number>()
     for (const offset of offsets) {
       if (end.outcome === 'done') {

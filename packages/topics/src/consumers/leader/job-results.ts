@@ -1,0 +1,156 @@
+/**
+ * Acknowledgements with results, from when members send them until an entry has them. They keep their order, and wait while the
+ * partition's outbox has no room.
+ */
+import type { AddressedRecords } from '@millrace/proto'
+import { Fifo, MillraceError } from '@millrace/record'
+import type { HandOutEnd } from '../state/consumer-change.ts'
+import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
+import type { MemberMessage } from './member-table.ts'
+
+type EndedMessage = Extract<MemberMessage, { type: 'ended' }>
+
+/** A member is done with a record, if these results count with it. */
+export interface JobResults {
+  readonly fence: number
+  readonly offset: number
+  readonly results: readonly AddressedRecords[]
+  /** Why the results cannot be taken. The record comes again then. */
+  readonly refusal?: MillraceError | undefined
+}
+
+/** The partition's outbox, as the leader of a consumer group sees it. */
+export interface GroupOutbox {
+  hasRoomFor(results: readonly AddressedRecords[]): boolean
+  /** Whether an acknowledgement with results has counted; undefined: that is not known. */
+  hasCounted(fence: number, offset: number): boolean | undefined
+  /** Bytes of results at which an entry is full, and that may wait for one. */
+  readonly limits: { readonly entryBytes: number; readonly queuedBytes: number }
+}
+
+export const NO_OUTBOX: GroupOutbox = {
+  hasRoomFor: () => false,
+  hasCounted: () => false,
+  limits: { entryBytes: 0, queuedBytes: 0 },
+}
+
+export function resultBytes(results: readonly AddressedRecords[] = []): number {
+  return results.reduce((sum, { topic, recordSet }) => sum + topic.length + recordSet.length, 0)
+}
+
+export function endWithResults({ fence, offset, results }: JobResults): HandOutEnd {
+  return { fence, offsets: [offset], outcome: 'done', results }
+}
+
+export class QueuedResults {
+  readonly #state: ConsumerGroupState
+  readonly #outbox: GroupOutbox
+  #queue = new Fifo<JobResults>()
+  #bytes = 0
+  /** Those in the queue and in entries that are under way. */
+  readonly #open = new Set<string>()
+  readonly #refusals = new Map<string, MillraceError>()
+
+  constructor(state: ConsumerGroupState, outbox: GroupOutbox) {
+    this.#state = state
+    this.#outbox = outbox
+  }
+
+  get isEmpty(): boolean {
+    return this.#queue.length === 0
+  }
+
+  /** Why no more can wait here. */
+  get refusal(): MillraceError | undefined {
+    if (this.#bytes < this.#outbox.limits.queuedBytes) return undefined
+    return new MillraceError(
+      'THROTTLED',
+      `${this.#bytes} bytes of results wait for room in the outbox of the partition`,
+    )
+  }
+
+  /** Whether the first one has to wait for room. Drops those in front whose records were taken away. */
+  get isBlocked(): boolean {
+    for (let job = this.#queue.first; job !== undefined; job = this.#queue.first) {
+      if (this.#state.handOuts.get(job.fence)?.records.has(job.offset) === true)
+        return !this.#outbox.hasRoomFor(job.results)
+      this.applied([this.#shift()])
+    }
+    return false
+  }
+
+  /** Whether it is neither applied nor dropped yet. */
+  has({ fence, offset }: Pick<JobResults, 'fence' | 'offset'>): boolean {
+    return this.#open.has(keyOf(fence, offset))
+  }
+
+  add(job: JobResults): void {
+    this.#open.add(keyOf(job.fence, job.offset))
+    this.#queue.push(job)
+    this.#bytes += resultBytes(job.results)
+  }
+
+  /** Those for the next entry. */
+  take(): readonly JobResults[] {
+    const jobs: JobResults[] = []
+    for (let bytes = 0; bytes < this.#outbox.limits.entryBytes && !this.isBlocked && !this.isEmpty; ) {
+      const job = this.#shift()
+      bytes += resultBytes(job.results)
+      jobs.push(job)
+    }
+    return jobs
+  }
+
+  /** They were taken, and are in no entry after all. */
+  putBack(jobs: readonly JobResults[]): void {
+    if (jobs.length === 0) return
+    const later = this.#queue
+    this.#queue = new Fifo()
+    this.#bytes = 0
+    for (const job of jobs) this.add(job)
+    while (later.length > 0) this.add(later.shift()!)
+  }
+
+  applied(jobs: readonly JobResults[]): void {
+    for (const { fence, offset } of jobs) this.#open.delete(keyOf(fence, offset))
+  }
+
+  /** What has become of the results of a record that is no longer in its hand-out. */
+  outcomeOf({ fence, offset }: Pick<JobResults, 'fence' | 'offset'>): 'settled' | 'taken' | 'inDoubt' {
+    const hasCounted = this.#outbox.hasCounted(fence, offset)
+    if (hasCounted === true) return 'settled'
+    return hasCounted === undefined && this.#state.isSettled(offset) ? 'inDoubt' : 'taken'
+  }
+
+  /** The member hears why when the record has left its hand-out: before that it would go on with the key. */
+  refuse({ fence, offset }: JobResults, refusal: MillraceError): void {
+    this.#refusals.set(keyOf(fence, offset), refusal)
+  }
+
+  isRefused({ fence, offset }: JobResults): boolean {
+    return this.#refusals.has(keyOf(fence, offset))
+  }
+
+  /** Says of the records in a message whose results were refused why that was. */
+  withRefusals(message: EndedMessage): readonly EndedMessage[] {
+    if (this.#refusals.size === 0) return [message]
+    const refused: EndedMessage[] = []
+    const offsets = message.offsets.filter(offset => {
+      const key = keyOf(message.fence, offset)
+      const refusal = this.#refusals.get(key)
+      if (refusal !== undefined) refused.push({ ...message, offsets: [offset], as: 'refused', refusal })
+      return !this.#refusals.delete(key)
+    })
+    return offsets.length === 0 ? refused : [{ ...message, offsets }, ...refused]
+  }
+
+  #shift(): JobResults {
+    const job = this.#queue.shift()!
+    this.#bytes -= resultBytes(job.results)
+    return job
+  }
+}
+
+function keyOf(fence: number, offset: number): string {
+  return `${fence} ${offset}`
+}

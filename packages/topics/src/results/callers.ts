@@ -1,0 +1,113 @@
+/**
+ * The calls of `appendAll` that a partition has decided, and where their records are, so that a call that is sent again counts
+ * once and gets the same answer. A caller says which calls it no longer sends. Changed by committed entries only.
+ */
+import { create } from '@bufbuild/protobuf'
+import { CallerRowSchema, type Decision } from '@millrace/proto'
+import type { FrameHeader } from '@millrace/record'
+import type { CallPart } from './outbox.ts'
+import { RESULT_LIMITS } from './result-limits.ts'
+import { messageCodec, type Row, type RowCodec, RowTable } from './row-table.ts'
+
+/** Offsets that are none. */
+export const ON_ITS_WAY = -1
+export const DROPPED = -2
+
+/** Where the first record of a part is. */
+export interface PartPlace {
+  readonly offset: number
+  readonly timestamp: number
+}
+
+interface Caller {
+  /** Of the entry of its last call. */
+  readonly index: number
+  readonly timeMs: number
+  readonly openFrom: number
+  /** By number. The first part is that of the deciding partition. */
+  readonly calls: Map<number, PartPlace[]>
+}
+
+export function callerKey(caller: Uint8Array): string {
+  return Buffer.from(caller.buffer, caller.byteOffset, caller.length).toString('hex')
+}
+
+export class Callers {
+  readonly table: RowTable<Caller>
+  /** Calls up to this time may have been forgotten. */
+  forgottenMs: number
+  /** The one that has been silent longest comes first. */
+  readonly #byAge: Set<string>
+
+  constructor(rows: readonly Row[], forgottenMs: number) {
+    this.table = new RowTable('c', CALLER_CODEC, rows)
+    this.forgottenMs = forgottenMs
+    this.#byAge = new Set([...this.table.all].sort(([, a], [, b]) => a.index - b.index).map(([key]) => key))
+  }
+
+  placesOf(caller: Uint8Array, number: number): readonly PartPlace[] | undefined {
+    return this.table.get(callerKey(caller))?.calls.get(number)
+  }
+
+  /** Whether the caller has said that it does not send this call again. */
+  isOver(caller: Uint8Array, number: number): boolean {
+    return number < (this.table.get(callerKey(caller))?.openFrom ?? 0)
+  }
+
+  /** @param header of the entry with the records of the deciding partition */
+  decided({ caller, number, openFrom, others }: Decision, { index, timestamp, baseOffset }: FrameHeader): void {
+    const key = callerKey(caller)
+    const before = this.table.get(key)
+    const from = Math.max(before?.openFrom ?? 0, Number(openFrom))
+    const calls = before?.calls ?? new Map<number, PartPlace[]>()
+    if (from > (before?.openFrom ?? 0)) for (const call of calls.keys()) if (call < from) calls.delete(call)
+    const places = [{ offset: baseOffset, timestamp }, ...others.map(() => ({ offset: ON_ITS_WAY, timestamp: 0 }))]
+    if (number >= from) calls.set(Number(number), places)
+    this.table.set(key, { index, timeMs: timestamp, openFrom: from, calls })
+    this.#byAge.delete(key)
+    this.#byAge.add(key)
+    if (this.#byAge.size > RESULT_LIMITS.callers) this.#forgetOldest()
+  }
+
+  place({ caller, call, part }: CallPart, place: PartPlace): void {
+    const key = callerKey(caller)
+    const known = this.table.get(key)
+    const places = known?.calls.get(call)
+    if (known === undefined || places === undefined || part >= places.length) return
+    places[part] = place
+    this.table.set(key, known)
+  }
+
+  #forgetOldest(): void {
+    const [key] = this.#byAge
+    this.forgottenMs = Math.max(this.forgottenMs, this.table.get(key!)!.timeMs)
+    this.#byAge.delete(key!)
+    this.table.delete(key!)
+  }
+}
+
+const ROW = messageCodec(CallerRowSchema)
+
+const CALLER_CODEC: RowCodec<Caller> = {
+  encode: ({ index, timeMs, openFrom, calls }) =>
+    ROW.encode(
+      create(CallerRowSchema, {
+        index: BigInt(index),
+        time: BigInt(timeMs),
+        openFrom: BigInt(openFrom),
+        calls: Array.from(calls, ([number, places]) => ({
+          number: BigInt(number),
+          offsets: places.map(({ offset }) => BigInt(offset)),
+          timestamps: places.map(({ timestamp }) => BigInt(timestamp)),
+        })),
+      }),
+    ),
+  decode: (bytes, key) => {
+    const { index, time, openFrom, calls } = ROW.decode(bytes, key)
+    const places = calls.map(({ number, offsets, timestamps }): [number, PartPlace[]] => [
+      Number(number),
+      offsets.map((offset, i) => ({ offset: Number(offset), timestamp: Number(timestamps[i]) })),
+    ])
+    return { index: Number(index), timeMs: Number(time), openFrom: Number(openFrom), calls: new Map(places) }
+  },
+}

@@ -1,0 +1,33 @@
+/**
+ * Marks a frame of records as a transfer from another partition, or as the records of a decision. The mark stands where a frame
+ * has its producer, so the record set stays as the client has encoded it.
+ */
+import type { FrameHeader } from '@millrace/record'
+
+export type FrameMark = Pick<FrameHeader, 'producerId' | 'producerEpoch' | 'sequence'>
+
+/** The first half of the producer's id. The second half is the Raft group that sends. */
+const PREFIX = 'mr-from:'
+const HALF = 2 ** 32
+
+/** @param number of the last item of the transfer */
+export function transferMark(source: number, number: number): FrameMark {
+  const id = Buffer.alloc(16)
+  id.write(PREFIX, 'latin1')
+  id.writeBigUInt64BE(BigInt(source), PREFIX.length)
+  return { producerId: new Uint8Array(id), producerEpoch: Math.floor(number / HALF), sequence: number % HALF }
+}
+
+/** Group 0 is the catalogue, which sends nothing. */
+export const DECISION_MARK: FrameMark = transferMark(0, 0)
+
+export function isMarked(producerId: Uint8Array): boolean {
+  for (let i = 0; i < PREFIX.length; i++) if (producerId[i] !== PREFIX.charCodeAt(i)) return false
+  return true
+}
+
+/** @returns `source` 0 for the records of a decision */
+export function readMark({ producerId, producerEpoch, sequence }: FrameMark): { source: number; number: number } {
+  const source = Number(Buffer.from(producerId).readBigUInt64BE(PREFIX.length))
+  return { source, number: producerEpoch * HALF + sequence }
+}

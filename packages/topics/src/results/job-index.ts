@@ -1,0 +1,71 @@
+/** Finds the flow of an offset. Derived from the flows, and never stored. */
+
+interface Range<F> {
+  readonly first: number
+  end: number
+  readonly flow: F
+}
+
+export class JobIndex<F> {
+  /** Rising. May have ranges of flows that are gone. */
+  #ranges: Range<F>[]
+  #gone = 0
+  readonly #isThere: (flow: F) => boolean
+
+  constructor(flows: Iterable<F>, boundsOf: (flow: F) => readonly number[], isThere: (flow: F) => boolean) {
+    this.#isThere = isThere
+    this.#ranges = []
+    for (const flow of flows) {
+      const bounds = boundsOf(flow)
+      for (let at = 0; at < bounds.length; at += 2)
+        this.#ranges.push({ first: bounds[at]!, end: bounds[at + 1]!, flow })
+    }
+    this.#ranges.sort((a, b) => a.first - b.first)
+  }
+
+  /** Ranges of the flows that are there. */
+  get size(): number {
+    return this.#ranges.length - this.#gone
+  }
+
+  /** @param offset above all others */
+  add(offset: number, flow: F): void {
+    const last = this.#ranges.at(-1)
+    if (last?.flow === flow && last.end === offset) last.end++
+    else this.#ranges.push({ first: offset, end: offset + 1, flow })
+  }
+
+  /** A flow with so many ranges is gone. */
+  removed(ranges: number): void {
+    this.#gone += ranges
+    if (this.#gone * 2 < this.#ranges.length) return
+    this.#ranges = this.#ranges.filter(({ flow }) => this.#isThere(flow))
+    this.#gone = 0
+  }
+
+  flowOf(offset: number): F | undefined {
+    const range = this.#ranges[this.#firstEndingAbove(offset)]
+    return range !== undefined && range.first <= offset && this.#isThere(range.flow) ? range.flow : undefined
+  }
+
+  /** Visits the jobs in [from, end). */
+  each(from: number, end: number, visit: (offset: number, flow: F) => void): void {
+    for (let at = this.#firstEndingAbove(from); at < this.#ranges.length; at++) {
+      const range = this.#ranges[at]!
+      if (range.first >= end) return
+      if (!this.#isThere(range.flow)) continue
+      const last = Math.min(range.end, end)
+      for (let offset = Math.max(range.first, from); offset < last; offset++) visit(offset, range.flow)
+    }
+  }
+
+  #firstEndingAbove(offset: number): number {
+    let from = 0
+    for (let to = this.#ranges.length; from < to; ) {
+      const middle = (from + to) >>> 1
+      if (this.#ranges[middle]!.end <= offset) from = middle + 1
+      else to = middle
+    }
+    return from
+  }
+}

@@ -1,0 +1,141 @@
+/**
+ * The records that a partition has accepted for other partitions, until those have them. Changed by committed entries only.
+ *
+ * Each item has a number. Numbers rise, and follow the time of the entries, so that a partition that was restored from a
+ * backup does not give them again.
+ */
+import { create } from '@bufbuild/protobuf'
+import {
+  type AddressedRecords,
+  AddressedRecordsSchema,
+  type LastTransfer,
+  LastTransferSchema,
+  OutboxRowSchema,
+} from '@millrace/proto'
+import { Fifo, recordSetIndex } from '@millrace/record'
+import { ROW_BYTES } from './result-limits.ts'
+import { messageCodec, type Row, type RowCodec, RowTable } from './row-table.ts'
+
+/** Which records of a call of `appendAll`. */
+export interface CallPart {
+  readonly caller: Uint8Array
+  readonly call: number
+  readonly part: number
+}
+
+export interface OutboxItem {
+  readonly number: number
+  readonly records: AddressedRecords
+  /** Somebody wants to know where the records are stored. */
+  readonly of: CallPart | undefined
+}
+
+export type Target = Pick<AddressedRecords, 'topicId' | 'partition'>
+
+/** The items for one partition, in the order of their numbers. Never empty. */
+export interface TargetQueue {
+  readonly items: Fifo<OutboxItem>
+  bytes: number
+}
+
+const NUMBERS_PER_MS = 1_000
+
+export function targetKey({ topicId, partition }: Target): string {
+  return `${topicId}/${partition}`
+}
+
+/** When an item was accepted: time of day. */
+export function itemTimeMs({ number }: OutboxItem): number {
+  return Math.floor(number / NUMBERS_PER_MS)
+}
+
+export function recordCountOf({ records }: OutboxItem): number {
+  return recordSetIndex(records.recordSet).count
+}
+
+/** What records take in memory. */
+export function bytesOf({ recordSet }: AddressedRecords): number {
+  return recordSet.length + ROW_BYTES
+}
+
+export class Outbox {
+  readonly items: RowTable<OutboxItem>
+  /** The last transfer that each target is known to have, by {@link targetKey}. */
+  readonly delivered: RowTable<LastTransfer>
+  lastNumber: number
+  bytes = 0
+  readonly #queues = new Map<string, TargetQueue>()
+
+  constructor(rows: readonly Row[], lastNumber: number) {
+    this.items = new RowTable('o', ITEM_CODEC, rows)
+    this.delivered = new RowTable('d', messageCodec(LastTransferSchema), rows)
+    this.lastNumber = lastNumber
+    for (const item of [...this.items.all.values()].sort((a, b) => a.number - b.number)) this.#enqueue(item)
+  }
+
+  /** By {@link targetKey}. */
+  get queues(): ReadonlyMap<string, TargetQueue> {
+    return this.#queues
+  }
+
+  /** Whether the item with this number waits for the target. */
+  has(key: string, number: number): boolean {
+    const item = this.items.get(String(number))
+    return item !== undefined && targetKey(item.records) === key
+  }
+
+  /** @param timeMs of the entry */
+  add({ topic, topicId, partition, recordSet }: AddressedRecords, timeMs: number, of?: CallPart): void {
+    this.lastNumber = Math.max(this.lastNumber + 1, NUMBERS_PER_MS * timeMs)
+    // A view would keep the whole entry.
+    const records = create(AddressedRecordsSchema, { topic, topicId, partition, recordSet: new Uint8Array(recordSet) })
+    const item = { number: this.lastNumber, records, of }
+    this.items.set(String(item.number), item)
+    this.#enqueue(item)
+  }
+
+  /**
+   * The target has all items up to its last transfer.
+   *
+   * @param last undefined: its topic was deleted, and it never gets any
+   * @returns the items that have left the outbox
+   */
+  remove(target: Target, last: LastTransfer | undefined): readonly OutboxItem[] {
+    const key = targetKey(target)
+    const queue = this.#queues.get(key)
+    const upTo = last === undefined ? Number.POSITIVE_INFINITY : Number(last.number)
+    const removed: OutboxItem[] = []
+    while (queue?.items.first !== undefined && queue.items.first.number <= upTo) {
+      const item = queue.items.shift()!
+      this.items.delete(String(item.number))
+      queue.bytes -= bytesOf(item.records)
+      this.bytes -= bytesOf(item.records)
+      removed.push(item)
+    }
+    if (queue?.items.length === 0) this.#queues.delete(key)
+    if (last === undefined) this.delivered.delete(key)
+    else if (removed.length > 0) this.delivered.set(key, last)
+    return removed
+  }
+
+  #enqueue(item: OutboxItem): void {
+    const key = targetKey(item.records)
+    const queue = this.#queues.get(key) ?? { items: new Fifo<OutboxItem>(), bytes: 0 }
+    this.#queues.set(key, queue)
+    queue.items.push(item)
+    queue.bytes += bytesOf(item.records)
+    this.bytes += bytesOf(item.records)
+  }
+}
+
+const ROW = messageCodec(OutboxRowSchema)
+
+const ITEM_CODEC: RowCodec<OutboxItem> = {
+  encode: ({ records, of }) =>
+    ROW.encode(create(OutboxRowSchema, { records, ...(of && { ...of, call: BigInt(of.call) }) })),
+  decode: (bytes, key) => {
+    const { records, caller, call, part } = ROW.decode(bytes, key)
+    const of = caller.length === 0 ? undefined : { caller, call: Number(call), part }
+    return { number: Number(key), records: records!, of }
+  },
+}

@@ -1,0 +1,32 @@
+/** Bounds of outboxes and flows. Those marked *replicated* are part of the stored state. A simulation makes them small. */
+export const RESULT_LIMITS = {
+  /** An outbox with so many bytes for one partition takes no more for it. */
+  targetBytes: 4_194_304,
+  /** The same for all partitions together, and for all outboxes of a node. */
+  outboxBytes: 16_777_216,
+  nodeOutboxBytes: 268_435_456,
+  /** Results that wait in a leader's memory for room in the outbox, for each consumer group. */
+  queuedBytes: 33_554_432,
+  /** An entry of consumer groups is full with so many bytes of results. */
+  entryBytes: 1_048_576,
+  /** Small items are merged into transfers of this size. */
+  transferBytes: 262_144,
+  /** Acknowledgements with results that a replica remembers, for members that send them again. */
+  countedJobs: 16_384,
+  /** Callers of `appendAll` that a partition remembers. Replicated. */
+  callers: 1_024,
+  /** How long a flow that is over is remembered, and how many of them in a partition. Replicated. */
+  endedFlowMs: 86_400_000,
+  endedFlows: 100_000,
+  /** Memory for the flows that wait in a partition, and for those of which it has jobs. */
+  flowBytes: 67_108_864,
+  /** Jobs of a flow that nobody schedules are forgotten when nothing has happened to them for so long. */
+  unscheduledFlowMs: 604_800_000,
+  /** Flows in one report or entry. */
+  flowsAtOnce: 1_000,
+  /** Rows that share an entry when the leader restates them. */
+  restatedBytes: 1_048_576,
+} as const
+
+/** What a row takes in memory beside its records, roughly. */
+export const ROW_BYTES = 400

@@ -1,0 +1,78 @@
+/** All rows that a partition keeps for results and flows, to checkpoints and back. */
+import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
+import { type Decision, type LastTransfer, LastTransferSchema, ResultsRowSchema } from '@millrace/proto'
+import { Callers } from './callers.ts'
+import { FlowJobs } from './flow-jobs.ts'
+import { FlowTable } from './flow-table.ts'
+import { Outbox } from './outbox.ts'
+import { messageCodec, type Row, type RowChanges, RowTable } from './row-table.ts'
+
+/** The key of the row that belongs to no table. */
+const COMMON = '*'
+
+export class ResultTables {
+  readonly outbox: Outbox
+  /** The last transfer from each other partition, by its Raft group. */
+  readonly sources: RowTable<LastTransfer>
+  readonly callers: Callers
+  readonly flows: FlowTable
+  readonly jobs: FlowJobs
+  /** Replicas may have different rows, until the leader has restated its own. */
+  isRestoring: boolean
+  /** The decision of the last entry, which counts only with the next one. */
+  staged: Decision | undefined
+  /** Whether a checkpoint may have the common row. */
+  #wasUsed: boolean
+
+  constructor(rows: readonly Row[] = []) {
+    const stored = rows.find(([key]) => key === COMMON)?.[1]
+    const common = fromBinary(ResultsRowSchema, new Uint8Array(stored ?? []))
+    this.#wasUsed = stored !== undefined
+    this.isRestoring = common.isRestoring
+    this.staged = common.staged
+    this.outbox = new Outbox(rows, Number(common.lastNumber))
+    this.sources = new RowTable('s', messageCodec(LastTransferSchema), rows)
+    this.callers = new Callers(rows, Number(common.forgottenTime))
+    this.flows = new FlowTable(rows)
+    this.jobs = new FlowJobs(rows)
+  }
+
+  /** None until something is used, since older versions could not read them. */
+  rows(): readonly Row[] {
+    return [...this.#common(), ...this.#tables().flatMap(table => table.rows())]
+  }
+
+  takeChanges(): RowChanges {
+    const changes = this.#tables().map(table => table.takeChanges())
+    const common = this.#common()
+    this.#wasUsed ||= common.length > 0
+    return {
+      puts: [...common, ...changes.flatMap(({ puts }) => puts)],
+      deletes: [
+        ...(this.#wasUsed && common.length === 0 ? [COMMON] : []),
+        ...changes.flatMap(({ deletes }) => deletes),
+      ],
+      retain: () => {
+        for (const { retain } of changes) retain()
+      },
+    }
+  }
+
+  /** @param key of a row about another partition */
+  forget(key: string): void {
+    for (const table of [this.sources, this.outbox.delivered]) if (key[0] === table.letter) table.delete(key.slice(1))
+  }
+
+  #tables(): readonly Pick<RowTable<unknown>, 'rows' | 'takeChanges'>[] {
+    const { outbox, sources, callers, flows, jobs } = this
+    return [outbox.items, outbox.delivered, sources, callers.table, flows.table, jobs.table]
+  }
+
+  #common(): readonly Row[] {
+    const { outbox, callers, isRestoring, staged } = this
+    const numbers = { lastNumber: BigInt(outbox.lastNumber), forgottenTime: BigInt(callers.forgottenMs) }
+    const row = create(ResultsRowSchema, { ...numbers, isRestoring, ...(staged && { staged }) })
+    const bytes = toBinary(ResultsRowSchema, row)
+    return bytes.length === 0 ? [] : [[COMMON, bytes]]
+  }
+}

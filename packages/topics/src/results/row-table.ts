@@ -1,0 +1,79 @@
+/** A map whose changes are collected for checkpoints. The key of a row is the letter of its table, then its own. */
+import { type DescMessage, fromBinary, type MessageShape, toBinary } from '@bufbuild/protobuf'
+
+export type Row = readonly [key: string, value: Uint8Array]
+
+export interface RowCodec<V> {
+  encode(value: V): Uint8Array
+  decode(bytes: Uint8Array, key: string): V
+}
+
+export interface RowChanges {
+  readonly puts: readonly Row[]
+  readonly deletes: readonly string[]
+  /** Returns the changes, because they were not stored. */
+  retain(): void
+}
+
+/** For tables whose values are messages. */
+export function messageCodec<Desc extends DescMessage>(schema: Desc): RowCodec<MessageShape<Desc>> {
+  return { encode: value => toBinary(schema, value), decode: bytes => fromBinary(schema, new Uint8Array(bytes)) }
+}
+
+export class RowTable<V> {
+  readonly letter: string
+  readonly #codec: RowCodec<V>
+  readonly #values = new Map<string, V>()
+  /** Keys that have changed since the last checkpoint, and whether that may have a row for them. */
+  #changed = new Map<string, boolean>()
+
+  /** @param rows of all tables */
+  constructor(letter: string, codec: RowCodec<V>, rows: readonly Row[]) {
+    this.letter = letter
+    this.#codec = codec
+    for (const [key, bytes] of rows)
+      if (key[0] === letter) this.#values.set(key.slice(1), codec.decode(bytes, key.slice(1)))
+  }
+
+  /** The order differs between replicas. */
+  get all(): ReadonlyMap<string, V> {
+    return this.#values
+  }
+
+  get(key: string): V | undefined {
+    return this.#values.get(key)
+  }
+
+  /** Also for a value that was changed in place. */
+  set(key: string, value: V): void {
+    if (!this.#changed.has(key)) this.#changed.set(key, this.#values.has(key))
+    this.#values.set(key, value)
+  }
+
+  delete(key: string): void {
+    if (!this.#values.delete(key)) return
+    // Most rows come and go between two checkpoints.
+    if (this.#changed.get(key) === false) this.#changed.delete(key)
+    else this.#changed.set(key, true)
+  }
+
+  rows(): readonly Row[] {
+    return Array.from(this.#values, ([key, value]) => [this.letter + key, this.#codec.encode(value)])
+  }
+
+  takeChanges(): RowChanges {
+    const keys = [...this.#changed.keys()]
+    this.#changed = new Map()
+    const puts: Row[] = []
+    const deletes: string[] = []
+    for (const key of keys) {
+      const value = this.#values.get(key)
+      if (value === undefined) deletes.push(this.letter + key)
+      else puts.push([this.letter + key, this.#codec.encode(value)])
+    }
+    const retain = (): void => {
+      for (const key of keys) this.#changed.set(key, true)
+    }
+    return { puts, deletes, retain }
+  }
+}

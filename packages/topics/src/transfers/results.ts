@@ -1,0 +1,92 @@
+/** The outboxes and flows of the partitions on this node. */
+import { MillraceError } from '@millrace/record'
+import type { AppendBatch, Partition } from '../partition/partition.ts'
+import { PartitionReplica } from '../partition/partition-replica.ts'
+import { RESULTS_LEVEL } from '../results/partition-results.ts'
+import { RESULT_LIMITS } from '../results/result-limits.ts'
+import { NodeRoom } from '../scheduling/node-room.ts'
+import { homeOfFlow } from './flow-home.ts'
+import { ResultsHost } from './results-host.ts'
+import type { ResultPeers, ResultsOptions } from './results-options.ts'
+
+export interface NodeResultsOptions extends Omit<ResultsOptions, 'peers' | 'appended' | 'dropped' | 'hasRoom'> {
+  readonly replicas: () => Iterable<PartitionReplica>
+}
+
+/** How long the bytes of all outboxes are not counted again. */
+const COUNT_MS = 100
+const IDLE_POLL_MS = 2
+
+export class Results {
+  /** Set by the owner, before a partition has anything to send. */
+  peers: ResultPeers | undefined
+  /** Hears of records that transfers and decisions have stored. */
+  onAppended: ((topic: string, batch: AppendBatch) => void) | undefined
+  readonly #options: NodeResultsOptions
+  readonly #hosts = new WeakMap<Partition, ResultsHost>()
+  readonly #room: NodeRoom
+  readonly #dropped = new Map<string, number>()
+
+  constructor(options: NodeResultsOptions) {
+    this.#options = options
+    const bytes = (): number =>
+      Array.from(options.replicas()).reduce((sum, { machine }) => sum + machine.results.tables.outbox.bytes, 0)
+    this.#room = new NodeRoom(options.clock, RESULT_LIMITS.nodeOutboxBytes, COUNT_MS, bytes)
+  }
+
+  /** Whether the feature level of the cluster allows results and flows. */
+  get isSupported(): boolean {
+    return this.#options.machine.state.counters.featureLevel >= RESULTS_LEVEL
+  }
+
+  /** Whether the outboxes of this node together have room. */
+  get hasRoom(): boolean {
+    return this.#room.take(0)
+  }
+
+  /** Records that were dropped here since the start because their topic was deleted, by the topic that had them. */
+  get dropped(): ReadonlyMap<string, number> {
+    return this.#dropped
+  }
+
+  /** Runs the outbox and the flows of a partition. To be called for every replica as soon as it is open. */
+  host(partition: Partition): ResultsHost {
+    let host = this.#hosts.get(partition)
+    if (host === undefined) {
+      if (!(partition instanceof PartitionReplica)) throw new MillraceError('INTERNAL', 'not a partition of this node')
+      host = new ResultsHost(partition, {
+        ...this.#options,
+        peers: () => this.#peers(),
+        appended: (topic, batch) => this.onAppended?.(topic, batch),
+        dropped: (topic, records) => this.#dropped.set(topic, (this.#dropped.get(topic) ?? 0) + records),
+        hasRoom: () => this.hasRoom,
+      })
+      this.#hosts.set(partition, host)
+    }
+    return host
+  }
+
+  /** The partition in which a flow waits. @throws MillraceError UNKNOWN_TOPIC */
+  homeOf(topic: string, id: string): number {
+    const entry = this.#options.machine.state.topic(topic)
+    if (entry === undefined)
+      throw new MillraceError('UNKNOWN_TOPIC', `there is no topic ${topic}`, { details: { topic } })
+    return homeOfFlow(entry, id)
+  }
+
+  /** Whether the partitions that this node leads have nothing on its way, and no flow that is due. */
+  get isSettled(): boolean {
+    return Array.from(this.#options.replicas()).every(replica => this.host(replica).isIdle)
+  }
+
+  /** Resolves when {@link isSettled}, or when the signal fires. */
+  async allSettled(signal?: AbortSignal): Promise<void> {
+    while (!this.isSettled && signal?.aborted !== true)
+      await new Promise<void>(resolve => void this.#options.clock.setTimer(IDLE_POLL_MS, resolve))
+  }
+
+  #peers(): ResultPeers {
+    if (this.peers === undefined) throw new MillraceError('LEADER_STARTING', 'this node is starting')
+    return this.peers
+  }
+}
