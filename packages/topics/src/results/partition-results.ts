@@ -112,7 +112,7 @@ export class PartitionResults {
     const { header } = frame
     if (isMarked(header.producerId)) this.#marked(header)
     // Below that level nobody has checked these fields.
-    const flows = header.level < RESULTS_LEVEL ? undefined : recordSetFlows(framePayload(frame))
+    const flows = header.level < RESULTS_LEVEL ? undefined : flowsIn(frame)
     if (flows !== undefined) this.tables.jobs.appended(flows, header.baseOffset, header.timestamp)
   }
 
@@ -212,6 +212,16 @@ export class PartitionResults {
       const state = this.#groups.get(id)
       if (state !== undefined) jobs.countSettled({ id, state, timeMs }, from, to, end)
     }
+  }
+}
+
+/** Nodes refuse a set whose flows cannot be read, so bytes that are no record set have none. */
+function flowsIn(frame: Frame): ReturnType<typeof recordSetFlows> {
+  try {
+    return recordSetFlows(framePayload(frame))
+  } catch (error) {
+    if (error instanceof MillraceError) return undefined
+    throw error
   }
 }
 
