@@ -73,8 +73,17 @@ describe.for([
       cluster: () => client.cluster(WRONG),
       writable: () => client.writable(WRONG),
       flush: () => client.flush(WRONG),
+      appendAll: () => client.appendAll([], WRONG),
     }
     await walk(client, calls, 'close consume')
+    const { flows } = client
+    const flow = { topic: 't', id: 'a' }
+    await walk(flows, {
+      get: () => flows.get(flow, WRONG),
+      list: () => flows.list('t', WRONG).next(),
+      cancel: () => flows.cancel(flow, WRONG),
+      finish: () => flows.finish(flow, WRONG),
+    })
   })
 
   test('a topic', async () => {
@@ -84,6 +93,9 @@ describe.for([
       appendMany: () => topic.appendMany([], WRONG),
       'appendMany record': () => topic.appendMany([wrongWith({ value: 'x' })]),
       schedule: () => topic.schedule(wrongWith({ value: 'x', delayMs: 1 })),
+      'schedule flow': () => topic.schedule(wrongWith({ id: 'a', value: 'x', after: { group: 'g', done: 1 } })),
+      'schedule after': () => topic.schedule({ id: 'a', value: 'x', after: wrongWith({ group: 'g', done: 1 }) }),
+      record: () => topic.record(wrongWith({ value: 'x' })),
       flush: () => topic.flush(WRONG),
       read: () => topic.read(wrongWith({ from: 'earliest' })),
       'read time': () => topic.read({ from: wrongWith({ time: 0 }) }),
@@ -176,7 +188,7 @@ test('what only Node has: certificates, workers and deliveries', async () => {
   const consumption = topic.consume({ group: 'g' })
   await walk(consumption, { run: () => consumption.run(() => {}, WRONG) })
   await topic.append({ value: 'x' })
-  for (const name of ['nack', 'release'] as const) {
+  for (const name of ['ack', 'nack', 'release'] as const) {
     const settle = async (delivery: sdk.GroupDelivery<string>): Promise<void> =>
       await walk(delivery, { [name]: () => delivery[name](WRONG) }, 'nack release ack park fail report')
     await firstValueFrom(topic.consume({ group: name }).pipe(mergeMap(settle)))
@@ -244,6 +256,6 @@ test('the types take undefined for every option', () => {
   expectTypeOf<StrictIn<Pick<typeof sdk, 'connect' | 'processEach' | 'values'>> | StrictIn<typeof traces>>().toBeNever()
   expectTypeOf<StrictIn<sdk.Client> | StrictIn<sdk.Client['topics']> | StrictIn<sdk.Client['groups']>>().toBeNever()
   expectTypeOf<StrictIn<Topic> | StrictIn<Topic['schedules']> | StrictIn<sdk.GroupDelivery<string>>>().toBeNever()
-  expectTypeOf<StrictIn<sdk.Stream<string>>>().toBeNever()
+  expectTypeOf<StrictIn<sdk.Stream<string>> | StrictIn<sdk.Flows>>().toBeNever()
   expectTypeOf<Strict<Omit<brokerEntry.StartBrokerOptions, 'log'> | brokerEntry.CreateBackupOptions>>().toBeNever()
 })

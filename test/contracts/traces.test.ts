@@ -68,6 +68,29 @@ test('from a request through a record to its handler, and what that does', async
   })
 })
 
+test('results and appendAll have a span for each topic, side by side, which their records name', async () => {
+  for (const name of ['paid', 'mails']) await client.topics.create(name, { partitions: 1 })
+  const [orders, paid, mails] = ['orders', 'paid', 'mails'].map(name => client.topic(name, { value: json<number>() }))
+  const records = [paid!.record({ value: 1 }), mails!.record({ value: 2 }), paid!.record({ value: 3 })]
+  await using _ = orders!.consume({ group: 'billing' }).run((_, delivery) => void delivery.ack({ append: records }))
+  await orders!.append({ value: 1 })
+  await expect.poll(() => named('send mails')).toHaveLength(1)
+  await tracer().startActiveSpan('import', span => client.appendAll(records).finally(() => span.end()))
+  const parents = [named('process orders')[0]!, named('import')[0]!].map(span => span.spanContext().spanId)
+  for (const [topic, count] of [
+    [paid!, 2],
+    [mails!, 1],
+  ] as const) {
+    const spans = named(`send ${topic.name}`)
+    expect(spans.map(span => span.parentSpanContext?.spanId)).toEqual(parents)
+    expect(spans.map(span => span.attributes['messaging.batch.message_count'])).toEqual([count, count])
+    const senders: (string | undefined)[] = []
+    for await (const { records } of topic.read({ from: 'earliest' }))
+      for (const record of records) senders.push(record.header('traceparent')?.split('-')[2])
+    expect(senders).toEqual(spans.flatMap(span => Array(count).fill(span.spanContext().spanId)))
+  }
+})
+
 test('failures say what kind they are, and change nothing', async () => {
   const orders = client.topic('orders', { value: json<number>() })
   const failure = new TypeError('no price')

@@ -19,7 +19,7 @@ import { bytesOf, hasCondition, OutgoingRecord, type RoutedRecord, traced } from
 import type { PartitionShare, TopicViews } from './record-placement.ts'
 import type { Attempt } from './repeated-calls.ts'
 import type { ResultsContext } from './results-context.ts'
-import { topicsOf } from './target-topics.ts'
+import { isSameTopics, topicsOf } from './target-topics.ts'
 
 /** A call whose records have their partitions. It is repeated as it is. */
 interface PlannedCall {
@@ -130,9 +130,12 @@ export class AtomicAppends {
   ): Promise<AppendedTo[]> {
     const { calls, targets } = this.#context
     let planned: PlannedCall | undefined
+    let refused: { readonly views: TopicViews; readonly error: MillraceError } | undefined
     const tryOnce = async (attempt: Attempt): Promise<PlannedAnswer> => {
       planned ??= await this.#plan(records, topics, attempt.signal)
       const call = planned
+      // The refusal was not about a topic that has changed.
+      if (refused !== undefined && isSameTopics(refused.views, call.views)) throw refused.error
       try {
         return { shares: call.shares, response: await this.#send(call, attempt) }
       } catch (reason) {
@@ -141,6 +144,7 @@ export class AtomicAppends {
         if (!targets.noteRefusal(error, call.views) || attempt.doubtMs() > 0 || records.some(hasCondition)) throw error
         call.open.end(call.number)
         planned = undefined
+        refused = { views: call.views, error }
         throw new MillraceError(error.code, error.message, { cause: error, retryable: true })
       }
     }

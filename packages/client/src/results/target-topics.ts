@@ -57,3 +57,8 @@ export class TargetTopics {
 export function topicsOf(records: readonly { readonly topic: string }[]): readonly string[] {
   return [...new Set(records.map(({ topic }) => topic))]
 }
+
+/** Whether no name has gone to another topic between two views of the same names. */
+export function isSameTopics(before: TopicViews, after: TopicViews): boolean {
+  return [...before.values()].every(({ name, id }) => after.get(name)?.id === id)
+}

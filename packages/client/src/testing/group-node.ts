@@ -14,6 +14,8 @@ export class GroupNode {
   readonly requests: ConsumeRequest[] = []
   /** Whether it answers nothing. */
   isSilent = false
+  /** False: the test says what has become of the records. */
+  answersSettlements = true
   readonly #responses: ConsumeResponse[] = [create(ConsumeResponseSchema, { hello: {}, groupId: 1n })]
   #isOver = false
   readonly #news = new Condition()
@@ -48,7 +50,7 @@ export class GroupNode {
     for await (const request of requests) {
       this.requests.push(request)
       const { ping, settlements } = request
-      const events = settlements.map(({ partition, fence, offsets }) => {
+      const events = (this.answersSettlements ? settlements : []).map(({ partition, fence, offsets }) => {
         return { partition, event: { case: 'ended' as const, value: { fence, offsets: offsets! } } }
       })
       if (!this.isSilent && (events.length > 0 || ping !== 0n)) this.send({ events, pong: ping })
