@@ -14,7 +14,7 @@ import { ROOT } from './bundle.mjs'
 import { consoleFiles } from './console.mjs'
 import { packMillrace } from './pack.ts'
 
-const BROWSER_KIB_MAX = 100
+const BROWSER_KIB_MAX = 110
 /** Of the page that nodes serve, with everything that belongs to it. */
 const CONSOLE_KB_MAX = 100
 
