@@ -90,16 +90,19 @@ test('advanceTime takes nothing from a worker that is connected, and ends a leas
   expect(signals.map(({ aborted }) => aborted)).toEqual([false])
 })
 
-test('advanceTime lets the next record through a rate limit', async () => {
-  await rows.appendMany(['a', 'b'].map(value => ({ value, partition: 0 })))
-  const seen: string[] = []
-  rows.consume({ group: 'import', ratePerSecond: 0.001 }).run(({ value }) => void seen.push(value))
-  await expect.poll(() => seen).toEqual(['a'])
-  await expect(whatIsOpen()).rejects.toThrow('1 record is due, at a rate of 0.001 a second')
-  await broker.advanceTime(HOUR_MS)
-  await idle()
-  expect(seen).toEqual(['a', 'b'])
-})
+test.each([{ ratePerSecond: 0.001 }, { keyRatePerSecond: 0.001 }, { keyRatePerSecond: 0.001, order: 'none' }] as const)(
+  'what waits for the limit %j is due, and advanceTime lets it through',
+  async limit => {
+    await rows.appendMany(['a', 'b'].map(value => ({ key: 'k', value })))
+    const seen: string[] = []
+    rows.consume({ group: 'import', ...limit }).run(({ value }) => void seen.push(value))
+    await expect.poll(() => seen).toEqual(['a'])
+    await expect(whatIsOpen()).rejects.toThrow('1 record is due, at a rate of 0.001 a second')
+    await broker.advanceTime(HOUR_MS)
+    await idle()
+    expect(seen).toEqual(['a', 'b'])
+  },
+)
 
 test('after its time it says what is open', async () => {
   await expect(whatIsOpen()).rejects.toThrow('group import of rows is not idle after 0 ms: the group does not exist')

@@ -81,6 +81,31 @@ test('a wrong report is left out with one warning, and the job goes on', async (
   await delivery.ack()
 })
 
+test('a caller without a stream reports with its receipt, as long as that counts', async () => {
+  const post = async (route: string, body: object = {}) => {
+    const url = `${broker.url}/v1/topics/jobs/groups/g/${route}`
+    const response = await fetch(url, { method: 'POST', body: JSON.stringify(body) })
+    return (await response.json()) as { records: [{ receipt: string }] }
+  }
+  const [{ receipt }] = (await post('take')).records
+  await broker.advanceTime(40_000)
+  const report = [{ receipt, percent: 40, note: 'x'.repeat(10_000) }]
+  expect(await post('settle', { report })).toEqual({ settled: 1, lost: [] })
+  // The lease of 60 s has begun again.
+  await broker.advanceTime(40_000)
+  expect((await post('take')).records).toEqual([])
+  expect(await reportOf()).toMatchObject({ percent: 40, note: 'x'.repeat(200) })
+  for (const [wrong, why] of [
+    [{ percent: 101 }, 'report.0.percent: must be a number from 0 to 100'],
+    [{ notes: 'x' }, 'did you mean note?'],
+  ] as const)
+    expect(JSON.stringify(await post('settle', { report: [{ receipt, ...wrong }] }))).toContain(why)
+  await post('settle', { nack: [{ receipt, delayMs: 0 }] })
+  expect((await post('take?waitMs=10000')).records).toHaveLength(1)
+  expect(await post('settle', { report })).toEqual({ settled: 0, lost: [receipt] })
+  expect(await reportOf()).toBeUndefined()
+})
+
 test('a caller follows a record through its attempts, to its end', async () => {
   const states = client.groups.follow('jobs', 'g', JOB)
   const next = async () => (await states.next()).value

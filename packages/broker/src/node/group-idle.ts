@@ -125,9 +125,13 @@ function openIn(works: readonly OpenWork[], group: ConsumerGroupInfo): readonly 
   return [...open, `${due} ${due === 1 ? 'record is' : 'records are'} due${obstacle(works, group)}`]
 }
 
-function obstacle(works: readonly OpenWork[], { isPaused, ratePerSecond = 0 }: ConsumerGroupInfo): string {
+function obstacle(
+  works: readonly OpenWork[],
+  { isPaused, ratePerSecond = 0, keyRatePerSecond = 0 }: ConsumerGroupInfo,
+): string {
   if (isPaused) return ', and the group is paused'
   if (!works.some(({ hasMembers }) => hasMembers)) return ', and no worker is connected'
+  if (keyRatePerSecond > 0) return `, at a rate of ${keyRatePerSecond} a second for each key`
   return ratePerSecond > 0 ? `, at a rate of ${ratePerSecond} a second` : ''
 }
 

@@ -20,7 +20,7 @@ export interface OpenWork {
 export function openWork(leader: GroupLeader, highWatermark: number, timeMs: number): OpenWork {
   const { state, dispatcher } = leader
   const handedOut = [...state.handOuts.values()].flatMap(({ records }) => records.offsets())
-  let resting = dispatcher.countBehindWaiting()
+  let resting = dispatcher.countBehindRetries()
   for (const { dueMs } of state.listed.values()) if (dueMs === undefined || dueMs > timeMs) resting++
   const unsettled = state.unsettledBelow(highWatermark)
   return {

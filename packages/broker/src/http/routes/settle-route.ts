@@ -28,6 +28,10 @@ const doneObject = closedObject(
   '{"receipt":…,"append":[{"topic":"mails","value":…}]}, or a receipt',
 )
 const done = v.lazy(entry => (typeof entry === 'string' ? receipt : doneObject))
+const reportObject = closedObject(
+  { receipt, percent: v.optional(numberOf('percent')), note: v.optional(v.string('must be text'), '') },
+  '{"receipt":…,"percent":40,"note":"…"}',
+)
 /** `{"ack":[{"append":[{` */
 const RESULT_DEPTH = 5
 const settleSchema = v.object({
@@ -36,6 +40,7 @@ const settleSchema = v.object({
   nack: v.optional(v.array(failure), []),
   park: v.optional(v.array(failure), []),
   release: v.optional(v.array(failure), []),
+  report: v.optional(v.array(reportObject), []),
 })
 
 /** Given back without a delay, a record would come again at once. */
@@ -44,7 +49,7 @@ const LATER_MS = 1_000
 export async function settleRoute(route: RouteCall): Promise<void> {
   const { call, topic, query, response, group } = route
   parseQuery(query, [])
-  const { ack, nack, park, release, extend } = await readObject(
+  const { ack, nack, park, release, extend, report } = await readObject(
     route,
     settleSchema,
     '{"ack":["RECEIPT"],"nack":["RECEIPT"]}',
@@ -62,6 +67,10 @@ export async function settleRoute(route: RouteCall): Promise<void> {
     ...failed(park, SettledAs.PARKED),
     ...failed(release, SettledAs.RETURNED).map(entry => ({ delayMs: LATER_MS, ...entry })),
     ...extend.map(text => ({ receipt: text, outcome: SettledAs.UNSPECIFIED, error: '' })),
+    ...report.map(({ receipt: text, percent, note }) => ({
+      receipt: text,
+      report: { ...(percent !== undefined && { percent }), note },
+    })),
   ]
   const { lost, inDoubt } = await call(settleRecords, { topic, group, settlements })
   const settled = settlements.length - lost.length - inDoubt.length
