@@ -176,7 +176,12 @@ describe.runIf(hasChromium).each([
     await client.groups.alter('orders', 'packing', { deathsMax: 9 })
     await inDialog('Save').click()
     await isClosed()
-    expect(await packing()).toMatchObject({ attemptsMax: 7, backoffMinMs: 2_000, deathsMax: 9, keyRatePerSecond: 5_000 })
+    expect(await packing()).toMatchObject({
+      attemptsMax: 7,
+      backoffMinMs: 2_000,
+      deathsMax: 9,
+      keyRatePerSecond: 5_000,
+    })
     await button('Move…').click()
     await page.getByLabel('Continue').selectOption('latest')
     await page.getByText('The group is there already.').waitFor()
@@ -328,7 +333,13 @@ describe.runIf(hasChromium).each([
     expect((await client.topics.describe('mails')).config).toMatchObject({ partitions: 2, retention: 'consumed' })
 
     await mails.schedule({ id: 'report', value: {}, cron: '0 3 * * *' })
+    for (const id of ['tip/1', 'tip/2']) await mails.schedule({ id, value: {}, everyMs: 3_600_000, times: 4 })
     await page.getByRole('link', { name: /^Later/ }).click()
+    await page.getByRole('row', { name: /tip\/2.*4 of 4 times left/ }).waitFor()
+    await button('Cancel many…').click()
+    await page.getByLabel('Ids that begin with').fill('tip/')
+    await inDialog('Remove them').click()
+    await expect.poll(() => page.getByRole('row', { name: /tip\// }).count()).toBe(0)
     await page
       .getByRole('row', { name: /report/ })
       .getByRole('button', { name: 'Cancel…' })

@@ -113,6 +113,7 @@ describe.for([
     const { schedules } = topic
     await walk(schedules, {
       cancel: () => schedules.cancel(wrongWith({ id: 'a' })),
+      cancelAll: () => schedules.cancelAll(wrongWith({ prefix: 'a' })),
       list: () => schedules.list(WRONG).next(),
     })
   })

@@ -50,6 +50,7 @@ test.each<[string, (own: Client, topic: Topic<string>) => unknown]>([
   ['flush of a client', (own, topic) => late(topic, () => own.flush({ timeoutMs: 0 }))],
   ['schedule', () => none.schedule({ value: 'x', delayMs: 1 })],
   ['cancel', () => none.schedules.cancel({ id: 'x' })],
+  ['cancelAll', () => none.schedules.cancelAll({ prefix: 'x' })],
   ['a list of what waits', () => none.schedules.list().next()],
   ['describe', own => own.groups.describe('none', 'g')],
   ['find', own => own.groups.find('none', 'g', { partition: 0, offset: 0 })],

@@ -45,6 +45,8 @@ function callsOf(own: string): Calls {
     // The topic has no index by key, since an old node may take part.
     ['LogService/Latest', { topic: own, key: 'YQ==' }, 'unimplemented'],
     ['LogService/CancelScheduled', { topic: own, id: 'one' }],
+    ['LogService/CancelScheduledByPrefix', { topic: own, partition: 2, prefix: 'o' }],
+    ['LogService/FindUnfinished', { ...group, partition: 1, offsets: ['0'] }, forNodes],
     ['LogService/ListScheduled', { topic: own, partition: 2 }],
     ['GroupService/CreateGroup', group],
     ['GroupService/ListGroups', { topic: own }],
@@ -127,6 +129,8 @@ const NEWER = [
   ...ConsoleService.methods.map(({ name }) => `ConsoleService/${name}`),
   ...StreamService.methods.map(({ name }) => `StreamService/${name}`),
   'LogService/CancelScheduled',
+  'LogService/CancelScheduledByPrefix',
+  'LogService/FindUnfinished',
   'LogService/ListScheduled',
   'LogService/FindIds',
   'LogService/Latest',

@@ -14,6 +14,7 @@ const TITLES: Readonly<Record<SmallSimulation, string>> = {
   'moved-keys': 'moved keys',
   'key-limits': 'limits for each key',
   schedules: 'scheduled records',
+  repeats: 'rules of scheduled records',
   keys: 'keys',
   streams: 'streams',
   mixed: 'all clients at once',

@@ -27,6 +27,7 @@ export const SMALL_SIMULATIONS = [
   'moved-keys',
   'key-limits',
   'schedules',
+  'repeats',
   'keys',
   'streams',
   'mixed',

@@ -22,12 +22,14 @@ export * from './gen/millrace/v1alpha1/stream_state_pb.ts'
 export * from './gen/millrace/v1alpha1/stream_steps_pb.ts'
 export * from './gen/millrace/v1alpha1/streams_pb.ts'
 export * from './gen/millrace/v1alpha1/topics_pb.ts'
+export { type ListedRules, listedRules } from './listed-rules.ts'
 export { countOffsets, decodeOffsets, encodeOffsets } from './offset-runs.ts'
 export {
   decodePartitionCommand,
   encodePartitionCommand,
   encodeStoredCommand,
   type NewPartitionCommand,
+  scheduleCommand,
 } from './partition-command.ts'
 export { decodeHeaders, encodeHeaders } from './record-headers.ts'
 export { AboveLevelError, encodeStored, type StoredPart, storedLevel, storedName } from './stored-message.ts'

@@ -1,5 +1,5 @@
 /** Partitions with their consumer groups, schedules, keys and retention: the parts that the simulator runs. */
-export { decodePartitionCommand, encodePartitionCommand } from '@millrace/proto'
+export { decodePartitionCommand, encodePartitionCommand, scheduleCommand } from '@millrace/proto'
 export { ClusterLevel } from './base/cluster-level.ts'
 export { TOPIC_LIMITS } from './base/topic-limits.ts'
 export { WORK_SIZES } from './base/work-sizes.ts'

@@ -13,6 +13,7 @@ import { MOVED_KEYS } from './moved-keys.ts'
 import type { Mutant } from './mutant.ts'
 import { PARTITIONS } from './partitions.ts'
 import { RAFT_NODE } from './raft-node.ts'
+import { REPEATS } from './repeats.ts'
 import { REPLICATION } from './replication.ts'
 import { SCHEDULES } from './schedules.ts'
 import { STREAMS } from './streams.ts'
@@ -30,6 +31,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...MOVED_KEYS,
   ...KEY_LIMITS,
   ...SCHEDULES,
+  ...REPEATS,
   ...KEYS,
   ...STREAMS,
   ...CHANGES,

@@ -44,7 +44,7 @@ export const SCHEDULES: readonly Mutant[] = [
       {
         file: 'topics/schedules/partition-schedules.ts',
         from: 'this.waiting.move(Number(numbers[i]), place)',
-        to: 'if (this.waiting.state(Number(numbers[i])) === 0) this.waiting.schedule({ ...place, dueMs: at.timestamp, repetition: 0 }, false)\n      else this.waiting.move(Number(numbers[i]), place)',
+        to: 'if (this.waiting.state(Number(numbers[i])) === 0) this.waiting.schedule({ ...place, dueMs: at.timestamp, repetition: 0 }, false, { rules: undefined, timeMs: 0 })\n      else this.waiting.move(Number(numbers[i]), place)',
       },
     ],
   },
@@ -109,7 +109,7 @@ export const SCHEDULES: readonly Mutant[] = [
     edits: [
       {
         file: HOST,
-        from: 'if (timeMs === undefined && schedules.some(({ atMs }) => atMs === undefined))',
+        from: 'if (timeMs === undefined && schedules.some(({ atMs, rules }) => atMs === undefined || rules !== undefined))',
         to: 'if (false)',
       },
     ],
@@ -119,7 +119,7 @@ export const SCHEDULES: readonly Mutant[] = [
     description: 'scheduling the same repetition again starts its interval again',
     simulation,
     edits: [
-      { file: WAITING, from: 'if (record.repetition === 0 || repetition !== record.repetition)', to: 'if (true)' },
+      { file: WAITING, from: 'record.repetition !== 0 && before?.repetition === record.repetition', to: 'false' },
     ],
   },
   {
@@ -153,8 +153,8 @@ export const SCHEDULES: readonly Mutant[] = [
     edits: [
       {
         file: LEAVING,
-        from: 'await this.#options.appendTo(this.#replica, partition, {',
-        to: "await this.#propose({ case: 'left', value: { numbers: sent.map(({ number }) => BigInt(number)) } })\n        await this.#options.appendTo(this.#replica, partition, {",
+        from: 'const appended = await this.#options.appendTo(this.#replica, partition, {',
+        to: "await this.#propose({ case: 'left', value: { numbers: sent.map(({ number }) => BigInt(number)) } })\n        const appended = await this.#options.appendTo(this.#replica, partition, {",
       },
     ],
   },

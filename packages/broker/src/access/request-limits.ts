@@ -19,6 +19,7 @@ export const LIST_LIMITS: Readonly<Record<string, number | keyof typeof LIMITS>>
   'RunStepsRequest.steps': 256,
   'StreamOrigin.parts': LIMITS.streamSourcesMax,
   'FindIdsRequest.hashes': LIMITS.recordsPerSetMax,
+  'FindUnfinishedRequest.offsets': LIMITS.recordsPerSetMax,
   'FindCreationsRequest.ends': PARTITIONS,
 
   'AppendAllRequest.keyConditions': LIMITS.recordsPerSetMax,

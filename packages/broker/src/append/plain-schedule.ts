@@ -1,7 +1,7 @@
 /** Schedules plain records, for callers without an encoder. Each waits in the partition of its key, or of its id. */
 import { create, type MessageInitShape } from '@bufbuild/protobuf'
-import { PartitionCommandSchema, ScheduleSchema } from '@millrace/proto'
-import { MillraceError, type RecordInput, schedulePartitionOf } from '@millrace/record'
+import { PartitionCommandSchema, ScheduleSchema, scheduleCommand } from '@millrace/proto'
+import { MillraceError, NEVER_DUE_MS, type RecordInput, schedulePartitionOf } from '@millrace/record'
 import type { AppendBatch, TopicInfo } from '@millrace/topics'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { encodeInPieces } from '../pieces/encode-in-pieces.ts'
@@ -26,8 +26,8 @@ interface Round {
 
 export interface Scheduled {
   readonly id: string
-  /** Milliseconds since 1970. */
-  readonly due: number
+  /** Milliseconds since 1970; null: the record repeats, and has ended. */
+  readonly due: number | null
 }
 
 /**
@@ -55,13 +55,14 @@ export async function schedulePlain(
     for (const [partition, own] of byPartition) batches.set(partition, checkBatch({ payload: await commandOf(own) }))
     rounds.push({ byPartition, batches })
   }
-  const due = new Map<PlainSchedule, number>()
+  const due = new Map<PlainSchedule, number | null>()
   for (const { byPartition, batches } of rounds) {
     const appended = await appendBatches(context, topic, batches, call).catch((error: unknown) => {
       throw due.size === 0 ? error : partlyScheduled(toMillraceError(error), due.size)
     })
     for (const { partition, dueTimes = [] } of appended)
-      for (const [i, one] of byPartition.get(partition)!.entries()) due.set(one, dueTimes[i]!)
+      for (const [i, one] of byPartition.get(partition)!.entries())
+        due.set(one, dueTimes[i] === NEVER_DUE_MS ? null : dueTimes[i]!)
   }
   return inPieces(mapped(scheduled, one => ({ id: one.schedule.id, due: due.get(one)! })))
 }
@@ -74,6 +75,6 @@ function partlyScheduled(error: MillraceError, records: number): MillraceError {
 async function commandOf(scheduled: readonly PlainSchedule[]): Promise<Uint8Array> {
   const recordSet = await inPieces(encodeRecords(scheduled.map(({ record }) => record)))
   const schedules = await inPieces(mapped(scheduled, ({ schedule }) => create(ScheduleSchema, schedule)))
-  const command = create(PartitionCommandSchema, { command: { case: 'schedule', value: { recordSet, schedules } } })
+  const command = create(PartitionCommandSchema, { command: scheduleCommand({ recordSet, schedules }) })
   return Buffer.concat((await encodeInPieces(PartitionCommandSchema, command, 'binary')).all())
 }

@@ -2,8 +2,8 @@
  * Calls unary methods: checks what the caller may do and uses, logs administrative acts, and runs the method where the
  * table of calls says. Clients, HTTP routes and handlers of this node all call this way.
  */
-import { create, type DescMethodUnary, type Message } from '@bufbuild/protobuf'
-import { Permission } from '@millrace/proto'
+import { create, type DescMethodUnary, isMessage, type Message } from '@bufbuild/protobuf'
+import { CancelScheduledByPrefixRequestSchema, Permission } from '@millrace/proto'
 import { performance } from '@millrace/record/real-timers'
 import type { CallRights } from '../access/call-rights.ts'
 import { checkRequest, sizeOf } from '../access/check-request.ts'
@@ -58,6 +58,7 @@ function noteAct(context: BrokerContext, access: CallRights, method: DescMethodU
   if (need !== Permission.MANAGE && need !== Permission.ADMINISTER) return
   const { dryRun, renews } = request as { readonly dryRun?: boolean; readonly renews?: boolean }
   if (dryRun === true || renews === true || method.name.startsWith('List')) return
+  if (isLaterPortion(request)) return
   const { topic = '', group = '', name = '', node } = targetOf(request) as Readonly<Record<string, string | undefined>>
   const subject = [topic, group].filter(Boolean).join('/') || name || (node === undefined ? '' : `node ${node}`)
   consoleOf(context).activity.add({
@@ -68,6 +69,11 @@ function noteAct(context: BrokerContext, access: CallRights, method: DescMethodU
     topic,
     group,
   })
+}
+
+/** Cancelling by a prefix takes many calls, and is one act. */
+function isLaterPortion(request: Message): boolean {
+  return isMessage(request, CancelScheduledByPrefixRequestSchema) && (request.partition > 0 || request.after > 0n)
 }
 
 function rowOf<M extends DescMethodUnary>(method: M): Row<M> {

@@ -56,10 +56,14 @@ function unknownParameter(name: string, known: readonly string[]): MillraceError
 }
 
 /** A whole number, or a duration such as `20s` where the name ends with `Ms`. Undefined: absent. @throws INVALID_ARGUMENT */
-export function numberParameter(query: Query, name: string): number | undefined {
+export function numberParameter(
+  query: Query,
+  name: string,
+  kind: 'duration' | 'number' = name.endsWith('Ms') ? 'duration' : 'number',
+): number | undefined {
   const text = query[name]
   if (text === undefined) return undefined
-  const value = readQuantity(text, { kind: name.endsWith('Ms') ? 'duration' : 'number' })
+  const value = readQuantity(text, { kind })
   if (typeof value === 'number') return value
   throw new MillraceError('INVALID_ARGUMENT', `parameter ${name}: ${JSON.stringify(text)} is not ${value}`)
 }

@@ -1,8 +1,8 @@
 /** Cancels and lists records that wait, on the nodes that lead their partitions. */
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import type { ConsoleService, LogService, ScheduledRecordSchema } from '@millrace/proto'
-import { checkRecordId, schedulePartitionOf } from '@millrace/record'
-import { recordHash, type TopicInfo, type WaitingList } from '@millrace/topics'
+import { checkIdPrefix, checkRecordId, schedulePartitionOf } from '@millrace/record'
+import { recordHash, type TopicInfo, type WaitingContent, type WaitingList } from '@millrace/topics'
 import { checkPartition, findTopic } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { PartitionMethod } from '../cluster/node-call.ts'
@@ -26,6 +26,19 @@ export const cancelScheduled: PartitionMethod<typeof LogService.method.cancelSch
   join: ([answer]) => answer!,
 }
 
+/** @throws MillraceError as {@link cancelScheduled}; UNKNOWN_PARTITION */
+export const cancelScheduledByPrefix: PartitionMethod<typeof LogService.method.cancelScheduledByPrefix> = {
+  split: async (context, request) => {
+    checkIdPrefix(request.prefix)
+    return inPartition(context, request)
+  },
+  handle: async ({ topics }, partition, { prefix, after }) => {
+    const { cancelled, next } = await topics.schedules.host(partition).cancelByPrefix(prefix, Number(after))
+    return { cancelled, ...(next !== undefined && { next: BigInt(next) }) }
+  },
+  join: ([answer]) => answer!,
+}
+
 /** @throws MillraceError UNKNOWN_TOPIC, UNKNOWN_PARTITION, UNSUPPORTED */
 export const listScheduled: PartitionMethod<typeof LogService.method.listScheduled> = {
   split: inPartition,
@@ -44,7 +57,8 @@ export const listNextScheduled: PartitionMethod<typeof ConsoleService.method.lis
   join: ([answer]) => answer!,
 }
 
-async function inPartition<R extends { readonly topic: string; readonly partition: number }>(
+/** For a request that names its partition. @throws MillraceError UNKNOWN_TOPIC, UNKNOWN_PARTITION, UNSUPPORTED */
+export async function inPartition<R extends { readonly topic: string; readonly partition: number }>(
   context: BrokerContext,
   request: R,
 ): Promise<{ readonly topic: TopicInfo; readonly requests: ReadonlyMap<number, R> }> {
@@ -64,7 +78,7 @@ function listMessage({ records, more }: WaitingList): {
 } {
   return {
     more,
-    records: records.map(({ number, data, schedule, dueMs, isPast }) => {
+    records: records.map(({ number, data, schedule, dueMs, isPast, ruleState }) => {
       const { id, cron, timeZone, everyMs } = schedule
       return {
         number: BigInt(number),
@@ -74,8 +88,23 @@ function listMessage({ records, more }: WaitingList): {
         cron,
         timeZone,
         everyMs,
+        ...(ruleState && rulesMessage(schedule, ruleState)),
       }
     }),
+  }
+}
+
+function rulesMessage(
+  { rules }: WaitingContent['schedule'],
+  { times, came, skipped, latestMs }: NonNullable<WaitingContent['ruleState']>,
+) {
+  return {
+    times,
+    timesLeft: Math.max(0, times - came),
+    skipped,
+    overlapGroup: rules?.overlapGroup ?? '',
+    ...(rules?.untilMs !== undefined && { until: rules.untilMs }),
+    ...(Number.isFinite(latestMs) && { latestDue: BigInt(latestMs) }),
   }
 }
 

@@ -1,13 +1,17 @@
 /** `millrace schedules`: the records of a topic that wait to come. */
 import type { ScheduledRecord, TopicSchedules } from '@millrace/client'
-import { Command } from 'commander'
+import { Command, Option } from 'commander'
 import { clusterCommand, clusterOf, type JsonFlags } from '../options/common-options.ts'
+import { CliError } from '../terminal/cli-error.ts'
+import { EXIT } from '../terminal/exit-code.ts'
 import { printable } from '../terminal/printable.ts'
+import { formatCounted } from '../terminal/quantities.ts'
 import { left, tableLines } from '../terminal/table.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 
 interface CancelFlags extends JsonFlags {
   readonly key?: string
+  readonly prefix?: string
 }
 
 export function schedulesCommand(terminal: Terminal): Command {
@@ -24,25 +28,33 @@ export function schedulesCommand(terminal: Terminal): Command {
       }),
   )
   schedules.addCommand(
-    clusterCommand('cancel', 'end the waiting of a record')
+    clusterCommand('cancel', 'end the waiting of a record, or of many')
       .argument('<TOPIC>')
-      .argument('<ID>')
+      .argument('[ID]')
       .option('--key <KEY>', 'as it was scheduled')
-      .action(async (topic: string, id: string, flags: CancelFlags) => {
-        const { key } = flags
-        const cancelled = await withSchedules(flags, topic, all =>
-          all.cancel({ id, ...(key !== undefined && { key }) }),
-        )
-        if (flags.json === true) terminal.print(JSON.stringify({ id, cancelled }))
-        else
-          terminal.note(
-            cancelled
-              ? `${id} does not come any more`
-              : `no record waits as ${id}${key === undefined ? ' without a key' : ` with the key ${key}`}`,
-          )
+      .addOption(new Option('--prefix <TEXT>', 'instead of ID: all whose ids begin with this').conflicts('key'))
+      .action(async (topic: string, id: string | undefined, flags: CancelFlags) => {
+        const { prefix } = flags
+        if (id !== undefined && prefix === undefined) await cancelOne(terminal, topic, id, flags)
+        else if (id === undefined && prefix !== undefined) await cancelMany(terminal, topic, prefix, flags)
+        else throw new CliError('say either an ID or --prefix', EXIT.usage)
       }),
   )
   return schedules
+}
+
+async function cancelOne(terminal: Terminal, topic: string, id: string, flags: CancelFlags): Promise<void> {
+  const { key } = flags
+  const cancelled = await withSchedules(flags, topic, all => all.cancel({ id, key }))
+  if (flags.json === true) terminal.print(JSON.stringify({ id, cancelled }))
+  else if (cancelled) terminal.note(`${id} does not come any more`)
+  else terminal.note(`no record waits as ${id}${key === undefined ? ' without a key' : ` with the key ${key}`}`)
+}
+
+async function cancelMany(terminal: Terminal, topic: string, prefix: string, flags: CancelFlags): Promise<void> {
+  const cancelled = await withSchedules(flags, topic, all => all.cancelAll({ prefix }))
+  if (flags.json === true) terminal.print(JSON.stringify({ cancelled }))
+  else terminal.note(`cancelled ${formatCounted(cancelled, 'record')} of ${topic}`)
 }
 
 async function listAll(schedules: TopicSchedules): Promise<ScheduledRecord[]> {
@@ -62,12 +74,29 @@ async function withSchedules<T>(
   return await run(client.topic(topic, { value: bytes }).schedules)
 }
 
-function row({ id, key, due, cron, timeZone, everyMs }: ScheduledRecord): readonly string[] {
-  const repeats = cron === undefined ? (everyMs === undefined ? '' : `every ${everyMs} ms`) : `${cron} ${timeZone}`
+function row(record: ScheduledRecord): readonly string[] {
+  const { id, key, due, latestDue } = record
+  const latest = latestDue === undefined ? '' : `, at the latest ${timeText(latestDue)}`
   return [
-    due === undefined ? 'soon' : new Date(due).toISOString(),
+    due === undefined ? 'soon' : `${timeText(due)}${latest}`,
     printable(id),
     printable(key ?? ''),
-    printable(repeats),
+    printable(repeatsText(record)),
   ]
+}
+
+function repeatsText({ cron, timeZone, everyMs, until, times, timesLeft, overlap, skipped }: ScheduledRecord): string {
+  return [
+    cron !== undefined && `${cron} ${timeZone}`,
+    everyMs !== undefined && `every ${everyMs} ms`,
+    until !== undefined && `until ${timeText(until)}`,
+    times !== undefined && `${timesLeft} of ${times} times left`,
+    overlap !== undefined && `waits for ${overlap.group}${skipped ? ` (${skipped} skipped)` : ''}`,
+  ]
+    .filter(Boolean)
+    .join(', ')
+}
+
+function timeText(timeMs: number): string {
+  return Number.isFinite(timeMs) ? new Date(timeMs).toISOString() : 'ended'
 }

@@ -32,10 +32,7 @@ export function summaryText({ topic, counts, seconds, hint, due, key, place, flo
   const keyed = key === undefined ? '' : ` with the key ${JSON.stringify(key)}`
   const what = `${formatCounted(appended, 'record')} (${formatBytes(bytes)})${keyed}`
   const verb = due === undefined ? 'appended' : 'scheduled'
-  const first =
-    due === undefined || appended === 0
-      ? ''
-      : `; ${appended === 1 ? 'it' : 'the first'} comes at ${new Date(due).toISOString()}`
+  const first = due === undefined || appended === 0 ? '' : `; ${dueText(due, appended)}`
   const next = place === undefined ? '' : `; the next --expect is ${placeText(place)}`
   const text = `${verb} ${what} to ${topic}${where} in ${seconds.toFixed(2)} s${rate}${first}${next}`
   return hint === undefined ? text : `${text}\nmillrace: ${hint}`
@@ -45,6 +42,11 @@ function flowText({ topic, id, state }: Flow): string {
   const what =
     state === 'waiting' ? 'its last record waits for its jobs' : `it is ${state}, and takes no other last record`
   return `flow ${printable(id)} of ${topic}: ${what}`
+}
+
+function dueText(due: number, records: number): string {
+  if (!Number.isFinite(due)) return 'nothing comes, since the repetition has ended'
+  return `${records === 1 ? 'it' : 'the first'} comes at ${new Date(due).toISOString()}`
 }
 
 /** For programs: one line. */

@@ -4,6 +4,8 @@ import type { TopicView } from './cluster-directory.ts'
 
 /** Of results, appends to several partitions, and flows. */
 export const RESULTS_LEVEL = 12
+/** Of `until`, `times`, `overlap` and `atLatest`. */
+export const SCHEDULE_RULES_LEVEL = 12
 
 /** @param features what the caller wants, in the plural. @throws UNSUPPORTED */
 export function checkLevel({ featureLevel }: TopicView, needed: number, features: string): void {

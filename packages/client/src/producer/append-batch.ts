@@ -2,7 +2,7 @@
  * Records on their way to one partition: a {@link BatchBuilder} that grows, then an {@link AppendBatch} that is sent. Both
  * keep, per record, who waits for it; a record whose caller gives up in time is taken out again.
  */
-import { encodePartitionCommand } from '@millrace/proto'
+import { encodePartitionCommand, scheduleCommand } from '@millrace/proto'
 import { crc32, LIMITS, MillraceError, type RecordInput, RecordSetBuilder, recordInputs } from '@millrace/record'
 import type { LaneBatch } from '../lane/lane-slot.ts'
 import type { PartitionExpectation } from '../links/append-link.ts'
@@ -156,7 +156,9 @@ export class BatchBuilder {
     if (this.count >= SCHEDULES_MAX) return -1
     if (this.count === 0) this.#crons.clear()
     if (schedule.cron && this.#crons.add(`${schedule.timeZone} ${schedule.cron}`).size > CRONS_MAX) return -1
-    const bytes = SCHEDULE_BYTES + (schedule.id.length + (schedule.cron?.length ?? 0)) * 3
+    const { id, cron = '', rules } = schedule
+    const rulesBytes = rules === undefined ? 0 : RULES_BYTES + (rules.overlapGroup?.length ?? 0) * 3
+    const bytes = SCHEDULE_BYTES + (id.length + cron.length) * 3 + rulesBytes
     return this.count > 0 && this.byteLength + bytes > this.#batchBytesMax ? -1 : bytes
   }
 
@@ -251,6 +253,7 @@ export function addAll(set: RecordSetBuilder, records: readonly RecordInput[], w
 
 /** Of a schedule without its texts. */
 const SCHEDULE_BYTES = 80
+const RULES_BYTES = 32
 /** Each different expression takes a leader half a millisecond, and earlier versions do a batch in one turn. */
 const CRONS_MAX = 64
 /** Every replica applies a batch of schedules in one turn. */
@@ -265,9 +268,7 @@ export function isScheduled({ routes }: AppendBatch): boolean {
 function pack(batch: AppendBatch): void {
   const { recordSet, routes } = batch
   const schedules = routes.flatMap(({ schedule }) => schedule ?? [])
-  batch.bytes = isScheduled(batch)
-    ? encodePartitionCommand({ case: 'schedule', value: { recordSet, schedules } })
-    : recordSet
+  batch.bytes = isScheduled(batch) ? encodePartitionCommand(scheduleCommand({ recordSet, schedules })) : recordSet
   batch.crc = crc32(batch.bytes)
 }
 

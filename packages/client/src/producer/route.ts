@@ -44,7 +44,10 @@ export interface KeyCondition {
   readonly topicId: number
 }
 
-export type RecordSchedule = MessageInitShape<typeof ScheduleSchema> & { readonly id: string }
+export type RecordSchedule = MessageInitShape<typeof ScheduleSchema> & {
+  readonly id: string
+  readonly $typeName?: never
+}
 
 /**
  * @param chosenBy the `routingBytes` of the record

@@ -2,10 +2,12 @@
 import { checkNumber, checkOptions, checkRecordId, MillraceError } from '@millrace/record'
 import { type AppendInput, passedMembers } from './append-input.ts'
 import type { RecordSchedule } from './route.ts'
+import { rulesOf, type ScheduleRules } from './schedule-rules.ts'
 
 /** A record for later. It needs one of `delayMs`, `at`, `cron` and `everyMs`. */
 export interface ScheduleInput<T, K = string>
-  extends Pick<AppendInput<T, K>, 'key' | 'value' | 'headers' | 'contentType' | 'signal'> {
+  extends Pick<AppendInput<T, K>, 'key' | 'value' | 'headers' | 'contentType' | 'signal'>,
+    ScheduleRules {
   /** Replaces what waits under this id and key. Default: one of its own. */
   readonly id?: string | undefined
   /** Comes so many milliseconds after it was stored. */
@@ -22,7 +24,7 @@ export interface ScheduleInput<T, K = string>
 
 export interface Scheduled {
   readonly id: string
-  /** When it comes, or comes first: milliseconds since 1970. */
+  /** When it comes, or comes first: milliseconds since 1970. `Infinity`: it has ended by `until` or `times`. */
   readonly due: number
 }
 
@@ -37,6 +39,10 @@ const MEMBERS = [
   'cron',
   'timeZone',
   'everyMs',
+  'until',
+  'times',
+  'overlap',
+  'atLatest',
   'signal',
 ] as const
 
@@ -45,6 +51,12 @@ export function scheduleOf(input: ScheduleInput<unknown, unknown>): RecordSchedu
   if ((input as AppendInput<unknown, unknown> | undefined)?.partOf !== undefined)
     throw new MillraceError('INVALID_ARGUMENT', 'partOf: a record that is scheduled by time cannot be a job of a flow')
   checkOptions('schedule()', input, MEMBERS, passedMembers(input))
+  const schedule = timeOf(input)
+  const rules = rulesOf(input)
+  return rules === undefined ? schedule : { ...schedule, rules }
+}
+
+function timeOf(input: ScheduleInput<unknown, unknown>): RecordSchedule {
   const { id = crypto.randomUUID(), delayMs, at, cron, timeZone, everyMs } = input ?? {}
   const given = Object.entries({ delayMs, at, cron, everyMs }).filter(([, value]) => value !== undefined)
   if (given.length !== 1) {

@@ -1,17 +1,29 @@
 /** The records of a topic that wait. */
-import type { ScheduledRecord as WireRecord } from '@millrace/proto'
-import { checkOptions, checkRecordId, schedulePartitionOf } from '@millrace/record'
+import {
+  type CancelScheduledByPrefixResponse,
+  type ListedRules,
+  listedRules,
+  type ScheduledRecord as WireRecord,
+} from '@millrace/proto'
+import {
+  checkIdPrefix,
+  checkOptions,
+  checkRecordId,
+  MillraceError,
+  partlyCancelled,
+  schedulePartitionOf,
+} from '@millrace/record'
 import { toCaller } from '../base/caller-error.ts'
 import { untilAborted } from '../base/cancellation.ts'
 import type { Codec } from '../base/codec.ts'
 import type { ClusterDirectory } from '../cluster/cluster-directory.ts'
 import { encodeKey } from './append-input.ts'
-import type { ScheduleOrder } from './schedule-order.ts'
+import type { TopicProducer } from './topic-producer.ts'
 
-export interface ScheduledRecord<K = string> {
+export interface ScheduledRecord<K = string> extends ListedRules {
   readonly id: string
   readonly key: K | null
-  /** When it comes next, milliseconds since 1970. Undefined: that is being worked out. */
+  /** When it comes next, milliseconds since 1970. Undefined: that is being worked out. `Infinity`: its `times` are used up. */
   readonly due: number | undefined
   /** Only of records that repeat. */
   readonly cron?: string
@@ -26,21 +38,38 @@ export interface CancelInput<K = string> {
   readonly signal?: AbortSignal | undefined
 }
 
+export interface CancelAllInput {
+  /** The beginning of the ids. Not empty. */
+  readonly prefix: string
+  readonly signal?: AbortSignal | undefined
+}
+
 /** What `schedule` and `list` give may be passed to `cancel`. */
-const OF_RESULTS = ['due', 'cron', 'timeZone', 'everyMs']
+const OF_RESULTS = [
+  'due',
+  'cron',
+  'timeZone',
+  'everyMs',
+  'until',
+  'times',
+  'timesLeft',
+  'overlap',
+  'skipped',
+  'latestDue',
+]
 
 export class TopicSchedules<K = string> {
   readonly #topic: string
   readonly #directory: ClusterDirectory
   readonly #key: Codec<K>
-  readonly #order: () => ScheduleOrder
+  readonly #producer: () => TopicProducer
 
   /** Use `topic.schedules`. */
-  constructor(topic: string, directory: ClusterDirectory, key: Codec<K>, order: () => ScheduleOrder) {
+  constructor(topic: string, directory: ClusterDirectory, key: Codec<K>, producer: () => TopicProducer) {
     this.#topic = topic
     this.#directory = directory
     this.#key = key
-    this.#order = order
+    this.#producer = producer
   }
 
   /**
@@ -60,7 +89,7 @@ export class TopicSchedules<K = string> {
     const directory = this.#directory
     const request = { topic, id, ...(keyBytes && { key: keyBytes }) }
     const cancel = () => directory.callOnce(({ log }, call) => log.cancelScheduled(request, call), signal)
-    const { turn, end } = this.#order().begin('cancel', id, keyBytes)
+    const { turn, end } = this.#producer().scheduleOrder.begin('cancel', id, keyBytes)
     try {
       if (turn !== undefined) await untilAborted(turn, signal)
       const { schedulePartitions } = await directory.topic(topic, signal)
@@ -72,6 +101,41 @@ export class TopicSchedules<K = string> {
     } finally {
       end()
     }
+  }
+
+  /**
+   * Cancels all records that wait for a time and whose id begins with `prefix`, whatever their keys, in portions. Afterwards
+   * none comes that was scheduled before the call; those that are scheduled meanwhile may stay. Needs the permission `manage`.
+   *
+   * @returns how many waited
+   * @throws MillraceError UNKNOWN_TOPIC, UNSUPPORTED, INVALID_ARGUMENT, CANCELLED. With the outcome `unknown` some may be
+   *   cancelled: call it again.
+   */
+  async cancelAll(input: CancelAllInput): Promise<number> {
+    checkOptions('schedules.cancelAll()', input, ['prefix', 'signal'])
+    const { prefix, signal } = input ?? {}
+    checkIdPrefix(prefix)
+    const topic = this.#topic
+    let cancelled = 0
+    try {
+      await untilAborted(this.#producer().flush(undefined), signal)
+      const { schedulePartitions } = await this.#directory.refresh(topic, signal)
+      // A cluster that takes none says so.
+      for (let partition = 0; partition < Math.max(1, schedulePartitions); partition++) {
+        for (let after: bigint | undefined = 0n; after !== undefined; ) {
+          const request = { topic, partition, prefix, after }
+          const portion: CancelScheduledByPrefixResponse = await this.#directory.callOnce(
+            ({ log }, call) => log.cancelScheduledByPrefix(request, call),
+            signal,
+          )
+          cancelled += portion.cancelled
+          after = portion.next
+        }
+      }
+    } catch (reason) {
+      return await toCaller(reason instanceof MillraceError ? partlyCancelled(reason, cancelled) : reason)
+    }
+    return cancelled
   }
 
   /**
@@ -97,13 +161,17 @@ export class TopicSchedules<K = string> {
     }
   }
 
-  #read({ id, key, due, cron, timeZone, everyMs }: WireRecord): ScheduledRecord<K> {
+  #read(record: WireRecord): ScheduledRecord<K> {
+    const { id, key, due, cron, timeZone, everyMs } = record
+    const rules = listedRules(record)
     return {
       id,
       key: key === undefined ? null : this.#key.decode(key),
       due: due === undefined ? undefined : Number(due),
       ...(cron !== '' && { cron, timeZone: timeZone || 'UTC' }),
       ...(everyMs > 0n && { everyMs: Number(everyMs) }),
+      ...rules,
+      ...(rules.timesLeft === 0 && { due: Number.POSITIVE_INFINITY }),
     }
   }
 }

@@ -1,4 +1,5 @@
 /** Records of a topic that wait until they are due. */
+import type { ListedRules } from '@millrace/proto'
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { oneLine } from '../base/bytes.ts'
@@ -14,7 +15,7 @@ import { Freshness } from '../parts/sheet.tsx'
 
 const COLUMNS = [{ title: 'Due' }, { title: 'Id' }, { title: 'Key' }, { title: 'Comes again', isMinor: true }, ACTIONS]
 
-interface Scheduled {
+interface Scheduled extends ListedRules {
   readonly id: string
   readonly key: string | null
   readonly due: number | null
@@ -32,6 +33,7 @@ interface Page {
 export function LaterView({ topic, missing }: { readonly topic: string; readonly missing: Missing }): VNode {
   const [after, setAfter] = useState('')
   const [chosen, setChosen] = useState<Scheduled>()
+  const [isCancellingMany, setCancellingMany] = useState(false)
   const needs = missing('read')
   const path = `topics/${pathOf(topic)}/schedules`
   const polled = usePoll(
@@ -58,16 +60,20 @@ export function LaterView({ topic, missing }: { readonly topic: string; readonly
         <p class="head warn">These are some of the records. All nodes need this version to list them by time.</p>
       )}
       {schedules.length > 0 && (
+        <div class="head">
+          <Button missing={missing('manage')} onClick={() => setCancellingMany(true)}>
+            Cancel many…
+          </Button>
+        </div>
+      )}
+      {schedules.length > 0 && (
         <div class="scroll">
           <table>
             <Heads columns={COLUMNS} />
             <tbody>
               {schedules.map(scheduled => (
                 <tr key={`${scheduled.id} ${scheduled.key}`}>
-                  <td>
-                    {scheduled.due === null ? 'now' : clock(scheduled.due)}{' '}
-                    {scheduled.due !== null && <span class="soft">in {duration(scheduled.due - nowMs())}</span>}
-                  </td>
+                  <DueCell {...scheduled} />
                   <td class="code cut">{oneLine(scheduled.id)}</td>
                   <td class="code cut">{oneLine(scheduled.key ?? '')}</td>
                   <td class="minor">{againText(scheduled)}</td>
@@ -108,7 +114,51 @@ export function LaterView({ topic, missing }: { readonly topic: string; readonly
           <p>{againText(chosen) === '' ? 'The record is never appended.' : 'The record never comes again.'}</p>
         </FormDialog>
       )}
+      {isCancellingMany && (
+        <CancelManyDialog topic={topic} path={path} onDone={polled.reload} onClose={() => setCancellingMany(false)} />
+      )}
     </section>
+  )
+}
+
+function DueCell({ due, timesLeft, latestDue }: Scheduled): VNode {
+  if (due === null) return <td>{timesLeft === 0 ? 'ended' : 'now'}</td>
+  return (
+    <td>
+      {clock(due)}{' '}
+      <span class="soft">
+        in {duration(due - nowMs())}
+        {latestDue !== undefined && `, at the latest ${clock(latestDue)}`}
+      </span>
+    </td>
+  )
+}
+
+interface CancelManyProps {
+  readonly topic: string
+  readonly path: string
+  readonly onDone: () => void
+  readonly onClose: () => void
+}
+
+function CancelManyDialog({ topic, path, onDone, onClose }: CancelManyProps): VNode {
+  const [prefix, setPrefix] = useState('')
+  return (
+    <FormDialog
+      title="Cancel many records"
+      action="Remove them"
+      isDangerous
+      missing={prefix === '' ? 'Say how their ids begin' : undefined}
+      command={['schedules', 'cancel', topic, '--prefix', prefix]}
+      onSubmit={() => route('DELETE', `${path}?prefix=${encodeURIComponent(prefix)}`).finally(onDone)}
+      onClose={onClose}
+    >
+      <p>The records are never appended, whatever their keys are.</p>
+      <label>
+        Ids that begin with
+        <input value={prefix} onInput={event => setPrefix(event.currentTarget.value)} autocomplete="off" />
+      </label>
+    </FormDialog>
   )
 }
 
@@ -124,7 +174,14 @@ async function readPage(path: string, after: string, signal: AbortSignal): Promi
   }
 }
 
-function againText({ cron, timeZone, everyMs }: Scheduled): string {
-  if (cron !== undefined) return `${cron}, ${timeZone}`
-  return everyMs === undefined ? '' : `every ${duration(everyMs)}`
+function againText({ cron, timeZone, everyMs, until, times, timesLeft, overlap, skipped }: Scheduled): string {
+  return [
+    cron !== undefined && `${cron}, ${timeZone}`,
+    everyMs !== undefined && `every ${duration(everyMs)}`,
+    until !== undefined && `until ${clock(until)}`,
+    times !== undefined && `${timesLeft} of ${times} times left`,
+    overlap !== undefined && `waits for ${overlap.group}${skipped ? ` (${skipped} skipped)` : ''}`,
+  ]
+    .filter(Boolean)
+    .join(', ')
 }

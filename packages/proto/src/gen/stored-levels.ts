@@ -414,6 +414,8 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
   },
   'millrace.v1alpha1.NumberList': {
     numbers: 6,
+    partitions: 12,
+    offsets: 12,
   },
   'millrace.v1alpha1.OffsetRuns': {
     first: 2,
@@ -434,6 +436,8 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     left: 6,
     pages: 6,
     results: 12,
+    schedule_with_rules: 12,
+    skip: 12,
   },
   'millrace.v1alpha1.PartitionState': {
     log_start_offset: 1,
@@ -541,6 +545,14 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     cron: 6,
     time_zone: 6,
     every_ms: 6,
+    rules: 12,
+  },
+  'millrace.v1alpha1.ScheduleRules': {
+    at_latest_ms: 12,
+    until_ms: 12,
+    times: 12,
+    overlap_group: 12,
+    is_unnamed: 12,
   },
   'millrace.v1alpha1.ScheduledRecords': {
     record_set: 6,
@@ -643,6 +655,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     page: 6,
     rows: 6,
     states: 6,
+    rule_states: 12,
   },
   'millrace.v1alpha1.WaitingPages': {
     first: 6,

@@ -1,3 +1,6 @@
+/** The time at which a repeated record is due that has ended: the last one that a `Date` can hold. */
+export const NEVER_DUE_MS = 8.64e15
+
 /** Limits that client and broker must agree on. A test compares them with docs/reference/limits.md. */
 export const LIMITS = {
   /** Key + value + headers of one record. */

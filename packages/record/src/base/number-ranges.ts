@@ -6,7 +6,7 @@
 import { MillraceError } from './errors.ts'
 import { type Field, type NumbersOf, numbersOf } from './fields.ts'
 import { GROUP_FIELDS } from './group-fields.ts'
-import { LIMITS } from './limits.ts'
+import { LIMITS, NEVER_DUE_MS } from './limits.ts'
 import { TOPIC_FIELDS } from './topic-fields.ts'
 
 export type NumberName =
@@ -31,6 +31,8 @@ export type NumberName =
   | 'idWindowMs'
   | 'scheduleDelayMs'
   | 'everyMs'
+  | 'times'
+  | 'until'
   | keyof NumbersOf<typeof TOPIC_FIELDS>
   | keyof NumbersOf<typeof GROUP_FIELDS>
   | 'delayMs'
@@ -89,6 +91,8 @@ export const NUMBER_RANGES: Readonly<Record<NumberName, NumberRange>> = {
   idWindowMs: { min: 1, max: LIMITS.idWindowMsMax },
   scheduleDelayMs: { min: 0, max: LIMITS.scheduleMsMax, fractions: true },
   everyMs: { min: LIMITS.everyMsMin, max: LIMITS.scheduleMsMax },
+  times: { min: 1, max: UINT32_MAX },
+  until: { min: 0, max: NEVER_DUE_MS },
   // Consumer groups.
   ...numbersOf(GROUP_FIELDS),
   delayMs: { min: 0, max: UINT32_MAX, fractions: true },

@@ -65,6 +65,12 @@ export function checkRecordId(id: string): void {
   if (bytes > LIMITS.recordIdBytesMax) throw tooLarge('id bytes', bytes, 'recordIdBytesMax')
 }
 
+/** An empty prefix is refused: it would mean all records, and most often is a variable that is not set. @throws INVALID_ARGUMENT */
+export function checkIdPrefix(prefix: string): void {
+  if (typeof prefix !== 'string' || prefix === '')
+    throw new MillraceError('INVALID_ARGUMENT', `prefix: ${JSON.stringify(prefix)} is no text, or empty`)
+}
+
 /** @throws INVALID_ARGUMENT, INVALID_NAME, RECORD_TOO_LARGE */
 function checkFlowName(flow: FlowName): void {
   if (typeof flow?.topic !== 'string' || typeof flow.id !== 'string')

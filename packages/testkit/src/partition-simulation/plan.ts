@@ -12,6 +12,7 @@ import { KafkaPositions } from './workloads/kafka-positions.ts'
 import { KeyReaders } from './workloads/key-readers.ts'
 import { KeyedRecords } from './workloads/keyed-records.ts'
 import { Reminders } from './workloads/reminders.ts'
+import { Repeats } from './workloads/repeats.ts'
 import { Sessions } from './workloads/sessions.ts'
 import { Workers, type WorkersFault } from './workloads/workers.ts'
 import type { Workload } from './workloads/workload.ts'
@@ -22,6 +23,7 @@ export const FOCUSES = [
   'moved-keys',
   'key-limits',
   'schedules',
+  'repeats',
   'keys',
   'streams',
   'mixed',
@@ -179,6 +181,35 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
     }
   },
 
+  repeats(random) {
+    const added = growths(random, random.int(3))
+    // After a lost range, a record that was on its way to another partition may come twice.
+    const losses = added.length === 0 ? (['lost range'] as const) : []
+    const others = some(random, ['stall', 'throttle', 'removed records'])
+    const failures = ['failed', 'parked', 'returned'] as const
+    return {
+      partitions: random.between(1, 2),
+      level: FEATURE_LEVEL,
+      growths: added,
+      retentionBytes: random.pick([0, 1, 3_000]),
+      commitMs: random.pick([10, 10, 100]),
+      faults: [...LEADER_FAULTS, 'returning leader', ...losses, ...others],
+      faultsEndMs: 14_000,
+      faultPauseMs: 2_000,
+      workloads: cluster => [
+        new Workers(cluster, {
+          members: 1,
+          faults: ['blocked member'],
+          faultPauseMs: 4_000,
+          failures,
+          hasSlowHandlers: false,
+          isOrderly: false,
+        }),
+        new Repeats(cluster, 'workers'),
+      ],
+    }
+  },
+
   keys(random) {
     const tableFaults = some(random, ['damaged tables', 'crash that damages tables', 'no room for tables'])
     const others = some(random, ['stall', 'stall', 'throttle', 'removed old records'])
@@ -303,6 +334,7 @@ function smallSizes(random: RandomStream): Record<Exclude<keyof typeof WORK_SIZE
     leavingRecords: 3,
     releasedRecords: 3,
     repeatedRecords: 1,
+    comparedRecords: 3,
     pagesAtOnce: 2,
   }
 }

@@ -39,6 +39,7 @@ const USER_NAMES: Readonly<Record<string, string>> = {
   'Identity.signer_key': 'signers',
   'PartitionCommand.results': 'results, appends to several partitions and flows',
   'PartitionCommand.schedule': 'scheduled records and records with ids',
+  'PartitionCommand.schedule_with_rules': 'scheduled records with until, times, overlap or atLatest',
   PERMISSION_STREAM: 'permissions for streams',
   'RecordSet.append_ids': 'scheduled records and records with ids',
   'RecordSet.flow_names': 'records that are part of a flow',

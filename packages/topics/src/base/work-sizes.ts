@@ -25,6 +25,8 @@ export const WORK_SIZES = {
   releasedRecords: 512,
   /** Repeated records whose next time is worked out in one go, which takes up to 0.4 ms for each. */
   repeatedRecords: 64,
+  /** Waiting records whose ids one call compares with a prefix. */
+  comparedRecords: 2_048,
   /** Pages of waiting records in one entry. */
   pagesAtOnce: 256,
   /** Entries of the index by key at which memory becomes a table. The last batch usually still fits into 65,536. */

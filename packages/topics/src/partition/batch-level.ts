@@ -6,6 +6,7 @@
 import { ConsumerGroupChangeSchema, PartitionCommandSchema, RecordSetSchema, type StoredPart } from '@millrace/proto'
 import type { MillraceError } from '@millrace/record'
 import type { ClusterLevel } from '../base/cluster-level.ts'
+import { scheduleFieldOf } from '../schedules/schedule-field.ts'
 import type { AppendBatch } from './partition.ts'
 import { isKafkaProducer } from './producer-sequence.ts'
 
@@ -17,12 +18,14 @@ export const KAFKA_FORMS: StoredPart = ConsumerGroupChangeSchema.field.commit
 
 /** @returns UNSUPPORTED or CHANGE_IN_PROGRESS while a node could not read the batch */
 export function batchRefusal(
-  { notes, isCommand, producer, hasFlows }: AppendBatch,
+  { notes, isCommand, producer, hasFlows, payload }: AppendBatch,
   level: ClusterLevel,
 ): MillraceError | undefined {
   return (
     (producer !== undefined && isKafkaProducer(producer.id) ? level.refusal(KAFKA_FORMS) : undefined) ??
-    (isCommand === true ? level.refusal(PartitionCommandSchema.field.schedule) : undefined) ??
+    (isCommand === true
+      ? level.refusal(scheduleFieldOf(payload) ?? PartitionCommandSchema.field.schedule)
+      : undefined) ??
     (hasFlows === true ? level.refusal(RecordSetSchema.field.flowNames) : undefined) ??
     (notes?.ids !== undefined ? level.refusal(RecordSetSchema.field.appendIds) : undefined)
   )

@@ -16,10 +16,12 @@ const KINDS: Readonly<Record<Exclude<FrameKind, typeof FrameKind.command>, Entry
 
 const COMMANDS: Readonly<Record<Exclude<PartitionCommand['command']['case'], undefined | 'results'>, EntryContent>> = {
   schedule: 'data',
+  scheduleWithRules: 'data',
   copy: 'copies',
   pages: 'copies',
   cancel: 'control',
   next: 'control',
+  skip: 'control',
   leave: 'control',
   left: 'control',
 }

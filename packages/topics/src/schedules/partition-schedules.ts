@@ -8,6 +8,7 @@
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
 import {
   type CopiedRecords,
+  type NumberList,
   type PartitionCommand,
   type Schedule,
   type ScheduledRecords,
@@ -21,13 +22,14 @@ import type { StateEntry } from '../checkpoints/state-store.ts'
 import { IDS_KIND, KnownIds } from './known-ids.ts'
 import { RowState } from './numbered-rows.ts'
 import { recordHash } from './record-hash.ts'
+import { RULES_KIND } from './rule-states.ts'
 import { WAITING_KIND, WaitingRecords } from './waiting-records.ts'
 
 const COMMON = 0x4b // K
 const COMMON_KEY: Uint8Array = Uint8Array.of(COMMON)
 
 export function isSchedulesEntry(key: Uint8Array): boolean {
-  return key[0] === COMMON || key[0] === WAITING_KIND || key[0] === IDS_KIND
+  return key[0] === COMMON || key[0] === WAITING_KIND || key[0] === RULES_KIND || key[0] === IDS_KIND
 }
 
 /** The entry that changes something: its time decides when records are due, and its feature level what it means. */
@@ -67,12 +69,12 @@ export class PartitionSchedules {
   constructor(entries: readonly StateEntry[] = [], hadLoss = false) {
     const common = entries.find(({ key }) => key[0] === COMMON)?.value
     const message = fromBinary(SchedulesCheckpointSchema, common ?? new Uint8Array(0))
-    const ofKind = (kind: number): readonly StateEntry[] => entries.filter(({ key }) => key[0] === kind)
+    const ids = entries.filter(({ key }) => key[0] === IDS_KIND)
     this.#isActive = common !== undefined
     this.#hadLoss = hadLoss
     this.#isRestoring = message.isRestoring
-    this.waiting = new WaitingRecords(ofKind(WAITING_KIND), Number(message.lastNumber))
-    this.ids = new KnownIds(ofKind(IDS_KIND), Number(message.lastIdNumber))
+    this.waiting = new WaitingRecords(entries, Number(message.lastNumber))
+    this.ids = new KnownIds(ids, Number(message.lastIdNumber))
     for (const { partition, numbers } of message.leaving)
       for (const number of numbers) this.leaving.set(Number(number), partition)
   }
@@ -99,7 +101,12 @@ export class PartitionSchedules {
         this.#replace(command.value, at)
         return { ...NO_EFFECT, isReplaced: true }
       case 'schedule':
-        return this.#schedule(command.value, at)
+        return this.#schedule(command.value, at, false)
+      case 'scheduleWithRules':
+        return this.#schedule(command.value, at, true)
+      case 'skip':
+        for (const number of command.value.numbers) this.waiting.skip(Number(number))
+        return NO_EFFECT
       case 'copy':
         return this.#copy(command.value, at)
       case 'cancel': {
@@ -120,10 +127,7 @@ export class PartitionSchedules {
         return NO_EFFECT
       }
       case 'left':
-        for (const number of command.value.numbers.map(Number)) {
-          this.waiting.left(number)
-          this.leaving.delete(number)
-        }
+        this.#left(command.value)
         return NO_EFFECT
     }
   }
@@ -139,7 +143,7 @@ export class PartitionSchedules {
     key: (record: number) => Uint8Array | null,
     { baseOffset, timestamp, level }: ChangingEntry,
   ): void {
-    const stray = notes.released.filter(number => !this.waiting.release(number))
+    const stray = notes.released.filter((number, i) => !this.waiting.release(number, baseOffset + i))
     if (stray.length > 0) throw new InvariantError(`records ${stray.join(', ')} have come and did not wait`)
     for (const [i, id] of notes.ids?.entries() ?? [])
       if (id !== undefined)
@@ -158,39 +162,47 @@ export class PartitionSchedules {
     this.ids = new KnownIds()
     this.waiting.observer?.interrupted()
     // An entry that was applied in part may have left the index behind.
-    this.waiting = new WaitingRecords(this.waiting.rows.entries(), this.waiting.rows.lastNumber)
+    this.waiting = new WaitingRecords(this.waiting.entries(), this.waiting.rows.lastNumber)
   }
 
   /** The whole state. */
   entries(): readonly StateEntry[] {
     if (!this.#isActive) return []
-    return [this.#common(), ...this.waiting.rows.entries(), ...this.ids.rows.entries()]
+    return [this.#common(), ...this.waiting.entries(), ...this.ids.rows.entries()]
   }
 
   takeChanges(): { readonly puts: readonly StateEntry[]; readonly deletes: readonly Uint8Array[]; retain(): void } {
-    const waiting = this.waiting.rows.takeChanges()
-    const ids = this.ids.rows.takeChanges()
+    const changes = [this.waiting.rows, this.waiting.ruleRows, this.ids.rows].map(rows => rows.takeChanges())
     const retain = (): void => {
-      waiting.retain()
-      ids.retain()
+      for (const taken of changes) taken.retain()
     }
     const common = this.#isActive ? [this.#common()] : []
     return {
-      puts: [...common, ...waiting.puts, ...ids.puts],
-      deletes: [...waiting.deletes, ...ids.deletes],
+      puts: [...common, ...changes.flatMap(({ puts }) => puts)],
+      deletes: changes.flatMap(({ deletes }) => deletes),
       retain,
     }
   }
 
-  #schedule({ recordSet, schedules }: ScheduledRecords, at: ChangingEntry): CommandEffect {
+  /** @param hasRules false: replicas of older versions may apply the entry, too, and do not see them */
+  #schedule({ recordSet, schedules }: ScheduledRecords, at: ChangingEntry, hasRules: boolean): CommandEffect {
     const places = placesOf(recordSet, schedules, at.index)
     const hashes = places.map(({ hash }) => hash)
     for (const [i, place] of places.entries()) {
       const schedule = schedules[i]!
       const dueMs = firstDue(schedule, at.timestamp)
-      this.waiting.schedule({ ...place, dueMs, repetition: repetitionOf(schedule) }, schedule.cron !== '')
+      const scheduling = { rules: hasRules ? schedule.rules : undefined, timeMs: at.timestamp }
+      this.waiting.schedule({ ...place, dueMs, repetition: repetitionOf(schedule) }, schedule.cron !== '', scheduling)
     }
     return { hashes, cancelled: [] }
+  }
+
+  #left({ numbers, partitions, offsets }: NumberList): void {
+    for (const [i, number] of numbers.map(Number).entries()) {
+      const partition = partitions[i]
+      this.waiting.left(number, partition === undefined ? undefined : { partition, offset: Number(offsets[i]) })
+      this.leaving.delete(number)
+    }
   }
 
   #copy({ records, numbers }: CopiedRecords, at: ChangingEntry): CommandEffect {
@@ -201,10 +213,13 @@ export class PartitionSchedules {
 
   #replace({ first, end, pages, lastNumber }: WaitingPages, { level }: ChangingEntry): void {
     const { rows } = this.waiting
-    rows.replacePages(
+    this.waiting.replacePages(
       Number(first),
       Number(end),
-      pages.map(page => ({ ...page, page: Number(page.page) })),
+      pages.map(({ ruleStates, ...own }) => {
+        const page = Number(own.page)
+        return { ...own, page, ruleStates: ruleStates && { ...ruleStates, page } }
+      }),
     )
     if (lastNumber === undefined) return
     this.#isRestoring = false
@@ -212,7 +227,7 @@ export class PartitionSchedules {
     if (level >= PARTS_LEVEL) this.ids = new KnownIds()
     this.leaving.clear()
     // What leaves is sent again, under the same id.
-    this.waiting = new WaitingRecords(rows.entries(), Number(lastNumber))
+    this.waiting = new WaitingRecords(this.waiting.entries(), Number(lastNumber))
     rows.each((number, _, state) => {
       if (state === RowState.leaving) this.waiting.stay(number)
     })

@@ -8,7 +8,9 @@ test('a due record is not looked at again before the entry that may change it is
   const waiting = new WaitingRecords()
   const leader = new ScheduleLeader({ waiting } as PartitionSchedules, () => {})
   const hash = recordHash(Buffer.from('id'), null) as Uint8Array
-  const number = waiting.schedule({ hash, dueMs: 100, index: 1, position: 0, bytes: 10, repetition: 0 }, false)
+  const record = { hash, dueMs: 100, index: 1, position: 0, bytes: 10, repetition: 0 }
+  waiting.schedule(record, false, { rules: undefined, timeMs: 0 })
+  const number = waiting.find(hash)!
   leader.changing([hash])
   expect([leader.takeDue(100, 1), leader.mayCome(number)]).toEqual([[number], undefined])
   leader.awaitChange(number)

@@ -8,8 +8,18 @@
 import { InvariantError } from '../base/invariant-error.ts'
 import type { StateEntry } from '../checkpoints/state-store.ts'
 import { HashIndex } from './hash-index.ts'
-import { NumberedRows, type RowContent, RowState } from './numbered-rows.ts'
+import { NumberedRows, type RowContent, type RowPage, RowState } from './numbered-rows.ts'
 import { HASH_BYTES } from './record-hash.ts'
+import {
+  afterComing,
+  afterSkip,
+  isUsedUp,
+  type RecordPlace,
+  type RuleState,
+  RuleStates,
+  type Scheduling,
+  scheduledState,
+} from './rule-states.ts'
 
 /** Where the content of a record stands. */
 export interface LogPlace {
@@ -27,6 +37,13 @@ export interface WaitingRecord extends LogPlace {
   readonly dueMs: number
   /** A checksum of how it repeats; 0: it does not. */
   readonly repetition: number
+  /** Only of records with rules. */
+  readonly ruleState?: RuleState | undefined
+}
+
+/** A page of records, with the rule states of the same numbers. */
+export interface WaitingPage extends RowPage {
+  readonly ruleStates?: RowPage | undefined
 }
 
 /** Hears what the leader has to do something about. */
@@ -48,11 +65,14 @@ export class WaitingRecords {
   /** What the waiting records take in the log. */
   bytes = 0
   readonly #rows: NumberedRows
+  readonly #ruleStates: RuleStates
   readonly #byHash = new HashIndex(number => this.#rows.content(number).subarray(0, HASH_BYTES))
 
-  /** @param entries from a checkpoint */
+  /** @param entries from a checkpoint; those of other kinds are ignored */
   constructor(entries: readonly StateEntry[] = [], lastNumber = 0) {
-    this.#rows = new NumberedRows(WAITING_KIND, CONTENT_BYTES, entries, lastNumber)
+    const own = entries.filter(({ key }) => key[0] === WAITING_KIND)
+    this.#rows = new NumberedRows(WAITING_KIND, CONTENT_BYTES, own, lastNumber)
+    this.#ruleStates = new RuleStates(entries, lastNumber)
     this.#rows.each((number, content, state) => {
       this.bytes += content.readUInt32LE(HASH_BYTES + 16)
       const hash = content.subarray(0, HASH_BYTES)
@@ -65,9 +85,34 @@ export class WaitingRecords {
     return this.#rows.size
   }
 
-  /** For checkpoints. */
   get rows(): NumberedRows {
     return this.#rows
+  }
+
+  /** The rows of {@link WaitingRecord.ruleState}. */
+  get ruleRows(): NumberedRows {
+    return this.#ruleStates.rows
+  }
+
+  /** The whole content, as copies. */
+  entries(): readonly StateEntry[] {
+    return [...this.#rows.entries(), ...this.ruleRows.entries()]
+  }
+
+  /** Pages from `first` on, at most `countMax`, to make other replicas equal. */
+  pagesFrom(first: number, countMax: number): readonly WaitingPage[] {
+    const ruleStates = new Map(this.ruleRows.pagesFrom(first, countMax).map(page => [page.page, page]))
+    return this.#rows.pagesFrom(first, countMax).map(page => ({ ...page, ruleStates: ruleStates.get(page.page) }))
+  }
+
+  /** Replaces the pages [first, end). Afterwards only `entries` may be used, to make another object. */
+  replacePages(first: number, end: number, pages: readonly WaitingPage[]): void {
+    this.#rows.replacePages(first, end, pages)
+    this.ruleRows.replacePages(
+      first,
+      end,
+      pages.flatMap(({ ruleStates }) => ruleStates ?? []),
+    )
   }
 
   state(number: number): RowState {
@@ -76,7 +121,7 @@ export class WaitingRecords {
 
   /** A record that is not gone. */
   get(number: number): WaitingRecord {
-    return decode(this.#rows.content(number))
+    return decode(this.#rows.content(number), this.#ruleStates.get(number))
   }
 
   /** As in {@link get}, without the cost of the rest. */
@@ -90,21 +135,25 @@ export class WaitingRecords {
   }
 
   /**
-   * Replaces what waits under the same hash. A record that repeats as before keeps its next time, so that a program can
-   * schedule it at every start.
+   * Replaces what waits under the same hash. A record that repeats as before keeps its next time and its count, so that a
+   * program can schedule it at every start.
    *
    * @param isPast its first time is not known yet
    */
-  schedule(record: WaitingRecord, isPast: boolean): number {
+  schedule(record: WaitingRecord, isPast: boolean, scheduling: Scheduling): void {
     const known = this.#byHash.get(record.hash)
-    const before = known === undefined || this.state(known) === RowState.leaving ? undefined : known
-    if (before === undefined) return this.#add(record, isPast ? RowState.past : RowState.waiting)
-    const state = this.state(before)
-    const { dueMs, repetition } = this.get(before)
-    this.#remove(before)
-    if (record.repetition === 0 || repetition !== record.repetition)
-      return this.#add(record, isPast ? RowState.past : RowState.waiting)
-    return this.#add({ ...record, dueMs }, state)
+    const replaced = known === undefined || this.state(known) === RowState.leaving ? undefined : known
+    const before = replaced === undefined ? undefined : { ...this.get(replaced), state: this.state(replaced) }
+    if (replaced !== undefined) this.#remove(replaced)
+    const isRepeatedAgain = record.repetition !== 0 && before?.repetition === record.repetition
+    const ruleState = scheduledState(scheduling, before?.ruleState, record.repetition !== 0, isRepeatedAgain)
+    const state = isRepeatedAgain ? before.state : isPast ? RowState.past : RowState.waiting
+    const dueMs = Math.min((isRepeatedAgain ? before : record).dueMs, ruleState?.latestMs ?? Number.POSITIVE_INFINITY)
+    if (state === RowState.past) this.#add({ ...record, dueMs, ruleState }, state)
+    // `times` may have changed, so the leader has to say again whether it comes.
+    else if (isRepeatedAgain && (isUsedUp(before.ruleState) || isUsedUp(ruleState)))
+      this.#add({ ...record, dueMs: scheduling.timeMs, ruleState }, RowState.past)
+    else if (dueMs <= (scheduling.rules?.untilMs ?? dueMs)) this.#add({ ...record, dueMs, ruleState }, state)
   }
 
   /** @returns whether one waited */
@@ -125,10 +174,15 @@ export class WaitingRecords {
   }
 
   /** It has come. @returns false where it did not wait: then it has come twice, or after it was cancelled */
-  release(number: number): boolean {
+  release(number: number, offset: number): boolean {
     if (this.state(number) !== RowState.waiting) return false
-    this.#hasCome(number)
+    this.#hasCome(number, { offset })
     return true
+  }
+
+  /** It repeats, and does not come this time. One that has changed since stays as it is. */
+  skip(number: number): void {
+    if (this.state(number) === RowState.waiting) this.#pass(number, afterSkip(this.#ruleStates.get(number)))
   }
 
   /** It begins to leave for another partition. @throws InvariantError */
@@ -143,9 +197,9 @@ export class WaitingRecords {
     this.observer?.waits(number, this.get(number).dueMs)
   }
 
-  /** The other partition has it. */
-  left(number: number): void {
-    if (this.state(number) === RowState.leaving) this.#hasCome(number)
+  /** The other partition has it. @param place undefined: not known */
+  left(number: number, place: RecordPlace | undefined): void {
+    if (this.state(number) === RowState.leaving) this.#hasCome(number, place)
   }
 
   /** @param dueMs 0: never again */
@@ -165,22 +219,35 @@ export class WaitingRecords {
     return first
   }
 
-  #hasCome(number: number): void {
+  #hasCome(number: number, place: RecordPlace | undefined): void {
     if (this.#rows.content(number).readUInt32LE(HASH_BYTES + 20) === 0) {
       this.#remove(number)
+      return
+    }
+    const ruleState = this.#ruleStates.get(number)
+    if (ruleState !== undefined) {
+      this.#pass(number, afterComing(ruleState, place))
       return
     }
     this.#rows.setState(number, RowState.past)
     this.observer?.isPast(number)
   }
 
-  #add(record: WaitingRecord, state: RowState): number {
+  /** Rows never change, so another rule state needs a new number. */
+  #pass(number: number, ruleState: RuleState | undefined): void {
+    const record = this.get(number)
+    this.#remove(number)
+    // Another record may wait under the id of one that has left.
+    if (this.find(record.hash) === undefined) this.#add({ ...record, ruleState }, RowState.past)
+  }
+
+  #add(record: WaitingRecord, state: RowState): void {
     const number = this.#rows.add(encode(record), state)
+    this.#ruleStates.add(record.ruleState)
     this.#byHash.set(record.hash, number)
     this.bytes += record.bytes
     if (state === RowState.past) this.observer?.isPast(number)
     else this.observer?.waits(number, record.dueMs)
-    return number
   }
 
   #remove(number: number): void {
@@ -190,6 +257,7 @@ export class WaitingRecords {
     // Another record may wait under the id of one that has left.
     if (this.#byHash.get(hash) === number) this.#byHash.delete(hash)
     this.#rows.setState(number, RowState.gone)
+    this.#ruleStates.remove(number)
     this.bytes -= bytes
   }
 }
@@ -205,7 +273,7 @@ function encode({ hash, dueMs, index, bytes, repetition, position }: WaitingReco
   return content
 }
 
-function decode(content: RowContent): WaitingRecord {
+function decode(content: RowContent, ruleState: RuleState | undefined): WaitingRecord {
   return {
     hash: Uint8Array.from(content.subarray(0, HASH_BYTES)),
     dueMs: content.readDoubleLE(HASH_BYTES),
@@ -213,5 +281,6 @@ function decode(content: RowContent): WaitingRecord {
     bytes: content.readUInt32LE(HASH_BYTES + 16),
     repetition: content.readUInt32LE(HASH_BYTES + 20),
     position: content.readUInt16LE(HASH_BYTES + 24),
+    ruleState,
   }
 }

@@ -3,14 +3,18 @@ import type { PartitionCommand, Schedule } from '@millrace/proto'
 import { decodePartitionCommand } from '@millrace/proto'
 import { checkRecordId, FrameCodec, LIMITS, MillraceError, recordSetIndex } from '@millrace/record'
 import { recordHash } from '../schedules/record-hash.ts'
+import { scheduleFieldOf } from '../schedules/schedule-field.ts'
 import { BatchTimes } from './batch-times.ts'
 import { foreignCron } from './cron-dialects.ts'
+import { checkRules } from './schedule-rules.ts'
 
 export interface NewSchedules {
   readonly schedules: readonly Schedule[]
   /** Of their ids and keys. */
   readonly hashes: readonly Uint8Array[]
   readonly times: BatchTimes
+  /** Whether they came in the command for records with rules. */
+  readonly hasRules: boolean
 }
 
 /** Of an expression and its time zone together. One that lists every second, minute, hour and day has half as many. */
@@ -20,7 +24,7 @@ const utf8 = new TextEncoder()
 
 /** Whether what a client wants to append is a command that schedules records. A record set begins with another field. */
 export function isSchedule(payload: Uint8Array): boolean {
-  return payload[0] === 0xa2 && payload[1] === 0x01
+  return scheduleFieldOf(payload) !== undefined
 }
 
 /**
@@ -31,7 +35,8 @@ export function isSchedule(payload: Uint8Array): boolean {
  */
 export function* newSchedules(payload: Uint8Array, timeMs: number): Generator<undefined, NewSchedules> {
   const { command, $unknown } = readCommand(payload)
-  if (command.case !== 'schedule' || $unknown !== undefined)
+  const hasRules = command.case === 'scheduleWithRules'
+  if ((command.case !== 'schedule' && !hasRules) || $unknown !== undefined)
     throw new MillraceError('CORRUPT_BATCH', 'the command schedules no records')
   const { recordSet, schedules } = command.value
   const set = recordSetIndex(recordSet)
@@ -47,9 +52,11 @@ export function* newSchedules(payload: Uint8Array, timeMs: number): Generator<un
     checkRecordId(schedule.id)
     checkCronLength(schedule)
     checkTime(schedule, timeMs, times)
+    if (hasRules) checkRules(schedule)
+    else if (schedule.rules !== undefined) throw invalid('rules: they need the command schedule_with_rules')
     hashes.push(recordHash(utf8.encode(schedule.id), set.key(i)))
   }
-  return { schedules, hashes, times }
+  return { schedules, hashes, times, hasRules }
 }
 
 /** @throws MillraceError INVALID_ARGUMENT */

@@ -104,6 +104,8 @@ beforeEach(async () => {
     hasRoom: () => true,
     released: () => undefined,
     movedTo: () => undefined,
+    groupOf: () => undefined,
+    askUnfinished: () => Promise.reject(new Error('no other partition')),
     appendTo: () => Promise.reject(new Error('no other partition')),
     log: event => expect(event).toBeUndefined(),
   })
@@ -197,6 +199,23 @@ describe('a record', () => {
     await pass(0)
     expect(records()).toEqual(['one at 1010000 for 1005000'])
   })
+})
+
+test('a record comes after its longest wait, although a replacement is under way all the time', async () => {
+  const replace = (): void => {
+    const batch = scheduled('a', 'index', { delayMs: 5_000n, rules: { atLatestMs: 8_000n } })
+    host.append(batch, { stored: () => undefined, failed: error => expect(error).toBeUndefined() })
+  }
+  replace()
+  at.group.commit()
+  replace()
+  nowMs += 8_000
+  for (let i = 0; i < 20 && records().length === 0; i++) {
+    replace()
+    for (let turn = 0; turn < 5; turn++) await new Promise(resolve => setImmediate(resolve))
+    at.group.commit(1)
+  }
+  expect(records()).toEqual([expect.stringMatching(/^index at 1008000 for /)])
 })
 
 describe('after entries were given up', () => {
@@ -326,6 +345,30 @@ test('a leader whose catalogue is behind keeps its commands back, and goes on wh
   featureLevel = FEATURE_LEVEL
   await pass(60_000)
   expect(records()).toHaveLength(2)
+})
+
+describe('below feature level 12', () => {
+  test('rules are refused', async () => {
+    featureLevel = 11
+    const answer = await append(scheduled('a', 'tick', { everyMs: 1_000n, rules: { times: 2 } }))
+    expect(answer).toMatchObject({ outcome: 'not_stored', message: expect.stringContaining('need feature level 12') })
+  })
+
+  test('a batch with rules is neither the command that older leaders take, nor a record set', () => {
+    const { payload } = scheduled('a', 'tick', { everyMs: 1_000n, rules: { times: 2 } })
+    expect(payload[0]).not.toBe(scheduled('a', 'tick', { everyMs: 1_000n }).payload[0])
+    expect(() => new RecordSetReader(payload)).toThrow(expect.objectContaining({ code: 'CORRUPT_BATCH' }))
+  })
+
+  test('the state has only entries that older versions know', async () => {
+    featureLevel = 11
+    await append(scheduled('a', 'tick', { everyMs: 1_000n }))
+    await append(scheduled('b', 'once', { delayMs: 5_000n }))
+    await pass(2_000)
+    expect(new Set(at.machine.schedules.entries().map(({ key }) => String.fromCharCode(key[0]!)))).toEqual(
+      new Set('KW'),
+    )
+  })
 })
 
 test('a leader that may have been deposed does not say that nothing waits', async () => {

@@ -27,7 +27,8 @@ export interface ReadContents {
 /**
  * Leaves out those that are gone. Between two reads the process can do other things: many records take a while.
  *
- * @param keyBytesMax for a list: keeps only the keys of the records, and stops when they have so many bytes
+ * @param keyBytesMax for a list: keeps only the keys of the records, and stops when they have so many bytes; 0: keeps
+ *   only their schedules
  */
 export async function readContents(
   { handle: { log }, machine }: Pick<PartitionReplica, 'handle' | 'machine'>,
@@ -45,7 +46,7 @@ export async function readContents(
   const indexes = [...byIndex.keys()].sort((a, b) => a - b)
   const contents = new Map<number, WaitingContent>()
   const unreadable: { readonly number: number; readonly error: unknown }[] = []
-  const dataOf = Number.isFinite(keyBytesMax) ? keyOnly : (set: RecordSetReader, i: number) => set.record(i)
+  const dataOf = keyBytesMax === 0 ? () => NO_DATA : Number.isFinite(keyBytesMax) ? keyOnly : wholeRecord
   let keyBytes = 0
   for (let at = 0; at < indexes.length && keyBytes <= keyBytesMax; ) {
     const index = indexes[at]!
@@ -73,16 +74,21 @@ export async function readContents(
   return { contents: numbers.flatMap(number => contents.get(number) ?? []), unreadable }
 }
 
+const NO_DATA: RecordData = { key: null, value: null, headers: [], contentType: '', createTime: 0 }
+
+function wholeRecord(set: RecordSetReader, position: number): RecordData {
+  return set.record(position)
+}
+
 /** A copy, since a view would keep its whole entry. */
 function keyOnly(set: RecordSetReader, position: number): RecordData {
   const key = set.key(position)
-  return { key: key && new Uint8Array(key), value: null, headers: [], contentType: '', createTime: 0 }
+  return { ...NO_DATA, key: key && new Uint8Array(key) }
 }
 
 function scheduledIn(frame: Frame): ScheduledRecords {
   const { command } = decodePartitionCommand(framePayload(frame))
-  const records = command.case === 'copy' ? command.value.records : command.value
-  if (command.case !== 'schedule' && command.case !== 'copy')
-    throw new Error(`entry ${frame.header.index} schedules nothing`)
-  return records as ScheduledRecords
+  if (command.case === 'schedule' || command.case === 'scheduleWithRules') return command.value
+  if (command.case === 'copy') return command.value.records!
+  throw new Error(`entry ${frame.header.index} schedules nothing`)
 }

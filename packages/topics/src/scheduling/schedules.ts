@@ -7,12 +7,14 @@ import { TOPIC_LIMITS } from '../base/topic-limits.ts'
 import type { CatalogueMachine } from '../catalogue/catalogue-machine.ts'
 import { MOVED_IDS_LEVEL } from '../catalogue/feature-levels.ts'
 import { KeyPlaces } from '../consumers/leader/key-places.ts'
+import type { ConsumerGroupInfo } from '../consumers/state/consumer-group-info.ts'
 import type { OtherPartitions } from '../partition/identified-appends.ts'
 import type { AppendBatch, Appended, Partition } from '../partition/partition.ts'
 import { PartitionReplica } from '../partition/partition-replica.ts'
 import type { PartitionSchedules } from '../schedules/partition-schedules.ts'
 import type { ClusterTime } from '../time/cluster-time.ts'
 import { NodeRoom } from './node-room.ts'
+import { type UnfinishedQuestion, unfinishedIn } from './overlaps.ts'
 import { ScheduleHost } from './schedule-host.ts'
 
 export interface SchedulesOptions {
@@ -48,6 +50,8 @@ export class Schedules {
   appendTo: ((topic: string, partition: number, batch: AppendBatch) => Promise<Appended>) | undefined
   /** Asks a partition, wherever its leader is, which ids it knows. Set by the owner, before a topic gets more partitions. */
   askIds: OtherPartitions['ask'] | undefined
+  /** Calls {@link findUnfinished} on the leader of a partition. Set by the owner, before a record is due. */
+  askUnfinished: ((topic: string, question: UnfinishedQuestion) => Promise<readonly number[]>) | undefined
   readonly #options: SchedulesOptions
   readonly #hosts = new WeakMap<Partition, ScheduleHost>()
   readonly #room: NodeRoom
@@ -96,6 +100,18 @@ export class Schedules {
   /** @throws MillraceError UNSUPPORTED naming the nodes to upgrade, CHANGE_IN_PROGRESS */
   assertSupported(): void {
     this.#options.level.assert(PartitionCommandSchema.field.schedule)
+  }
+
+  /**
+   * Those of the offsets that a consumer group has still to handle, on the leader of their partition.
+   *
+   * @throws MillraceError NOT_LEADER, NO_LEADER
+   */
+  async findUnfinished(partition: Partition, question: UnfinishedQuestion): Promise<readonly number[]> {
+    if (!(partition instanceof PartitionReplica)) throw new MillraceError('INTERNAL', 'not a partition of this node')
+    // A leader that was deposed unawares would not know that the group is done.
+    await partition.handle.readIndex()
+    return unfinishedIn(partition, this.#groupOf(partition.topic, question.group), question.offsets)
   }
 
   /** @throws MillraceError THROTTLED while this node cannot remember the ids of so many more records */
@@ -151,8 +167,16 @@ export class Schedules {
       },
       hasRoom: records => this.#room.take(records),
       movedTo: ({ topic, partition }, key) => this.#movedTo(topic, partition, key),
+      groupOf: ({ topic }, name) => this.#groupOf(topic, name),
+      askUnfinished: ({ topic }, question) => this.askUnfinished!(topic, question),
       appendTo: ({ topic }, partition, batch) => this.appendTo!(topic, partition, batch),
     })
+  }
+
+  #groupOf(topic: string, name: string): ConsumerGroupInfo | undefined {
+    const { state } = this.#options.machine
+    const entry = state.topic(topic)
+    return entry && state.consumers.named(entry.info.id, name)
   }
 
   #sum(rowsOf: (schedules: PartitionSchedules) => number): number {

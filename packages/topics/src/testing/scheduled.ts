@@ -1,19 +1,18 @@
 /** Records for later, as clients send them. */
-import { create, toBinary } from '@bufbuild/protobuf'
-import { encodePartitionCommand, PartitionCommandSchema, type Schedule, ScheduleSchema } from '@millrace/proto'
+import { encodePartitionCommand, type Schedule, type ScheduleRules, scheduleCommand } from '@millrace/proto'
 import { crc32, encodeRecordSet } from '@millrace/record'
 import type { AppendBatch } from '../partition/partition.ts'
 import { recordHash } from '../schedules/record-hash.ts'
 
-type When = Partial<Pick<Schedule, 'atMs' | 'delayMs' | 'cron' | 'timeZone' | 'everyMs'>>
+type When = Partial<Pick<Schedule, 'atMs' | 'delayMs' | 'cron' | 'timeZone' | 'everyMs'>> & {
+  readonly rules?: Partial<Omit<ScheduleRules, '$typeName' | '$unknown'>>
+}
 
 /** One record. */
 export function scheduled(id: string, value: string, when: When, key: string | null = null): AppendBatch {
   const keyBytes = key === null ? null : new TextEncoder().encode(key)
   const recordSet = encodeRecordSet([{ key: keyBytes, value, createTime: 5 }]).bytes
-  const schedules = [create(ScheduleSchema, { id, ...when })]
-  const command = create(PartitionCommandSchema, { command: { case: 'schedule', value: { recordSet, schedules } } })
-  const payload = toBinary(PartitionCommandSchema, command)
+  const payload = encodePartitionCommand(scheduleCommand({ recordSet, schedules: [{ id, ...when }] }))
   return { payload, payloadCrc: crc32(payload), codec: 0, count: 0, isCommand: true }
 }
 

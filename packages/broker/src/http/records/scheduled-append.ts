@@ -1,8 +1,8 @@
 /** What the query of an append says about ids and times. */
 import { randomUUID } from 'node:crypto'
-import type { MessageInitShape } from '@bufbuild/protobuf'
-import type { ScheduleSchema } from '@millrace/proto'
-import { checkNumber, ID_WINDOW_MS, LIMITS, MillraceError, type RecordInput } from '@millrace/record'
+import { create, type MessageInitShape } from '@bufbuild/protobuf'
+import { type ScheduleRules, ScheduleRulesSchema, type ScheduleSchema } from '@millrace/proto'
+import { checkNumber, ID_WINDOW_MS, LIMITS, MillraceError, type RecordInput, validateGroupName } from '@millrace/record'
 import { checkCronLength } from '@millrace/topics'
 import type { PlainSchedule } from '../../append/plain-schedule.ts'
 import { mapped, type Steps } from '../../pieces/in-pieces.ts'
@@ -14,15 +14,27 @@ const REPEATED_BYTES_MAX = 4 * LIMITS.recordSetBytesMax
 
 const WHEN = ['delayMs', 'at', 'cron', 'everyMs'] as const
 export const ID_PARAMETERS = ['id', 'idWindowMs'] as const
-export const SCHEDULE_PARAMETERS = ['delayMs', 'at', 'cron', 'everyMs', 'timeZone'] as const
+const RULES = ['until', 'times', 'overlap', 'atLatest'] as const
+export const SCHEDULE_PARAMETERS = [
+  'delayMs',
+  'at',
+  'cron',
+  'everyMs',
+  'timeZone',
+  'until',
+  'times',
+  'overlap',
+  'atLatest',
+] as const
 
 /** The records as they wait; undefined: they are to be appended now. @throws MillraceError INVALID_ARGUMENT */
 export function* scheduled(query: Query, records: readonly RecordInput[]): Steps<readonly PlainSchedule[] | undefined> {
   const given = WHEN.filter(name => query[name] !== undefined)
-  if (given.length === 0 && query.timeZone === undefined) return undefined
+  const others = ['timeZone', ...RULES].filter(name => query[name] !== undefined)
+  if (given.length + others.length === 0) return undefined
   const [name] = given
   if (name === undefined || given.length > 1)
-    throw invalid(`parameters ${given.join(', ') || 'timeZone'}: say one of ${WHEN.join(', ')}`)
+    throw invalid(`parameters ${given.join(', ') || others.join(', ')}: say one of ${WHEN.join(', ')}`)
   if (query.partition !== undefined)
     throw invalid('parameter partition: a scheduled record waits where its key belongs')
   if (query.idWindowMs !== undefined) throw invalid('parameter idWindowMs: what is scheduled under an id replaces it')
@@ -34,7 +46,8 @@ export function* scheduled(query: Query, records: readonly RecordInput[]): Steps
   const bytes = records.reduce((sum, { key }) => sum + (key?.length ?? 0) + cron.length + timeZone.length, 0)
   if (bytes > REPEATED_BYTES_MAX)
     throw invalid(`parameters key and cron: ${bytes} bytes for all lines are above the limit of ${REPEATED_BYTES_MAX}`)
-  const when = { ...whenOf(query, name), timeZone }
+  const hasRules = RULES.some(rule => query[rule] !== undefined)
+  const when = { ...whenOf(query, name), timeZone, ...(hasRules && { rules: rulesOf(query) }) }
   return yield* mapped(records, record => ({ record, schedule: { id: id ?? randomUUID(), ...when } }))
 }
 
@@ -58,15 +71,32 @@ function whenOf(query: Query, name: (typeof WHEN)[number]): MessageInitShape<typ
     case 'cron':
       return { cron: query.cron! }
     case 'at':
-      return { atMs: BigInt(timeOf(query.at!)) }
+      return { atMs: BigInt(timeOf('at', query.at!)) }
   }
 }
 
-function timeOf(text: string): number {
+/** The leader checks whether they fit the kind of record. */
+function rulesOf(query: Query): ScheduleRules {
+  const { id, until, overlap } = query
+  const times = numberParameter(query, 'times')
+  const atLatest = numberParameter(query, 'atLatest', 'duration')
+  if (overlap !== undefined) validateGroupName(overlap)
+  return create(ScheduleRulesSchema, {
+    isUnnamed: id === undefined,
+    overlapGroup: overlap ?? '',
+    ...(until !== undefined && { untilMs: BigInt(timeOf('until', until)) }),
+    ...(times !== undefined && { times: checkNumber('times', times, 'parameter times') }),
+    ...(atLatest !== undefined && {
+      atLatestMs: BigInt(Math.round(checkNumber('scheduleDelayMs', atLatest, 'parameter atLatest'))),
+    }),
+  })
+}
+
+function timeOf(name: string, text: string): number {
   const timeMs = /^\d{1,16}$/.test(text) ? Number(text) : parseTime(withPlus(text))
   if (timeMs !== undefined && timeMs >= 0) return timeMs
   throw invalid(
-    `parameter at: ${JSON.stringify(text)} is no time such as 2026-01-31T12:00:00Z, nor milliseconds since 1970`,
+    `parameter ${name}: ${JSON.stringify(text)} is no time such as 2026-01-31T12:00:00Z, nor milliseconds since 1970`,
   )
 }
 

@@ -35,7 +35,7 @@ import {
 import { livezRoute, readyzRoute } from './health.ts'
 import { latestRoute } from './latest-route.ts'
 import { readRoute } from './read-route.ts'
-import { cancelScheduleRoute, listSchedulesRoute } from './schedule-routes.ts'
+import { cancelScheduleRoute, cancelSchedulesRoute, listSchedulesRoute } from './schedule-routes.ts'
 import { settleRoute } from './settle-route.ts'
 import { alterRoute, createRoute, deleteRoute, describeRoute, listRoute, trimRoute } from './topic-routes.ts'
 
@@ -113,6 +113,7 @@ export const ROUTES: readonly Route[] = [
   { method: 'DELETE', path: `${TOPIC}/records`, needs: MANAGE, handle: trimRoute },
   { method: 'GET', path: `${TOPIC}/latest`, needs: READ, handle: latestRoute },
   { method: 'GET', path: `${TOPIC}/schedules`, needs: READ, handle: listSchedulesRoute },
+  { method: 'DELETE', path: `${TOPIC}/schedules`, needs: MANAGE, handle: cancelSchedulesRoute },
   { method: 'DELETE', path: `${TOPIC}/schedules/{id}`, needs: APPEND, handle: cancelScheduleRoute },
   { method: 'GET', path: `${TOPIC}/flows`, needs: KNOW_TOPIC, handle: listFlowsRoute },
   { method: 'GET', path: FLOW, needs: KNOW_TOPIC, handle: describeFlowRoute },

@@ -1,12 +1,20 @@
 /** Routes for the records of a topic that wait: list and cancel them. */
-import { ConsoleService, LogService, type ScheduledRecord, TopicService } from '@millrace/proto'
-import { MillraceError } from '@millrace/record'
+import {
+  type CancelScheduledByPrefixResponse,
+  ConsoleService,
+  LogService,
+  listedRules,
+  type ScheduledRecord,
+  TopicService,
+} from '@millrace/proto'
+import { checkIdPrefix, MillraceError, partlyCancelled } from '@millrace/record'
 import { type ListNext, mergeByTime } from '../../scheduled/merge-by-time.ts'
+import { toMillraceError } from '../../support/connect-error.ts'
 import { sendJson } from '../http-error.ts'
 import { numberParameter, parseQuery } from '../query.ts'
 import type { RouteCall } from './route-table.ts'
 
-const { listScheduled, cancelScheduled } = LogService.method
+const { listScheduled, cancelScheduled, cancelScheduledByPrefix } = LogService.method
 const { listNextScheduled } = ConsoleService.method
 const SIZE = 100
 
@@ -75,12 +83,41 @@ export async function cancelScheduleRoute({ call, topic, id, query, response }: 
   sendJson(response, 200, { id, cancelled })
 }
 
-function scheduledJson({ id, key, due, cron, timeZone, everyMs }: ScheduledRecord): object {
+export async function cancelSchedulesRoute(route: RouteCall): Promise<void> {
+  const { call, topic, query, response } = route
+  const { prefix = '' } = parseQuery(query, ['prefix'])
+  checkIdPrefix(prefix)
+  // A cluster that takes none says so.
+  const partitions = Math.max(1, await partitionsOf(route))
+  let cancelled = 0
+  try {
+    for (let partition = 0; partition < partitions; partition++) {
+      for (let after: bigint | undefined = 0n; after !== undefined; ) {
+        const portion: CancelScheduledByPrefixResponse = await call(cancelScheduledByPrefix, {
+          topic,
+          partition,
+          prefix,
+          after,
+        })
+        cancelled += portion.cancelled
+        after = portion.next
+      }
+    }
+  } catch (error) {
+    throw partlyCancelled(toMillraceError(error), cancelled)
+  }
+  sendJson(response, 200, { cancelled })
+}
+
+function scheduledJson(record: ScheduledRecord): object {
+  const { id, key, due, cron, timeZone, everyMs } = record
+  const rules = listedRules(record)
   return {
     id,
     key: key === undefined ? null : Buffer.from(key).toString(),
-    due: due === undefined ? null : Number(due),
+    due: due === undefined || rules.timesLeft === 0 ? null : Number(due),
     ...(cron !== '' && { cron, timeZone: timeZone || 'UTC' }),
     ...(everyMs > 0n && { everyMs: Number(everyMs) }),
+    ...rules,
   }
 }

@@ -104,6 +104,8 @@ export class SimProcess {
     }
     this.schedules = new Schedules({ ...common, time, recordsMax: TOPIC_LIMITS.scheduledRecordsMax })
     this.schedules.appendTo = (_, partition, batch) => peers.callLeader(partition, to => appendTo(to.replica, batch))
+    this.schedules.askUnfinished = (_, question) =>
+      peers.callLeader(question.partition, to => to.process.schedules.findUnfinished(to.replica, question))
     // Nothing is proposed to the catalogue here.
     this.consumers = new ConsumerGroups({ ...common, timeMs: () => time.wallMs(), proposals: undefined as never })
     this.consumers.openKeys = (group, question) =>

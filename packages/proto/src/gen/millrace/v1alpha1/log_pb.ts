@@ -13,7 +13,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/log.proto.
  */
 export const file_millrace_v1alpha1_log: GenFile = /*@__PURE__*/
-  fileDesc("ChttaWxscmFjZS92MWFscGhhMS9sb2cucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExItwCCg1BcHBlbmRSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhYKCXBhcnRpdGlvbhgCIAEoDUgBiAEBEhQKCnJlY29yZF9zZXQYAyABKAxIABIyCgdyZWNvcmRzGAQgASgLMh8ubWlsbHJhY2UudjFhbHBoYTEuUGxhaW5SZWNvcmRzSAASNQoIcHJvZHVjZXIYBSABKAsyIy5taWxscmFjZS52MWFscGhhMS5Qcm9kdWNlclBvc2l0aW9uEi4KBmV4cGVjdBgGIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkV4cGVjdGF0aW9uEhIKCnRpbWVvdXRfbXMYByABKA0SEAoIdG9waWNfaWQYCCABKAQSNwoOa2V5X2NvbmRpdGlvbnMYCSADKAsyHy5taWxscmFjZS52MWFscGhhMS5LZXlDb25kaXRpb25CBgoEYm9keUIMCgpfcGFydGl0aW9uIksKDEtleUNvbmRpdGlvbhIOCgZyZWNvcmQYASABKA0SDQoFY291bnQYAiABKA0SEgoFYWZ0ZXIYAyABKARIAIgBAUIICgZfYWZ0ZXIiPwoMUGxhaW5SZWNvcmRzEi8KB3JlY29yZHMYASADKAsyHi5taWxscmFjZS52MWFscGhhMS5QbGFpblJlY29yZCKUAgoLUGxhaW5SZWNvcmQSEAoDa2V5GAEgASgMSACIAQESEgoFdmFsdWUYAiABKAxIAYgBARIUCgxjb250ZW50X3R5cGUYAyABKAkSPAoHaGVhZGVycxgEIAMoCzIrLm1pbGxyYWNlLnYxYWxwaGExLlBsYWluUmVjb3JkLkhlYWRlcnNFbnRyeRITCgtjcmVhdGVfdGltZRgFIAEoAxI0CgtoZWFkZXJfbGlzdBgGIAMoCzIfLm1pbGxyYWNlLnYxYWxwaGExLlJlY29yZEhlYWRlchouCgxIZWFkZXJzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgMOgI4AUIGCgRfa2V5QggKBl92YWx1ZSI8CgxSZWNvcmRIZWFkZXISDAoEbmFtZRgBIAEoCRINCgV2YWx1ZRgCIAEoDBIPCgdpc19udWxsGAMgASgIIk4KEFByb2R1Y2VyUG9zaXRpb24SCgoCaWQYASABKAwSDQoFZXBvY2gYAiABKA0SEAoIc2VxdWVuY2UYAyABKA0SDQoFcmV0cnkYBCABKAgiYgoLRXhwZWN0YXRpb24SGgoQcGFydGl0aW9uX29mZnNldBgBIAEoBEgAEhQKCmtleV9vZmZzZXQYAiABKARIABIUCgprZXlfYWJzZW50GAMgASgISABCCwoJY29uZGl0aW9uIj8KDkFwcGVuZFJlc3BvbnNlEi0KCGFwcGVuZGVkGAEgAygLMhsubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kZWQiqQEKCEFwcGVuZGVkEhEKCXBhcnRpdGlvbhgBIAEoDRITCgtiYXNlX29mZnNldBgCIAEoBBINCgVjb3VudBgDIAEoDRIRCgl0aW1lc3RhbXAYBCABKAMSEQoJZHVwbGljYXRlGAUgASgIEi0KBWtub3duGAYgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuS25vd25SZWNvcmQSEQoJZHVlX3RpbWVzGAcgAygDImYKC0tub3duUmVjb3JkEg4KBnJlY29yZBgBIAEoDRIOCgZvZmZzZXQYAiABKAQSEQoJdGltZXN0YW1wGAMgASgDEhYKCXBhcnRpdGlvbhgEIAEoDUgAiAEBQgwKCl9wYXJ0aXRpb24iegoNTGF0ZXN0UmVxdWVzdBINCgV0b3BpYxgBIAEoCRIQCgh0b3BpY19pZBgCIAEoBBILCgNrZXkYAyABKAwSEgoKcGFydGl0aW9ucxgEIAMoDRIRCgltb3JlX2tleXMYBSADKAwSFAoMd2l0aF9jb250cm9sGAYgASgIIpUBCg5MYXRlc3RSZXNwb25zZRItCgZyZWNvcmQYASABKAsyHS5taWxscmFjZS52MWFscGhhMS5SZWFkUmVjb3JkEhEKCXBhcnRpdGlvbhgCIAEoDRIQCgh0b3BpY19pZBgDIAEoBBIvCgRtb3JlGAQgAygLMiEubWlsbHJhY2UudjFhbHBoYTEuTGF0ZXN0UmVzcG9uc2UiUAoORmluZElkc1JlcXVlc3QSDQoFdG9waWMYASABKAkSEQoJcGFydGl0aW9uGAIgASgNEgwKBGZyb20YAyABKA0SDgoGaGFzaGVzGAQgAygMIkAKD0ZpbmRJZHNSZXNwb25zZRItCgVrbm93bhgBIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLktub3duUmVjb3JkIk0KFkNhbmNlbFNjaGVkdWxlZFJlcXVlc3QSDQoFdG9waWMYASABKAkSCgoCaWQYAiABKAkSEAoDa2V5GAMgASgMSACIAQFCBgoEX2tleSIsChdDYW5jZWxTY2hlZHVsZWRSZXNwb25zZRIRCgljYW5jZWxsZWQYASABKAgiVQoUTGlzdFNjaGVkdWxlZFJlcXVlc3QSDQoFdG9waWMYASABKAkSEQoJcGFydGl0aW9uGAIgASgNEg0KBWFmdGVyGAMgASgEEgwKBHNpemUYBCABKA0iWgoVTGlzdFNjaGVkdWxlZFJlc3BvbnNlEjMKB3JlY29yZHMYASADKAsyIi5taWxscmFjZS52MWFscGhhMS5TY2hlZHVsZWRSZWNvcmQSDAoEbW9yZRgCIAEoCCKUAQoPU2NoZWR1bGVkUmVjb3JkEg4KBm51bWJlchgBIAEoBBIKCgJpZBgCIAEoCRIQCgNrZXkYAyABKAxIAIgBARIQCgNkdWUYBCABKANIAYgBARIMCgRjcm9uGAUgASgJEhEKCXRpbWVfem9uZRgGIAEoCRIQCghldmVyeV9tcxgHIAEoBEIGCgRfa2V5QgYKBF9kdWUi6wIKE0FwcGVuZFN0cmVhbVJlcXVlc3QSLQoFaGVsbG8YASABKAsyHi5taWxscmFjZS52MWFscGhhMS5DbGllbnRIZWxsbxIKCgJpZBgCIAEoBBINCgV0b3BpYxgDIAEoCRIRCglwYXJ0aXRpb24YBCABKA0SNQoIcHJvZHVjZXIYBSABKAsyIy5taWxscmFjZS52MWFscGhhMS5Qcm9kdWNlclBvc2l0aW9uEi4KBmV4cGVjdBgGIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkV4cGVjdGF0aW9uEhMKC3BheWxvYWRfY3JjGAcgASgNEg0KBWNvdW50GAggASgNEg0KBWNvZGVjGAkgASgNEhAKCHRvcGljX2lkGAogASgEEjcKDmtleV9jb25kaXRpb25zGAsgAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuS2V5Q29uZGl0aW9uEhIKCnJlY29yZF9zZXQYDyABKAwidwoUQXBwZW5kU3RyZWFtUmVzcG9uc2USLQoFaGVsbG8YASABKAsyHi5taWxscmFjZS52MWFscGhhMS5TZXJ2ZXJIZWxsbxIwCgdyZXN1bHRzGAIgAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kUmVzdWx0IoYBCgxBcHBlbmRSZXN1bHQSCgoCaWQYASABKAQSLwoIYXBwZW5kZWQYAiABKAsyGy5taWxscmFjZS52MWFscGhhMS5BcHBlbmRlZEgAEi8KBWVycm9yGAMgASgLMh4ubWlsbHJhY2UudjFhbHBoYTEuRXJyb3JEZXRhaWxIAEIICgZyZXN1bHQiSQoLQ2xpZW50SGVsbG8SFAoMcHJvdG9jb2xfbWluGAEgASgNEhQKDHByb3RvY29sX21heBgCIAEoDRIOCgZjbGllbnQYAyABKAkiXQoLU2VydmVySGVsbG8SEAoIcHJvdG9jb2wYASABKA0SDAoEbm9kZRgCIAEoDRISCgpjbHVzdGVyX2lkGAMgASgJEhoKEmluZmxpZ2h0X2J5dGVzX21heBgEIAEoBCK2AgoLUmVhZFJlcXVlc3QSDQoFdG9waWMYASABKAkSEQoJcGFydGl0aW9uGAIgASgNEi4KBGZyb20YAyABKAsyIC5taWxscmFjZS52MWFscGhhMS5TdGFydFBvc2l0aW9uEikKBmZvcm1hdBgEIAEoDjIZLm1pbGxyYWNlLnYxYWxwaGExLkZvcm1hdBIMCgRsaXZlGAUgASgIEhMKC3JlY29yZHNfbWF4GAYgASgEEhcKD2JhdGNoX2J5dGVzX21heBgHIAEoDRItCgVoZWxsbxgIIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkNsaWVudEhlbGxvEhMKC2FueV9yZXBsaWNhGAkgASgIEhAKCHRvcGljX2lkGAogASgEEhAKA2tleRgLIAEoDEgAiAEBQgYKBF9rZXkinwIKFVJlYWRQYXJ0aXRpb25zUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIQCgh0b3BpY19pZBgCIAEoBBI1CgpwYXJ0aXRpb25zGAMgAygLMiEubWlsbHJhY2UudjFhbHBoYTEuUGFydGl0aW9uU3RhcnQSKQoGZm9ybWF0GAQgASgOMhkubWlsbHJhY2UudjFhbHBoYTEuRm9ybWF0EgwKBGxpdmUYBSABKAgSFwoPYmF0Y2hfYnl0ZXNfbWF4GAYgASgNEi0KBWhlbGxvGAcgASgLMh4ubWlsbHJhY2UudjFhbHBoYTEuQ2xpZW50SGVsbG8SEwoLYW55X3JlcGxpY2EYCCABKAgSEAoDa2V5GAkgASgMSACIAQFCBgoEX2tleSJTCg5QYXJ0aXRpb25TdGFydBIRCglwYXJ0aXRpb24YASABKA0SLgoEZnJvbRgCIAEoCzIgLm1pbGxyYWNlLnYxYWxwaGExLlN0YXJ0UG9zaXRpb24iqAEKFlJlYWRQYXJ0aXRpb25zUmVzcG9uc2USEQoJcGFydGl0aW9uGAEgASgNEi8KBHJlYWQYAiABKAsyHy5taWxscmFjZS52MWFscGhhMS5SZWFkUmVzcG9uc2VIABIwCgZmYWlsZWQYAyABKAsyHi5taWxscmFjZS52MWFscGhhMS5FcnJvckRldGFpbEgAEg8KBWVuZGVkGAQgASgISABCBwoFZXZlbnQiYwoNU3RhcnRQb3NpdGlvbhISCghlYXJsaWVzdBgBIAEoCEgAEhAKBmxhdGVzdBgCIAEoCEgAEhAKBm9mZnNldBgDIAEoBEgAEg4KBHRpbWUYBCABKANIAEIKCghwb3NpdGlvbiLZAQoMUmVhZFJlc3BvbnNlEjMKCnN1YnNjcmliZWQYASABKAsyHS5taWxscmFjZS52MWFscGhhMS5TdWJzY3JpYmVkSAASLwoGZnJhbWVzGAIgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuRnJhbWVCYXRjaEgAEjEKB3JlY29yZHMYAyABKAsyHi5taWxscmFjZS52MWFscGhhMS5SZWNvcmRCYXRjaEgAEicKBGlkbGUYBCABKAsyFy5taWxscmFjZS52MWFscGhhMS5JZGxlSABCBwoFZXZlbnQipQEKClN1YnNjcmliZWQSLQoFaGVsbG8YASABKAsyHi5taWxscmFjZS52MWFscGhhMS5TZXJ2ZXJIZWxsbxIUCgxzdGFydF9vZmZzZXQYAiABKAQSGAoQbG9nX3N0YXJ0X29mZnNldBgDIAEoBBIWCg5oaWdoX3dhdGVybWFyaxgEIAEoBBIQCgh0b3BpY19pZBgFIAEoBBIOCgZieV9rZXkYBiABKAgiNAoKRnJhbWVCYXRjaBIOCgZmcmFtZXMYASABKAwSFgoOaGlnaF93YXRlcm1hcmsYAiABKAQiagoLUmVjb3JkQmF0Y2gSLgoHcmVjb3JkcxgBIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLlJlYWRSZWNvcmQSFgoOaGlnaF93YXRlcm1hcmsYAiABKAQSEwoLbmV4dF9vZmZzZXQYAyABKAQi9wIKClJlYWRSZWNvcmQSDgoGb2Zmc2V0GAEgASgEEhEKCXRpbWVzdGFtcBgCIAEoAxITCgtjcmVhdGVfdGltZRgDIAEoAxIQCgNrZXkYBCABKAxIAIgBARISCgV2YWx1ZRgFIAEoDEgBiAEBEhQKDGNvbnRlbnRfdHlwZRgGIAEoCRI7CgdoZWFkZXJzGAcgAygLMioubWlsbHJhY2UudjFhbHBoYTEuUmVhZFJlY29yZC5IZWFkZXJzRW50cnkSGgoNc2NoZWR1bGVkX2ZvchgIIAEoA0gCiAEBEjQKC2hlYWRlcl9saXN0GAkgAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuUmVjb3JkSGVhZGVyEhIKCmlzX2NvbnRyb2wYCiABKAgaLgoMSGVhZGVyc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoDDoCOAFCBgoEX2tleUIICgZfdmFsdWVCEAoOX3NjaGVkdWxlZF9mb3IiMwoESWRsZRIWCg5oaWdoX3dhdGVybWFyaxgBIAEoBBITCgtuZXh0X29mZnNldBgCIAEoBCKmAQoSTGlzdE9mZnNldHNSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhIKCnBhcnRpdGlvbnMYAiADKA0SEQoEdGltZRgDIAEoA0gAiAEBEhAKCHRvcGljX2lkGAQgASgEEhkKDGNvbnRyb2xfZnJvbRgFIAEoBEgBiAEBEhMKC2NvbnRyb2xfZW5kGAYgASgEQgcKBV90aW1lQg8KDV9jb250cm9sX2Zyb20iTgoTTGlzdE9mZnNldHNSZXNwb25zZRI3CgpwYXJ0aXRpb25zGAEgAygLMiMubWlsbHJhY2UudjFhbHBoYTEuUGFydGl0aW9uT2Zmc2V0cyLKAQoQUGFydGl0aW9uT2Zmc2V0cxIRCglwYXJ0aXRpb24YASABKA0SGAoQbG9nX3N0YXJ0X29mZnNldBgCIAEoBBIWCg5oaWdoX3dhdGVybWFyaxgDIAEoBBIYCgt0aW1lX29mZnNldBgEIAEoBEgAiAEBEhgKEG1heV9oYXZlX2NvbnRyb2wYBSABKAgSFwoPY29udHJvbF9vZmZzZXRzGAYgAygEEhQKDGNvbnRyb2xfbmV4dBgHIAEoBEIOCgxfdGltZV9vZmZzZXQqNAoGRm9ybWF0EhYKEkZPUk1BVF9VTlNQRUNJRklFRBAAEhIKDkZPUk1BVF9SRUNPUkRTEAEy9wYKCkxvZ1NlcnZpY2USUwoGQXBwZW5kEiAubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kUmVxdWVzdBohLm1pbGxyYWNlLnYxYWxwaGExLkFwcGVuZFJlc3BvbnNlIgTg4BgBEmkKDEFwcGVuZFN0cmVhbRImLm1pbGxyYWNlLnYxYWxwaGExLkFwcGVuZFN0cmVhbVJlcXVlc3QaJy5taWxscmFjZS52MWFscGhhMS5BcHBlbmRTdHJlYW1SZXNwb25zZSIE4OAYASgBMAESTwoEUmVhZBIeLm1pbGxyYWNlLnYxYWxwaGExLlJlYWRSZXF1ZXN0Gh8ubWlsbHJhY2UudjFhbHBoYTEuUmVhZFJlc3BvbnNlIgTg4BgCMAESbQoOUmVhZFBhcnRpdGlvbnMSKC5taWxscmFjZS52MWFscGhhMS5SZWFkUGFydGl0aW9uc1JlcXVlc3QaKS5taWxscmFjZS52MWFscGhhMS5SZWFkUGFydGl0aW9uc1Jlc3BvbnNlIgTg4BgCMAESYgoLTGlzdE9mZnNldHMSJS5taWxscmFjZS52MWFscGhhMS5MaXN0T2Zmc2V0c1JlcXVlc3QaJi5taWxscmFjZS52MWFscGhhMS5MaXN0T2Zmc2V0c1Jlc3BvbnNlIgTg4BhkElMKBkxhdGVzdBIgLm1pbGxyYWNlLnYxYWxwaGExLkxhdGVzdFJlcXVlc3QaIS5taWxscmFjZS52MWFscGhhMS5MYXRlc3RSZXNwb25zZSIE4OAYAhJWCgdGaW5kSWRzEiEubWlsbHJhY2UudjFhbHBoYTEuRmluZElkc1JlcXVlc3QaIi5taWxscmFjZS52MWFscGhhMS5GaW5kSWRzUmVzcG9uc2UiBODgGGYSbgoPQ2FuY2VsU2NoZWR1bGVkEikubWlsbHJhY2UudjFhbHBoYTEuQ2FuY2VsU2NoZWR1bGVkUmVxdWVzdBoqLm1pbGxyYWNlLnYxYWxwaGExLkNhbmNlbFNjaGVkdWxlZFJlc3BvbnNlIgTg4BgBEmgKDUxpc3RTY2hlZHVsZWQSJy5taWxscmFjZS52MWFscGhhMS5MaXN0U2NoZWR1bGVkUmVxdWVzdBooLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RTY2hlZHVsZWRSZXNwb25zZSIE4OAYAmIGcHJvdG8z", [file_millrace_v1alpha1_access, file_millrace_v1alpha1_errors]);
+  fileDesc("ChttaWxscmFjZS92MWFscGhhMS9sb2cucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExItwCCg1BcHBlbmRSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhYKCXBhcnRpdGlvbhgCIAEoDUgBiAEBEhQKCnJlY29yZF9zZXQYAyABKAxIABIyCgdyZWNvcmRzGAQgASgLMh8ubWlsbHJhY2UudjFhbHBoYTEuUGxhaW5SZWNvcmRzSAASNQoIcHJvZHVjZXIYBSABKAsyIy5taWxscmFjZS52MWFscGhhMS5Qcm9kdWNlclBvc2l0aW9uEi4KBmV4cGVjdBgGIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkV4cGVjdGF0aW9uEhIKCnRpbWVvdXRfbXMYByABKA0SEAoIdG9waWNfaWQYCCABKAQSNwoOa2V5X2NvbmRpdGlvbnMYCSADKAsyHy5taWxscmFjZS52MWFscGhhMS5LZXlDb25kaXRpb25CBgoEYm9keUIMCgpfcGFydGl0aW9uIksKDEtleUNvbmRpdGlvbhIOCgZyZWNvcmQYASABKA0SDQoFY291bnQYAiABKA0SEgoFYWZ0ZXIYAyABKARIAIgBAUIICgZfYWZ0ZXIiPwoMUGxhaW5SZWNvcmRzEi8KB3JlY29yZHMYASADKAsyHi5taWxscmFjZS52MWFscGhhMS5QbGFpblJlY29yZCKUAgoLUGxhaW5SZWNvcmQSEAoDa2V5GAEgASgMSACIAQESEgoFdmFsdWUYAiABKAxIAYgBARIUCgxjb250ZW50X3R5cGUYAyABKAkSPAoHaGVhZGVycxgEIAMoCzIrLm1pbGxyYWNlLnYxYWxwaGExLlBsYWluUmVjb3JkLkhlYWRlcnNFbnRyeRITCgtjcmVhdGVfdGltZRgFIAEoAxI0CgtoZWFkZXJfbGlzdBgGIAMoCzIfLm1pbGxyYWNlLnYxYWxwaGExLlJlY29yZEhlYWRlchouCgxIZWFkZXJzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgMOgI4AUIGCgRfa2V5QggKBl92YWx1ZSI8CgxSZWNvcmRIZWFkZXISDAoEbmFtZRgBIAEoCRINCgV2YWx1ZRgCIAEoDBIPCgdpc19udWxsGAMgASgIIk4KEFByb2R1Y2VyUG9zaXRpb24SCgoCaWQYASABKAwSDQoFZXBvY2gYAiABKA0SEAoIc2VxdWVuY2UYAyABKA0SDQoFcmV0cnkYBCABKAgiYgoLRXhwZWN0YXRpb24SGgoQcGFydGl0aW9uX29mZnNldBgBIAEoBEgAEhQKCmtleV9vZmZzZXQYAiABKARIABIUCgprZXlfYWJzZW50GAMgASgISABCCwoJY29uZGl0aW9uIj8KDkFwcGVuZFJlc3BvbnNlEi0KCGFwcGVuZGVkGAEgAygLMhsubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kZWQiqQEKCEFwcGVuZGVkEhEKCXBhcnRpdGlvbhgBIAEoDRITCgtiYXNlX29mZnNldBgCIAEoBBINCgVjb3VudBgDIAEoDRIRCgl0aW1lc3RhbXAYBCABKAMSEQoJZHVwbGljYXRlGAUgASgIEi0KBWtub3duGAYgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuS25vd25SZWNvcmQSEQoJZHVlX3RpbWVzGAcgAygDImYKC0tub3duUmVjb3JkEg4KBnJlY29yZBgBIAEoDRIOCgZvZmZzZXQYAiABKAQSEQoJdGltZXN0YW1wGAMgASgDEhYKCXBhcnRpdGlvbhgEIAEoDUgAiAEBQgwKCl9wYXJ0aXRpb24iegoNTGF0ZXN0UmVxdWVzdBINCgV0b3BpYxgBIAEoCRIQCgh0b3BpY19pZBgCIAEoBBILCgNrZXkYAyABKAwSEgoKcGFydGl0aW9ucxgEIAMoDRIRCgltb3JlX2tleXMYBSADKAwSFAoMd2l0aF9jb250cm9sGAYgASgIIpUBCg5MYXRlc3RSZXNwb25zZRItCgZyZWNvcmQYASABKAsyHS5taWxscmFjZS52MWFscGhhMS5SZWFkUmVjb3JkEhEKCXBhcnRpdGlvbhgCIAEoDRIQCgh0b3BpY19pZBgDIAEoBBIvCgRtb3JlGAQgAygLMiEubWlsbHJhY2UudjFhbHBoYTEuTGF0ZXN0UmVzcG9uc2UiUAoORmluZElkc1JlcXVlc3QSDQoFdG9waWMYASABKAkSEQoJcGFydGl0aW9uGAIgASgNEgwKBGZyb20YAyABKA0SDgoGaGFzaGVzGAQgAygMIkAKD0ZpbmRJZHNSZXNwb25zZRItCgVrbm93bhgBIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLktub3duUmVjb3JkIk0KFkNhbmNlbFNjaGVkdWxlZFJlcXVlc3QSDQoFdG9waWMYASABKAkSCgoCaWQYAiABKAkSEAoDa2V5GAMgASgMSACIAQFCBgoEX2tleSIsChdDYW5jZWxTY2hlZHVsZWRSZXNwb25zZRIRCgljYW5jZWxsZWQYASABKAgiYQoeQ2FuY2VsU2NoZWR1bGVkQnlQcmVmaXhSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhEKCXBhcnRpdGlvbhgCIAEoDRIOCgZwcmVmaXgYAyABKAkSDQoFYWZ0ZXIYBCABKAQiUAofQ2FuY2VsU2NoZWR1bGVkQnlQcmVmaXhSZXNwb25zZRIRCgljYW5jZWxsZWQYASABKA0SEQoEbmV4dBgCIAEoBEgAiAEBQgcKBV9uZXh0IlkKFUZpbmRVbmZpbmlzaGVkUmVxdWVzdBINCgV0b3BpYxgBIAEoCRINCgVncm91cBgCIAEoCRIRCglwYXJ0aXRpb24YAyABKA0SDwoHb2Zmc2V0cxgEIAMoBCIpChZGaW5kVW5maW5pc2hlZFJlc3BvbnNlEg8KB29mZnNldHMYASADKAQiVQoUTGlzdFNjaGVkdWxlZFJlcXVlc3QSDQoFdG9waWMYASABKAkSEQoJcGFydGl0aW9uGAIgASgNEg0KBWFmdGVyGAMgASgEEgwKBHNpemUYBCABKA0iWgoVTGlzdFNjaGVkdWxlZFJlc3BvbnNlEjMKB3JlY29yZHMYASADKAsyIi5taWxscmFjZS52MWFscGhhMS5TY2hlZHVsZWRSZWNvcmQSDAoEbW9yZRgCIAEoCCKlAgoPU2NoZWR1bGVkUmVjb3JkEg4KBm51bWJlchgBIAEoBBIKCgJpZBgCIAEoCRIQCgNrZXkYAyABKAxIAIgBARIQCgNkdWUYBCABKANIAYgBARIMCgRjcm9uGAUgASgJEhEKCXRpbWVfem9uZRgGIAEoCRIQCghldmVyeV9tcxgHIAEoBBISCgV1bnRpbBgIIAEoA0gCiAEBEg0KBXRpbWVzGAkgASgNEhUKDW92ZXJsYXBfZ3JvdXAYCiABKAkSEgoKdGltZXNfbGVmdBgLIAEoDRIPCgdza2lwcGVkGAwgASgNEhcKCmxhdGVzdF9kdWUYDSABKANIA4gBAUIGCgRfa2V5QgYKBF9kdWVCCAoGX3VudGlsQg0KC19sYXRlc3RfZHVlIusCChNBcHBlbmRTdHJlYW1SZXF1ZXN0Ei0KBWhlbGxvGAEgASgLMh4ubWlsbHJhY2UudjFhbHBoYTEuQ2xpZW50SGVsbG8SCgoCaWQYAiABKAQSDQoFdG9waWMYAyABKAkSEQoJcGFydGl0aW9uGAQgASgNEjUKCHByb2R1Y2VyGAUgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuUHJvZHVjZXJQb3NpdGlvbhIuCgZleHBlY3QYBiABKAsyHi5taWxscmFjZS52MWFscGhhMS5FeHBlY3RhdGlvbhITCgtwYXlsb2FkX2NyYxgHIAEoDRINCgVjb3VudBgIIAEoDRINCgVjb2RlYxgJIAEoDRIQCgh0b3BpY19pZBgKIAEoBBI3Cg5rZXlfY29uZGl0aW9ucxgLIAMoCzIfLm1pbGxyYWNlLnYxYWxwaGExLktleUNvbmRpdGlvbhISCgpyZWNvcmRfc2V0GA8gASgMIncKFEFwcGVuZFN0cmVhbVJlc3BvbnNlEi0KBWhlbGxvGAEgASgLMh4ubWlsbHJhY2UudjFhbHBoYTEuU2VydmVySGVsbG8SMAoHcmVzdWx0cxgCIAMoCzIfLm1pbGxyYWNlLnYxYWxwaGExLkFwcGVuZFJlc3VsdCKGAQoMQXBwZW5kUmVzdWx0EgoKAmlkGAEgASgEEi8KCGFwcGVuZGVkGAIgASgLMhsubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kZWRIABIvCgVlcnJvchgDIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkVycm9yRGV0YWlsSABCCAoGcmVzdWx0IkkKC0NsaWVudEhlbGxvEhQKDHByb3RvY29sX21pbhgBIAEoDRIUCgxwcm90b2NvbF9tYXgYAiABKA0SDgoGY2xpZW50GAMgASgJIl0KC1NlcnZlckhlbGxvEhAKCHByb3RvY29sGAEgASgNEgwKBG5vZGUYAiABKA0SEgoKY2x1c3Rlcl9pZBgDIAEoCRIaChJpbmZsaWdodF9ieXRlc19tYXgYBCABKAQitgIKC1JlYWRSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhEKCXBhcnRpdGlvbhgCIAEoDRIuCgRmcm9tGAMgASgLMiAubWlsbHJhY2UudjFhbHBoYTEuU3RhcnRQb3NpdGlvbhIpCgZmb3JtYXQYBCABKA4yGS5taWxscmFjZS52MWFscGhhMS5Gb3JtYXQSDAoEbGl2ZRgFIAEoCBITCgtyZWNvcmRzX21heBgGIAEoBBIXCg9iYXRjaF9ieXRlc19tYXgYByABKA0SLQoFaGVsbG8YCCABKAsyHi5taWxscmFjZS52MWFscGhhMS5DbGllbnRIZWxsbxITCgthbnlfcmVwbGljYRgJIAEoCBIQCgh0b3BpY19pZBgKIAEoBBIQCgNrZXkYCyABKAxIAIgBAUIGCgRfa2V5Ip8CChVSZWFkUGFydGl0aW9uc1JlcXVlc3QSDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQSNQoKcGFydGl0aW9ucxgDIAMoCzIhLm1pbGxyYWNlLnYxYWxwaGExLlBhcnRpdGlvblN0YXJ0EikKBmZvcm1hdBgEIAEoDjIZLm1pbGxyYWNlLnYxYWxwaGExLkZvcm1hdBIMCgRsaXZlGAUgASgIEhcKD2JhdGNoX2J5dGVzX21heBgGIAEoDRItCgVoZWxsbxgHIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkNsaWVudEhlbGxvEhMKC2FueV9yZXBsaWNhGAggASgIEhAKA2tleRgJIAEoDEgAiAEBQgYKBF9rZXkiUwoOUGFydGl0aW9uU3RhcnQSEQoJcGFydGl0aW9uGAEgASgNEi4KBGZyb20YAiABKAsyIC5taWxscmFjZS52MWFscGhhMS5TdGFydFBvc2l0aW9uIqgBChZSZWFkUGFydGl0aW9uc1Jlc3BvbnNlEhEKCXBhcnRpdGlvbhgBIAEoDRIvCgRyZWFkGAIgASgLMh8ubWlsbHJhY2UudjFhbHBoYTEuUmVhZFJlc3BvbnNlSAASMAoGZmFpbGVkGAMgASgLMh4ubWlsbHJhY2UudjFhbHBoYTEuRXJyb3JEZXRhaWxIABIPCgVlbmRlZBgEIAEoCEgAQgcKBWV2ZW50ImMKDVN0YXJ0UG9zaXRpb24SEgoIZWFybGllc3QYASABKAhIABIQCgZsYXRlc3QYAiABKAhIABIQCgZvZmZzZXQYAyABKARIABIOCgR0aW1lGAQgASgDSABCCgoIcG9zaXRpb24i2QEKDFJlYWRSZXNwb25zZRIzCgpzdWJzY3JpYmVkGAEgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuU3Vic2NyaWJlZEgAEi8KBmZyYW1lcxgCIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLkZyYW1lQmF0Y2hIABIxCgdyZWNvcmRzGAMgASgLMh4ubWlsbHJhY2UudjFhbHBoYTEuUmVjb3JkQmF0Y2hIABInCgRpZGxlGAQgASgLMhcubWlsbHJhY2UudjFhbHBoYTEuSWRsZUgAQgcKBWV2ZW50IqUBCgpTdWJzY3JpYmVkEi0KBWhlbGxvGAEgASgLMh4ubWlsbHJhY2UudjFhbHBoYTEuU2VydmVySGVsbG8SFAoMc3RhcnRfb2Zmc2V0GAIgASgEEhgKEGxvZ19zdGFydF9vZmZzZXQYAyABKAQSFgoOaGlnaF93YXRlcm1hcmsYBCABKAQSEAoIdG9waWNfaWQYBSABKAQSDgoGYnlfa2V5GAYgASgIIjQKCkZyYW1lQmF0Y2gSDgoGZnJhbWVzGAEgASgMEhYKDmhpZ2hfd2F0ZXJtYXJrGAIgASgEImoKC1JlY29yZEJhdGNoEi4KB3JlY29yZHMYASADKAsyHS5taWxscmFjZS52MWFscGhhMS5SZWFkUmVjb3JkEhYKDmhpZ2hfd2F0ZXJtYXJrGAIgASgEEhMKC25leHRfb2Zmc2V0GAMgASgEIvcCCgpSZWFkUmVjb3JkEg4KBm9mZnNldBgBIAEoBBIRCgl0aW1lc3RhbXAYAiABKAMSEwoLY3JlYXRlX3RpbWUYAyABKAMSEAoDa2V5GAQgASgMSACIAQESEgoFdmFsdWUYBSABKAxIAYgBARIUCgxjb250ZW50X3R5cGUYBiABKAkSOwoHaGVhZGVycxgHIAMoCzIqLm1pbGxyYWNlLnYxYWxwaGExLlJlYWRSZWNvcmQuSGVhZGVyc0VudHJ5EhoKDXNjaGVkdWxlZF9mb3IYCCABKANIAogBARI0CgtoZWFkZXJfbGlzdBgJIAMoCzIfLm1pbGxyYWNlLnYxYWxwaGExLlJlY29yZEhlYWRlchISCgppc19jb250cm9sGAogASgIGi4KDEhlYWRlcnNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAw6AjgBQgYKBF9rZXlCCAoGX3ZhbHVlQhAKDl9zY2hlZHVsZWRfZm9yIjMKBElkbGUSFgoOaGlnaF93YXRlcm1hcmsYASABKAQSEwoLbmV4dF9vZmZzZXQYAiABKAQipgEKEkxpc3RPZmZzZXRzUmVxdWVzdBINCgV0b3BpYxgBIAEoCRISCgpwYXJ0aXRpb25zGAIgAygNEhEKBHRpbWUYAyABKANIAIgBARIQCgh0b3BpY19pZBgEIAEoBBIZCgxjb250cm9sX2Zyb20YBSABKARIAYgBARITCgtjb250cm9sX2VuZBgGIAEoBEIHCgVfdGltZUIPCg1fY29udHJvbF9mcm9tIk4KE0xpc3RPZmZzZXRzUmVzcG9uc2USNwoKcGFydGl0aW9ucxgBIAMoCzIjLm1pbGxyYWNlLnYxYWxwaGExLlBhcnRpdGlvbk9mZnNldHMiygEKEFBhcnRpdGlvbk9mZnNldHMSEQoJcGFydGl0aW9uGAEgASgNEhgKEGxvZ19zdGFydF9vZmZzZXQYAiABKAQSFgoOaGlnaF93YXRlcm1hcmsYAyABKAQSGAoLdGltZV9vZmZzZXQYBCABKARIAIgBARIYChBtYXlfaGF2ZV9jb250cm9sGAUgASgIEhcKD2NvbnRyb2xfb2Zmc2V0cxgGIAMoBBIUCgxjb250cm9sX25leHQYByABKARCDgoMX3RpbWVfb2Zmc2V0KjQKBkZvcm1hdBIWChJGT1JNQVRfVU5TUEVDSUZJRUQQABISCg5GT1JNQVRfUkVDT1JEUxABMu0ICgpMb2dTZXJ2aWNlElMKBkFwcGVuZBIgLm1pbGxyYWNlLnYxYWxwaGExLkFwcGVuZFJlcXVlc3QaIS5taWxscmFjZS52MWFscGhhMS5BcHBlbmRSZXNwb25zZSIE4OAYARJpCgxBcHBlbmRTdHJlYW0SJi5taWxscmFjZS52MWFscGhhMS5BcHBlbmRTdHJlYW1SZXF1ZXN0GicubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kU3RyZWFtUmVzcG9uc2UiBODgGAEoATABEk8KBFJlYWQSHi5taWxscmFjZS52MWFscGhhMS5SZWFkUmVxdWVzdBofLm1pbGxyYWNlLnYxYWxwaGExLlJlYWRSZXNwb25zZSIE4OAYAjABEm0KDlJlYWRQYXJ0aXRpb25zEigubWlsbHJhY2UudjFhbHBoYTEuUmVhZFBhcnRpdGlvbnNSZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuUmVhZFBhcnRpdGlvbnNSZXNwb25zZSIE4OAYAjABEmIKC0xpc3RPZmZzZXRzEiUubWlsbHJhY2UudjFhbHBoYTEuTGlzdE9mZnNldHNSZXF1ZXN0GiYubWlsbHJhY2UudjFhbHBoYTEuTGlzdE9mZnNldHNSZXNwb25zZSIE4OAYZBJTCgZMYXRlc3QSIC5taWxscmFjZS52MWFscGhhMS5MYXRlc3RSZXF1ZXN0GiEubWlsbHJhY2UudjFhbHBoYTEuTGF0ZXN0UmVzcG9uc2UiBODgGAISVgoHRmluZElkcxIhLm1pbGxyYWNlLnYxYWxwaGExLkZpbmRJZHNSZXF1ZXN0GiIubWlsbHJhY2UudjFhbHBoYTEuRmluZElkc1Jlc3BvbnNlIgTg4BhmEm4KD0NhbmNlbFNjaGVkdWxlZBIpLm1pbGxyYWNlLnYxYWxwaGExLkNhbmNlbFNjaGVkdWxlZFJlcXVlc3QaKi5taWxscmFjZS52MWFscGhhMS5DYW5jZWxTY2hlZHVsZWRSZXNwb25zZSIE4OAYARKGAQoXQ2FuY2VsU2NoZWR1bGVkQnlQcmVmaXgSMS5taWxscmFjZS52MWFscGhhMS5DYW5jZWxTY2hlZHVsZWRCeVByZWZpeFJlcXVlc3QaMi5taWxscmFjZS52MWFscGhhMS5DYW5jZWxTY2hlZHVsZWRCeVByZWZpeFJlc3BvbnNlIgTg4BgEEmsKDkZpbmRVbmZpbmlzaGVkEigubWlsbHJhY2UudjFhbHBoYTEuRmluZFVuZmluaXNoZWRSZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuRmluZFVuZmluaXNoZWRSZXNwb25zZSIE4OAYZhJoCg1MaXN0U2NoZWR1bGVkEicubWlsbHJhY2UudjFhbHBoYTEuTGlzdFNjaGVkdWxlZFJlcXVlc3QaKC5taWxscmFjZS52MWFscGhhMS5MaXN0U2NoZWR1bGVkUmVzcG9uc2UiBODgGAJiBnByb3RvMw", [file_millrace_v1alpha1_access, file_millrace_v1alpha1_errors]);
 
 /**
  * @generated from message millrace.v1alpha1.AppendRequest
@@ -366,7 +366,7 @@ export type Appended = Message<"millrace.v1alpha1.Appended"> & {
   known: KnownRecord[];
 
   /**
-   * When scheduled records are due next, milliseconds since 1970; `count` is 0 then.
+   * When scheduled records are due next, milliseconds since 1970; `count` is 0 then. 8.64e15: the record has ended.
    *
    * @generated from field: repeated int64 due_times = 7;
    */
@@ -610,6 +610,119 @@ export const CancelScheduledResponseSchema: GenMessage<CancelScheduledResponse> 
   messageDesc(file_millrace_v1alpha1_log, 15);
 
 /**
+ * @generated from message millrace.v1alpha1.CancelScheduledByPrefixRequest
+ */
+export type CancelScheduledByPrefixRequest = Message<"millrace.v1alpha1.CancelScheduledByPrefixRequest"> & {
+  /**
+   * @generated from field: string topic = 1;
+   */
+  topic: string;
+
+  /**
+   * @generated from field: uint32 partition = 2;
+   */
+  partition: number;
+
+  /**
+   * Not empty.
+   *
+   * @generated from field: string prefix = 3;
+   */
+  prefix: string;
+
+  /**
+   * `next` of the last answer. 0: at the beginning.
+   *
+   * @generated from field: uint64 after = 4;
+   */
+  after: bigint;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.CancelScheduledByPrefixRequest.
+ * Use `create(CancelScheduledByPrefixRequestSchema)` to create a new message.
+ */
+export const CancelScheduledByPrefixRequestSchema: GenMessage<CancelScheduledByPrefixRequest> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_log, 16);
+
+/**
+ * @generated from message millrace.v1alpha1.CancelScheduledByPrefixResponse
+ */
+export type CancelScheduledByPrefixResponse = Message<"millrace.v1alpha1.CancelScheduledByPrefixResponse"> & {
+  /**
+   * By this call.
+   *
+   * @generated from field: uint32 cancelled = 1;
+   */
+  cancelled: number;
+
+  /**
+   * Absent: the partition is done.
+   *
+   * @generated from field: optional uint64 next = 2;
+   */
+  next?: bigint | undefined;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.CancelScheduledByPrefixResponse.
+ * Use `create(CancelScheduledByPrefixResponseSchema)` to create a new message.
+ */
+export const CancelScheduledByPrefixResponseSchema: GenMessage<CancelScheduledByPrefixResponse> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_log, 17);
+
+/**
+ * @generated from message millrace.v1alpha1.FindUnfinishedRequest
+ */
+export type FindUnfinishedRequest = Message<"millrace.v1alpha1.FindUnfinishedRequest"> & {
+  /**
+   * @generated from field: string topic = 1;
+   */
+  topic: string;
+
+  /**
+   * @generated from field: string group = 2;
+   */
+  group: string;
+
+  /**
+   * @generated from field: uint32 partition = 3;
+   */
+  partition: number;
+
+  /**
+   * @generated from field: repeated uint64 offsets = 4;
+   */
+  offsets: bigint[];
+};
+
+/**
+ * Describes the message millrace.v1alpha1.FindUnfinishedRequest.
+ * Use `create(FindUnfinishedRequestSchema)` to create a new message.
+ */
+export const FindUnfinishedRequestSchema: GenMessage<FindUnfinishedRequest> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_log, 18);
+
+/**
+ * @generated from message millrace.v1alpha1.FindUnfinishedResponse
+ */
+export type FindUnfinishedResponse = Message<"millrace.v1alpha1.FindUnfinishedResponse"> & {
+  /**
+   * Those of the request that are neither done, parked nor removed.
+   *
+   * @generated from field: repeated uint64 offsets = 1;
+   */
+  offsets: bigint[];
+};
+
+/**
+ * Describes the message millrace.v1alpha1.FindUnfinishedResponse.
+ * Use `create(FindUnfinishedResponseSchema)` to create a new message.
+ */
+export const FindUnfinishedResponseSchema: GenMessage<FindUnfinishedResponse> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_log, 19);
+
+/**
  * @generated from message millrace.v1alpha1.ListScheduledRequest
  */
 export type ListScheduledRequest = Message<"millrace.v1alpha1.ListScheduledRequest"> & {
@@ -643,7 +756,7 @@ export type ListScheduledRequest = Message<"millrace.v1alpha1.ListScheduledReque
  * Use `create(ListScheduledRequestSchema)` to create a new message.
  */
 export const ListScheduledRequestSchema: GenMessage<ListScheduledRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 16);
+  messageDesc(file_millrace_v1alpha1_log, 20);
 
 /**
  * @generated from message millrace.v1alpha1.ListScheduledResponse
@@ -665,7 +778,7 @@ export type ListScheduledResponse = Message<"millrace.v1alpha1.ListScheduledResp
  * Use `create(ListScheduledResponseSchema)` to create a new message.
  */
 export const ListScheduledResponseSchema: GenMessage<ListScheduledResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 17);
+  messageDesc(file_millrace_v1alpha1_log, 21);
 
 /**
  * @generated from message millrace.v1alpha1.ScheduledRecord
@@ -709,6 +822,44 @@ export type ScheduledRecord = Message<"millrace.v1alpha1.ScheduledRecord"> & {
    * @generated from field: uint64 every_ms = 7;
    */
   everyMs: bigint;
+
+  /**
+   * As in ScheduleRules.
+   *
+   * @generated from field: optional int64 until = 8;
+   */
+  until?: bigint | undefined;
+
+  /**
+   * @generated from field: uint32 times = 9;
+   */
+  times: number;
+
+  /**
+   * @generated from field: string overlap_group = 10;
+   */
+  overlapGroup: string;
+
+  /**
+   * Of `times`. If none is left the record is only remembered, and `due` says until when.
+   *
+   * @generated from field: uint32 times_left = 11;
+   */
+  timesLeft: number;
+
+  /**
+   * Times that were skipped for `overlap_group` since the record came last.
+   *
+   * @generated from field: uint32 skipped = 12;
+   */
+  skipped: number;
+
+  /**
+   * The limit that `at_latest_ms` has set, milliseconds since 1970.
+   *
+   * @generated from field: optional int64 latest_due = 13;
+   */
+  latestDue?: bigint | undefined;
 };
 
 /**
@@ -716,7 +867,7 @@ export type ScheduledRecord = Message<"millrace.v1alpha1.ScheduledRecord"> & {
  * Use `create(ScheduledRecordSchema)` to create a new message.
  */
 export const ScheduledRecordSchema: GenMessage<ScheduledRecord> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 18);
+  messageDesc(file_millrace_v1alpha1_log, 22);
 
 /**
  * @generated from message millrace.v1alpha1.AppendStreamRequest
@@ -798,7 +949,7 @@ export type AppendStreamRequest = Message<"millrace.v1alpha1.AppendStreamRequest
  * Use `create(AppendStreamRequestSchema)` to create a new message.
  */
 export const AppendStreamRequestSchema: GenMessage<AppendStreamRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 19);
+  messageDesc(file_millrace_v1alpha1_log, 23);
 
 /**
  * @generated from message millrace.v1alpha1.AppendStreamResponse
@@ -822,7 +973,7 @@ export type AppendStreamResponse = Message<"millrace.v1alpha1.AppendStreamRespon
  * Use `create(AppendStreamResponseSchema)` to create a new message.
  */
 export const AppendStreamResponseSchema: GenMessage<AppendStreamResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 20);
+  messageDesc(file_millrace_v1alpha1_log, 24);
 
 /**
  * @generated from message millrace.v1alpha1.AppendResult
@@ -856,7 +1007,7 @@ export type AppendResult = Message<"millrace.v1alpha1.AppendResult"> & {
  * Use `create(AppendResultSchema)` to create a new message.
  */
 export const AppendResultSchema: GenMessage<AppendResult> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 21);
+  messageDesc(file_millrace_v1alpha1_log, 25);
 
 /**
  * Versions of the protocol that the sender speaks.
@@ -885,7 +1036,7 @@ export type ClientHello = Message<"millrace.v1alpha1.ClientHello"> & {
  * Use `create(ClientHelloSchema)` to create a new message.
  */
 export const ClientHelloSchema: GenMessage<ClientHello> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 22);
+  messageDesc(file_millrace_v1alpha1_log, 26);
 
 /**
  * @generated from message millrace.v1alpha1.ServerHello
@@ -921,7 +1072,7 @@ export type ServerHello = Message<"millrace.v1alpha1.ServerHello"> & {
  * Use `create(ServerHelloSchema)` to create a new message.
  */
 export const ServerHelloSchema: GenMessage<ServerHello> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 23);
+  messageDesc(file_millrace_v1alpha1_log, 27);
 
 /**
  * @generated from message millrace.v1alpha1.ReadRequest
@@ -1001,7 +1152,7 @@ export type ReadRequest = Message<"millrace.v1alpha1.ReadRequest"> & {
  * Use `create(ReadRequestSchema)` to create a new message.
  */
 export const ReadRequestSchema: GenMessage<ReadRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 24);
+  messageDesc(file_millrace_v1alpha1_log, 28);
 
 /**
  * @generated from message millrace.v1alpha1.ReadPartitionsRequest
@@ -1064,7 +1215,7 @@ export type ReadPartitionsRequest = Message<"millrace.v1alpha1.ReadPartitionsReq
  * Use `create(ReadPartitionsRequestSchema)` to create a new message.
  */
 export const ReadPartitionsRequestSchema: GenMessage<ReadPartitionsRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 25);
+  messageDesc(file_millrace_v1alpha1_log, 29);
 
 /**
  * @generated from message millrace.v1alpha1.PartitionStart
@@ -1086,7 +1237,7 @@ export type PartitionStart = Message<"millrace.v1alpha1.PartitionStart"> & {
  * Use `create(PartitionStartSchema)` to create a new message.
  */
 export const PartitionStartSchema: GenMessage<PartitionStart> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 26);
+  messageDesc(file_millrace_v1alpha1_log, 30);
 
 /**
  * Something of one partition. Partitions take turns; within one, events come as in Read.
@@ -1132,7 +1283,7 @@ export type ReadPartitionsResponse = Message<"millrace.v1alpha1.ReadPartitionsRe
  * Use `create(ReadPartitionsResponseSchema)` to create a new message.
  */
 export const ReadPartitionsResponseSchema: GenMessage<ReadPartitionsResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 27);
+  messageDesc(file_millrace_v1alpha1_log, 31);
 
 /**
  * @generated from message millrace.v1alpha1.StartPosition
@@ -1179,7 +1330,7 @@ export type StartPosition = Message<"millrace.v1alpha1.StartPosition"> & {
  * Use `create(StartPositionSchema)` to create a new message.
  */
 export const StartPositionSchema: GenMessage<StartPosition> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 28);
+  messageDesc(file_millrace_v1alpha1_log, 32);
 
 /**
  * @generated from message millrace.v1alpha1.ReadResponse
@@ -1222,7 +1373,7 @@ export type ReadResponse = Message<"millrace.v1alpha1.ReadResponse"> & {
  * Use `create(ReadResponseSchema)` to create a new message.
  */
 export const ReadResponseSchema: GenMessage<ReadResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 29);
+  messageDesc(file_millrace_v1alpha1_log, 33);
 
 /**
  * @generated from message millrace.v1alpha1.Subscribed
@@ -1268,7 +1419,7 @@ export type Subscribed = Message<"millrace.v1alpha1.Subscribed"> & {
  * Use `create(SubscribedSchema)` to create a new message.
  */
 export const SubscribedSchema: GenMessage<Subscribed> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 30);
+  messageDesc(file_millrace_v1alpha1_log, 34);
 
 /**
  * @generated from message millrace.v1alpha1.FrameBatch
@@ -1292,7 +1443,7 @@ export type FrameBatch = Message<"millrace.v1alpha1.FrameBatch"> & {
  * Use `create(FrameBatchSchema)` to create a new message.
  */
 export const FrameBatchSchema: GenMessage<FrameBatch> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 31);
+  messageDesc(file_millrace_v1alpha1_log, 35);
 
 /**
  * @generated from message millrace.v1alpha1.RecordBatch
@@ -1322,7 +1473,7 @@ export type RecordBatch = Message<"millrace.v1alpha1.RecordBatch"> & {
  * Use `create(RecordBatchSchema)` to create a new message.
  */
 export const RecordBatchSchema: GenMessage<RecordBatch> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 32);
+  messageDesc(file_millrace_v1alpha1_log, 36);
 
 /**
  * @generated from message millrace.v1alpha1.ReadRecord
@@ -1391,7 +1542,7 @@ export type ReadRecord = Message<"millrace.v1alpha1.ReadRecord"> & {
  * Use `create(ReadRecordSchema)` to create a new message.
  */
 export const ReadRecordSchema: GenMessage<ReadRecord> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 33);
+  messageDesc(file_millrace_v1alpha1_log, 37);
 
 /**
  * @generated from message millrace.v1alpha1.Idle
@@ -1415,7 +1566,7 @@ export type Idle = Message<"millrace.v1alpha1.Idle"> & {
  * Use `create(IdleSchema)` to create a new message.
  */
 export const IdleSchema: GenMessage<Idle> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 34);
+  messageDesc(file_millrace_v1alpha1_log, 38);
 
 /**
  * @generated from message millrace.v1alpha1.ListOffsetsRequest
@@ -1467,7 +1618,7 @@ export type ListOffsetsRequest = Message<"millrace.v1alpha1.ListOffsetsRequest">
  * Use `create(ListOffsetsRequestSchema)` to create a new message.
  */
 export const ListOffsetsRequestSchema: GenMessage<ListOffsetsRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 35);
+  messageDesc(file_millrace_v1alpha1_log, 39);
 
 /**
  * @generated from message millrace.v1alpha1.ListOffsetsResponse
@@ -1484,7 +1635,7 @@ export type ListOffsetsResponse = Message<"millrace.v1alpha1.ListOffsetsResponse
  * Use `create(ListOffsetsResponseSchema)` to create a new message.
  */
 export const ListOffsetsResponseSchema: GenMessage<ListOffsetsResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 36);
+  messageDesc(file_millrace_v1alpha1_log, 40);
 
 /**
  * @generated from message millrace.v1alpha1.PartitionOffsets
@@ -1537,7 +1688,7 @@ export type PartitionOffsets = Message<"millrace.v1alpha1.PartitionOffsets"> & {
  * Use `create(PartitionOffsetsSchema)` to create a new message.
  */
 export const PartitionOffsetsSchema: GenMessage<PartitionOffsets> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_log, 37);
+  messageDesc(file_millrace_v1alpha1_log, 41);
 
 /**
  * @generated from enum millrace.v1alpha1.Format
@@ -1657,6 +1808,27 @@ export const LogService: GenService<{
     methodKind: "unary";
     input: typeof CancelScheduledRequestSchema;
     output: typeof CancelScheduledResponseSchema;
+  },
+  /**
+   * Ends the waiting of the records in a partition whose ids begin with a prefix, a portion with each call. The permission
+   * to append is not enough, since this also removes records whose ids the caller does not know.
+   *
+   * @generated from rpc millrace.v1alpha1.LogService.CancelScheduledByPrefix
+   */
+  cancelScheduledByPrefix: {
+    methodKind: "unary";
+    input: typeof CancelScheduledByPrefixRequestSchema;
+    output: typeof CancelScheduledByPrefixResponseSchema;
+  },
+  /**
+   * Asked by nodes: which of some records a consumer group has still to handle. Repeated records are skipped meanwhile.
+   *
+   * @generated from rpc millrace.v1alpha1.LogService.FindUnfinished
+   */
+  findUnfinished: {
+    methodKind: "unary";
+    input: typeof FindUnfinishedRequestSchema;
+    output: typeof FindUnfinishedResponseSchema;
   },
   /**
    * The records that wait in a partition, page by page.

@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/schedules.proto.
  */
 export const file_millrace_v1alpha1_schedules: GenFile = /*@__PURE__*/
-  fileDesc("CiFtaWxscmFjZS92MWFscGhhMS9zY2hlZHVsZXMucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIr4DChBQYXJ0aXRpb25Db21tYW5kEjcKCHNjaGVkdWxlGBQgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuU2NoZWR1bGVkUmVjb3Jkc0gAEjUKBmNhbmNlbBgVIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkNhbmNlbGxlZFJlY29yZHNIABIwCgRjb3B5GBYgASgLMiAubWlsbHJhY2UudjFhbHBoYTEuQ29waWVkUmVjb3Jkc0gAEjIKBG5leHQYFyABKAsyIi5taWxscmFjZS52MWFscGhhMS5OZXh0T2NjdXJyZW5jZXNIABIyCgVsZWF2ZRgYIAEoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkxlYXZpbmdSZWNvcmRzSAASLQoEbGVmdBgZIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk51bWJlckxpc3RIABIwCgVwYWdlcxgaIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLldhaXRpbmdQYWdlc0gAEjQKB3Jlc3VsdHMYGyABKAsyIS5taWxscmFjZS52MWFscGhhMS5SZXN1bHRzQ29tbWFuZEgAQgkKB2NvbW1hbmQiVgoQU2NoZWR1bGVkUmVjb3JkcxISCgpyZWNvcmRfc2V0GAEgASgMEi4KCXNjaGVkdWxlcxgCIAMoCzIbLm1pbGxyYWNlLnYxYWxwaGExLlNjaGVkdWxlIosBCghTY2hlZHVsZRIKCgJpZBgBIAEoCRISCgVhdF9tcxgCIAEoA0gAiAEBEhUKCGRlbGF5X21zGAMgASgESAGIAQESDAoEY3JvbhgEIAEoCRIRCgl0aW1lX3pvbmUYBSABKAkSEAoIZXZlcnlfbXMYBiABKARCCAoGX2F0X21zQgsKCV9kZWxheV9tcyIiChBDYW5jZWxsZWRSZWNvcmRzEg4KBmhhc2hlcxgBIAMoDCJWCg1Db3BpZWRSZWNvcmRzEjQKB3JlY29yZHMYASABKAsyIy5taWxscmFjZS52MWFscGhhMS5TY2hlZHVsZWRSZWNvcmRzEg8KB251bWJlcnMYAiADKAQigwEKDFdhaXRpbmdQYWdlcxINCgVmaXJzdBgBIAEoBBILCgNlbmQYAiABKAQSLQoFcGFnZXMYAyADKAsyHi5taWxscmFjZS52MWFscGhhMS5XYWl0aW5nUGFnZRIYCgtsYXN0X251bWJlchgEIAEoBEgAiAEBQg4KDF9sYXN0X251bWJlciI5CgtXYWl0aW5nUGFnZRIMCgRwYWdlGAEgASgEEgwKBHJvd3MYAiABKAwSDgoGc3RhdGVzGAMgASgMIh0KCk51bWJlckxpc3QSDwoHbnVtYmVycxgBIAMoBCIyCg9OZXh0T2NjdXJyZW5jZXMSDwoHbnVtYmVycxgBIAMoBBIOCgZkdWVfbXMYAiADKAMiNAoOTGVhdmluZ1JlY29yZHMSEQoJcGFydGl0aW9uGAEgASgNEg8KB251bWJlcnMYAiADKAQijAEKE1NjaGVkdWxlc0NoZWNrcG9pbnQSEwoLbGFzdF9udW1iZXIYASABKAQSFgoObGFzdF9pZF9udW1iZXIYAiABKAQSMgoHbGVhdmluZxgDIAMoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkxlYXZpbmdSZWNvcmRzEhQKDGlzX3Jlc3RvcmluZxgEIAEoCGIGcHJvdG8z", [file_millrace_v1alpha1_result_state]);
+  fileDesc("CiFtaWxscmFjZS92MWFscGhhMS9zY2hlZHVsZXMucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIrEEChBQYXJ0aXRpb25Db21tYW5kEjcKCHNjaGVkdWxlGBQgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuU2NoZWR1bGVkUmVjb3Jkc0gAEjUKBmNhbmNlbBgVIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkNhbmNlbGxlZFJlY29yZHNIABIwCgRjb3B5GBYgASgLMiAubWlsbHJhY2UudjFhbHBoYTEuQ29waWVkUmVjb3Jkc0gAEjIKBG5leHQYFyABKAsyIi5taWxscmFjZS52MWFscGhhMS5OZXh0T2NjdXJyZW5jZXNIABIyCgVsZWF2ZRgYIAEoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkxlYXZpbmdSZWNvcmRzSAASLQoEbGVmdBgZIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk51bWJlckxpc3RIABIwCgVwYWdlcxgaIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLldhaXRpbmdQYWdlc0gAEjQKB3Jlc3VsdHMYGyABKAsyIS5taWxscmFjZS52MWFscGhhMS5SZXN1bHRzQ29tbWFuZEgAEkIKE3NjaGVkdWxlX3dpdGhfcnVsZXMYHCABKAsyIy5taWxscmFjZS52MWFscGhhMS5TY2hlZHVsZWRSZWNvcmRzSAASLQoEc2tpcBgdIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk51bWJlckxpc3RIAEIJCgdjb21tYW5kIlYKEFNjaGVkdWxlZFJlY29yZHMSEgoKcmVjb3JkX3NldBgBIAEoDBIuCglzY2hlZHVsZXMYAiADKAsyGy5taWxscmFjZS52MWFscGhhMS5TY2hlZHVsZSK8AQoIU2NoZWR1bGUSCgoCaWQYASABKAkSEgoFYXRfbXMYAiABKANIAIgBARIVCghkZWxheV9tcxgDIAEoBEgBiAEBEgwKBGNyb24YBCABKAkSEQoJdGltZV96b25lGAUgASgJEhAKCGV2ZXJ5X21zGAYgASgEEi8KBXJ1bGVzGAcgASgLMiAubWlsbHJhY2UudjFhbHBoYTEuU2NoZWR1bGVSdWxlc0IICgZfYXRfbXNCCwoJX2RlbGF5X21zIpkBCg1TY2hlZHVsZVJ1bGVzEhkKDGF0X2xhdGVzdF9tcxgBIAEoBEgAiAEBEhUKCHVudGlsX21zGAIgASgDSAGIAQESDQoFdGltZXMYAyABKA0SFQoNb3ZlcmxhcF9ncm91cBgEIAEoCRISCgppc191bm5hbWVkGAUgASgIQg8KDV9hdF9sYXRlc3RfbXNCCwoJX3VudGlsX21zIiIKEENhbmNlbGxlZFJlY29yZHMSDgoGaGFzaGVzGAEgAygMIlYKDUNvcGllZFJlY29yZHMSNAoHcmVjb3JkcxgBIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLlNjaGVkdWxlZFJlY29yZHMSDwoHbnVtYmVycxgCIAMoBCKDAQoMV2FpdGluZ1BhZ2VzEg0KBWZpcnN0GAEgASgEEgsKA2VuZBgCIAEoBBItCgVwYWdlcxgDIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLldhaXRpbmdQYWdlEhgKC2xhc3RfbnVtYmVyGAQgASgESACIAQFCDgoMX2xhc3RfbnVtYmVyIm4KC1dhaXRpbmdQYWdlEgwKBHBhZ2UYASABKAQSDAoEcm93cxgCIAEoDBIOCgZzdGF0ZXMYAyABKAwSMwoLcnVsZV9zdGF0ZXMYBCABKAsyHi5taWxscmFjZS52MWFscGhhMS5XYWl0aW5nUGFnZSJCCgpOdW1iZXJMaXN0Eg8KB251bWJlcnMYASADKAQSEgoKcGFydGl0aW9ucxgCIAMoDRIPCgdvZmZzZXRzGAMgAygEIjIKD05leHRPY2N1cnJlbmNlcxIPCgdudW1iZXJzGAEgAygEEg4KBmR1ZV9tcxgCIAMoAyI0Cg5MZWF2aW5nUmVjb3JkcxIRCglwYXJ0aXRpb24YASABKA0SDwoHbnVtYmVycxgCIAMoBCKMAQoTU2NoZWR1bGVzQ2hlY2twb2ludBITCgtsYXN0X251bWJlchgBIAEoBBIWCg5sYXN0X2lkX251bWJlchgCIAEoBBIyCgdsZWF2aW5nGAMgAygLMiEubWlsbHJhY2UudjFhbHBoYTEuTGVhdmluZ1JlY29yZHMSFAoMaXNfcmVzdG9yaW5nGAQgASgIYgZwcm90bzM", [file_millrace_v1alpha1_result_state]);
 
 /**
  * Records that wait in a partition until they are due, and what ends their waiting: the payload of its `command` frames.
@@ -28,7 +28,7 @@ export type PartitionCommand = Message<"millrace.v1alpha1.PartitionCommand"> & {
    */
   command: {
     /**
-     * The only one that comes from clients, in place of a record set.
+     * Comes from clients, in place of a record set.
      *
      * @generated from field: millrace.v1alpha1.ScheduledRecords schedule = 20;
      */
@@ -84,6 +84,22 @@ export type PartitionCommand = Message<"millrace.v1alpha1.PartitionCommand"> & {
      */
     value: ResultsCommand;
     case: "results";
+  } | {
+    /**
+     * As `schedule`, where some of the records have rules. Older leaders refuse it; in `schedule` they would ignore the rules.
+     *
+     * @generated from field: millrace.v1alpha1.ScheduledRecords schedule_with_rules = 28;
+     */
+    value: ScheduledRecords;
+    case: "scheduleWithRules";
+  } | {
+    /**
+     * Repeated records that are due, and do not come this time.
+     *
+     * @generated from field: millrace.v1alpha1.NumberList skip = 29;
+     */
+    value: NumberList;
+    case: "skip";
   } | { case: undefined; value?: undefined };
 };
 
@@ -121,7 +137,7 @@ export const ScheduledRecordsSchema: GenMessage<ScheduledRecords> = /*@__PURE__*
   messageDesc(file_millrace_v1alpha1_schedules, 1);
 
 /**
- * When a record is due. Exactly one of the fields after `id`; `time_zone` belongs to `cron`.
+ * When a record is due. Exactly one of `at_ms`, `delay_ms`, `cron` and `every_ms`; `time_zone` belongs to `cron`.
  *
  * @generated from message millrace.v1alpha1.Schedule
  */
@@ -163,6 +179,13 @@ export type Schedule = Message<"millrace.v1alpha1.Schedule"> & {
    * @generated from field: uint64 every_ms = 6;
    */
   everyMs: bigint;
+
+  /**
+   * Not in the command `schedule`.
+   *
+   * @generated from field: millrace.v1alpha1.ScheduleRules rules = 7;
+   */
+  rules?: ScheduleRules | undefined;
 };
 
 /**
@@ -171,6 +194,55 @@ export type Schedule = Message<"millrace.v1alpha1.Schedule"> & {
  */
 export const ScheduleSchema: GenMessage<Schedule> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_schedules, 2);
+
+/**
+ * `at_latest_ms` is for records that come once, the others for those that repeat.
+ *
+ * @generated from message millrace.v1alpha1.ScheduleRules
+ */
+export type ScheduleRules = Message<"millrace.v1alpha1.ScheduleRules"> & {
+  /**
+   * The record is due so long after the time of this entry at the latest, and so are those that replace it.
+   *
+   * @generated from field: optional uint64 at_latest_ms = 1;
+   */
+  atLatestMs?: bigint | undefined;
+
+  /**
+   * No time after this one counts. Milliseconds since 1970.
+   *
+   * @generated from field: optional int64 until_ms = 2;
+   */
+  untilMs?: bigint | undefined;
+
+  /**
+   * How often the record comes; 0: no limit. The count goes on when the same repetition is scheduled again, also after its end.
+   *
+   * @generated from field: uint32 times = 3;
+   */
+  times: number;
+
+  /**
+   * A time is skipped while this consumer group of the topic has not done the record that came last.
+   *
+   * @generated from field: string overlap_group = 4;
+   */
+  overlapGroup: string;
+
+  /**
+   * The id was made up for this call. Nobody schedules it again, so it is forgotten when its times are used up.
+   *
+   * @generated from field: bool is_unnamed = 5;
+   */
+  isUnnamed: boolean;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.ScheduleRules.
+ * Use `create(ScheduleRulesSchema)` to create a new message.
+ */
+export const ScheduleRulesSchema: GenMessage<ScheduleRules> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_schedules, 3);
 
 /**
  * @generated from message millrace.v1alpha1.CancelledRecords
@@ -189,7 +261,7 @@ export type CancelledRecords = Message<"millrace.v1alpha1.CancelledRecords"> & {
  * Use `create(CancelledRecordsSchema)` to create a new message.
  */
 export const CancelledRecordsSchema: GenMessage<CancelledRecords> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_schedules, 3);
+  messageDesc(file_millrace_v1alpha1_schedules, 4);
 
 /**
  * @generated from message millrace.v1alpha1.CopiedRecords
@@ -213,7 +285,7 @@ export type CopiedRecords = Message<"millrace.v1alpha1.CopiedRecords"> & {
  * Use `create(CopiedRecordsSchema)` to create a new message.
  */
 export const CopiedRecordsSchema: GenMessage<CopiedRecords> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_schedules, 4);
+  messageDesc(file_millrace_v1alpha1_schedules, 5);
 
 /**
  * All waiting records with numbers of the pages [first, end), in the form of checkpoints.
@@ -249,7 +321,7 @@ export type WaitingPages = Message<"millrace.v1alpha1.WaitingPages"> & {
  * Use `create(WaitingPagesSchema)` to create a new message.
  */
 export const WaitingPagesSchema: GenMessage<WaitingPages> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_schedules, 5);
+  messageDesc(file_millrace_v1alpha1_schedules, 6);
 
 /**
  * @generated from message millrace.v1alpha1.WaitingPage
@@ -271,6 +343,13 @@ export type WaitingPage = Message<"millrace.v1alpha1.WaitingPage"> & {
    * @generated from field: bytes states = 3;
    */
   states: Uint8Array;
+
+  /**
+   * The page with the same numbers that says how far the records with rules are. Absent: none has rules.
+   *
+   * @generated from field: millrace.v1alpha1.WaitingPage rule_states = 4;
+   */
+  ruleStates?: WaitingPage | undefined;
 };
 
 /**
@@ -278,7 +357,7 @@ export type WaitingPage = Message<"millrace.v1alpha1.WaitingPage"> & {
  * Use `create(WaitingPageSchema)` to create a new message.
  */
 export const WaitingPageSchema: GenMessage<WaitingPage> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_schedules, 6);
+  messageDesc(file_millrace_v1alpha1_schedules, 7);
 
 /**
  * @generated from message millrace.v1alpha1.NumberList
@@ -288,6 +367,18 @@ export type NumberList = Message<"millrace.v1alpha1.NumberList"> & {
    * @generated from field: repeated uint64 numbers = 1;
    */
   numbers: bigint[];
+
+  /**
+   * In `left`: where each record is now. Empty: not known, or none of them has rules.
+   *
+   * @generated from field: repeated uint32 partitions = 2;
+   */
+  partitions: number[];
+
+  /**
+   * @generated from field: repeated uint64 offsets = 3;
+   */
+  offsets: bigint[];
 };
 
 /**
@@ -295,7 +386,7 @@ export type NumberList = Message<"millrace.v1alpha1.NumberList"> & {
  * Use `create(NumberListSchema)` to create a new message.
  */
 export const NumberListSchema: GenMessage<NumberList> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_schedules, 7);
+  messageDesc(file_millrace_v1alpha1_schedules, 8);
 
 /**
  * When repeated records come again.
@@ -321,7 +412,7 @@ export type NextOccurrences = Message<"millrace.v1alpha1.NextOccurrences"> & {
  * Use `create(NextOccurrencesSchema)` to create a new message.
  */
 export const NextOccurrencesSchema: GenMessage<NextOccurrences> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_schedules, 8);
+  messageDesc(file_millrace_v1alpha1_schedules, 9);
 
 /**
  * Records that are due, and whose key belongs to another partition since there are more.
@@ -345,7 +436,7 @@ export type LeavingRecords = Message<"millrace.v1alpha1.LeavingRecords"> & {
  * Use `create(LeavingRecordsSchema)` to create a new message.
  */
 export const LeavingRecordsSchema: GenMessage<LeavingRecords> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_schedules, 9);
+  messageDesc(file_millrace_v1alpha1_schedules, 10);
 
 /**
  * The checkpoint of a partition's waiting records and of the ids that it remembers, beside their pages
@@ -382,5 +473,5 @@ export type SchedulesCheckpoint = Message<"millrace.v1alpha1.SchedulesCheckpoint
  * Use `create(SchedulesCheckpointSchema)` to create a new message.
  */
 export const SchedulesCheckpointSchema: GenMessage<SchedulesCheckpoint> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_schedules, 10);
+  messageDesc(file_millrace_v1alpha1_schedules, 11);
 
