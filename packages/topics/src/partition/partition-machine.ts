@@ -20,7 +20,7 @@ import type { StateEntry, StateStore, StoredState } from '../checkpoints/state-s
 import type { ChangePosition } from '../consumers/state/consumer-change.ts'
 import { type AppliedChange, PartitionConsumers } from '../consumers/state/partition-consumers.ts'
 import { isMarked } from '../results/frame-marks.ts'
-import { PartitionResults } from '../results/partition-results.ts'
+import { isResultsCommand, PartitionResults } from '../results/partition-results.ts'
 import { type CommandEffect, PartitionSchedules } from '../schedules/partition-schedules.ts'
 import type { AppendDecision } from './append-decision.ts'
 import { decideAppend } from './append-decision.ts'
@@ -354,8 +354,10 @@ export class PartitionMachine extends CheckpointedMachine {
     const { header } = frame
     const payload = framePayload(frame)
     this.#consumers.countOther(this.#nextOffset, frameBytes(payload.length))
-    if (header.index <= this.#forgottenAt) return undefined
-    this.#applyProducer(header)
+    const isKnown = header.index > this.#forgottenAt
+    // The leader restates its results after a loss, so they keep whatever they can.
+    if (!isKnown && !isResultsCommand(payload)) return undefined
+    if (isKnown) this.#applyProducer(header)
     const { command, $unknown } = decodePartitionCommand(payload)
     if ($unknown !== undefined || (command.case === 'results' && command.value.$unknown !== undefined))
       throw this.broken(frame, 'is a command that needs newer software')

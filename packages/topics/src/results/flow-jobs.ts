@@ -160,11 +160,11 @@ const JOBS_CODEC: RowCodec<JobsOfFlow> = {
   encode: ({ jobs, timeMs, groups }) =>
     ROW.encode(
       create(JobsRowSchema, {
-        jobs: jobs.bounds.map(BigInt),
+        jobs: jobs.runs,
         time: BigInt(timeMs),
         groups: Array.from(groups, ([group, { jobs: ended, done, dropped, cancelled, removed }]) => ({
           group: BigInt(group),
-          jobs: ended.bounds.map(BigInt),
+          jobs: ended.runs,
           counts: {
             done: BigInt(done),
             dropped: BigInt(dropped),
@@ -176,10 +176,10 @@ const JOBS_CODEC: RowCodec<JobsOfFlow> = {
     ),
   decode: (bytes, key) => {
     const { jobs, time, groups } = ROW.decode(bytes, key)
-    const ended = groups.map(({ group, jobs: bounds, counts }): [number, EndedJobs] => [
+    const ended = groups.map(({ group, jobs: runs, counts }): [number, EndedJobs] => [
       Number(group),
       {
-        jobs: new OffsetRanges(bounds.map(Number)),
+        jobs: OffsetRanges.ofRuns(runs),
         done: Number(counts!.done),
         dropped: Number(counts!.dropped),
         cancelled: Number(counts!.cancelled),
@@ -188,6 +188,6 @@ const JOBS_CODEC: RowCodec<JobsOfFlow> = {
     ])
     const space = key.indexOf(' ')
     const name = { key, topic: key.slice(0, space), id: key.slice(space + 1) }
-    return { ...name, jobs: new OffsetRanges(jobs.map(Number)), timeMs: Number(time), groups: new Map(ended) }
+    return { ...name, jobs: OffsetRanges.ofRuns(jobs), timeMs: Number(time), groups: new Map(ended) }
   },
 }

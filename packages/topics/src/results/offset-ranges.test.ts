@@ -15,8 +15,8 @@ test('has what was added, in any order, as the fewest ranges', () => {
   }
 })
 
-test('is the same when it is made from its bounds', () => {
-  const ranges = new OffsetRanges([0, 3, 2 ** 40, 2 ** 40 + 1])
+test('is the same when it is made from its runs', () => {
+  const ranges = OffsetRanges.ofRuns(new OffsetRanges([0, 3, 2 ** 40, 2 ** 40 + 1]).runs)
   expect([ranges.size, ...ranges]).toEqual([4, 0, 1, 2, 2 ** 40])
   expect([0, 2, 3, 2 ** 40, 2 ** 40 + 1].map(offset => ranges.has(offset))).toEqual([true, true, false, true, false])
 })

@@ -10,6 +10,18 @@ export class OffsetRanges {
     for (let at = 0; at < bounds.length; at += 2) this.#size += bounds[at + 1]! - bounds[at]!
   }
 
+  /** @param runs as {@link runs} gives them */
+  static ofRuns(runs: readonly bigint[]): OffsetRanges {
+    const bounds: number[] = []
+    for (const length of runs) bounds.push((bounds.at(-1) ?? 0) + Number(length))
+    return new OffsetRanges(bounds)
+  }
+
+  /** The distances between its bounds, which take a byte each where flows alternate. */
+  get runs(): bigint[] {
+    return this.#bounds.map((bound, at) => BigInt(bound - (this.#bounds[at - 1] ?? 0)))
+  }
+
   get bounds(): readonly number[] {
     return this.#bounds
   }

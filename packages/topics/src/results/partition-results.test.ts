@@ -187,3 +187,11 @@ test('after a loss of entries a replica takes the rows of its leader', async () 
   expect(follower.machine.results.tables.jobs.flowOf(0)).toMatchObject(FLOW)
   expect(leader.machine.results.hasRoomFor([to(0)])).toBe(true)
 })
+
+test('a flow that is started between lost entries and the entry that says so is kept', async () => {
+  const { machine, group, command } = await partition()
+  const { index, term } = group.append({ kind: FrameKind.noop }).header
+  machine.passLost({ index, term, nextOffset: 0 }, index + 5)
+  await command({ case: 'startFlow', value: { id: 'f', after: [{ group: 'g', done: 1n }], recordSet: setOf(1) } })
+  expect(machine.results.tables.flows.waiting).toBe(1)
+})

@@ -35,6 +35,11 @@ export function isResultsEntry(key: Uint8Array): boolean {
   return key[0] === KIND
 }
 
+/** Whether a `PartitionCommand` begins with its field 27. */
+export function isResultsCommand(payload: Uint8Array): boolean {
+  return payload[0] === 0xda && payload[1] === 0x01
+}
+
 type Groups = Pick<PartitionConsumers, 'ids' | 'get' | 'lastFence'>
 
 export class PartitionResults {

@@ -709,7 +709,8 @@ export const FlowRowSchema: GenMessage<FlowRow> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_result_state, 19);
 
 /**
- * A flow in a partition that has jobs of it. Sets of offsets are lists of the first offset and the end of each range.
+ * A flow in a partition that has jobs of it. A set of offsets lists alternately how many are left out, from 0 on, and how
+ * many follow each other.
  *
  * @generated from message millrace.v1alpha1.JobsRow
  */
