@@ -33,6 +33,27 @@ test('resolves when a worker that has just begun has done all, also what its han
   expect(handled).toBe(200)
 })
 
+test('called for each step in turn, it waits for results and for the last record of a flow', async () => {
+  const checked = client.topic('checked', { value: text })
+  const mails = client.topic('mails', { value: text })
+  const sent: string[] = []
+  let stored = 0
+  rows.consume({ group: 'import', concurrency: 8 }).run(({ value }, delivery) => {
+    delivery.ack({ append: [checked.record({ value, partOf: { topic: 'mails', id: value } })] })
+  })
+  checked.consume({ group: 'store' }).run(() => void stored++)
+  mails.consume({ group: 'send' }).run(({ value }) => void sent.push(value))
+  for (const [at, id] of ['a', 'b', 'c'].entries()) {
+    await mails.schedule({ id, value: id, after: { topic: 'checked', group: 'store', done: 20 } })
+    await rows.appendMany(Array.from({ length: 20 }, () => ({ value: id })))
+    await idle()
+    await broker.idle('checked', 'store')
+    expect(stored).toBe(20 * (at + 1))
+    await broker.idle('mails', 'send')
+    expect(sent.at(-1)).toBe(id)
+  }
+})
+
 test('what is parked, scheduled or waits for an attempt is not due, nor is its key; advanceTime makes it so', async () => {
   const seen: string[] = []
   rows.consume({ group: 'import', backoffMinMs: HOUR_MS, backoffMaxMs: HOUR_MS }).run(({ value }, delivery) => {

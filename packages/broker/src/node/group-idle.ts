@@ -61,14 +61,21 @@ export async function untilIdle(
 async function lookTwice(context: BrokerContext, topic: string, group: string): Promise<Look> {
   const before = await lookAt(context, topic, group)
   if (before.open.length > 0) return before
-  if (!(await isQuick(arrived(context)))) return { ...before, open: ['records are on their way to their topics'] }
+  if (!(await haveArrived(context)))
+    return { ...before, open: ['results or last records of flows have not reached their topics'] }
   const after = await lookAt(context, topic, group)
   const hasChanged = after.over !== before.over || after.appended !== before.appended
   return after.open.length === 0 && hasChanged ? { ...after, open: ['records keep coming'] } : after
 }
 
-async function arrived({ topics }: BrokerContext): Promise<void> {
-  await topics.schedules.allReleased()
+/** Whether scheduled records that are due, results and last records arrive in the time of a look, in whichever topic. */
+async function haveArrived({ topics }: BrokerContext): Promise<boolean> {
+  const over = new AbortController()
+  try {
+    return await isQuick(Promise.all([topics.schedules.allReleased(), topics.results.allSettled(over.signal)]))
+  } finally {
+    over.abort()
+  }
 }
 
 async function lookAt(context: BrokerContext, topicName: string, groupName: string): Promise<Look> {

@@ -81,8 +81,9 @@ export interface Broker {
    */
   advanceTime(ms: number): Promise<void>
   /**
-   * Resolves when no worker of a consumer group has a record, none is due, and the results of its jobs have arrived. Records
-   * that are parked, scheduled, or wait for a later attempt are not due, nor are those of their keys behind such an attempt.
+   * Resolves when no worker of a consumer group has a record, none is due, and results and last records of flows that are on
+   * their way have arrived. Records that are parked, scheduled, or wait for a later attempt are not due,
+   * nor are those of their keys behind such an attempt.
    *
    * @throws MillraceError CANCELLED after the time limit, saying what is still open; UNKNOWN_TOPIC
    */
