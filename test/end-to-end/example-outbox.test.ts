@@ -102,8 +102,10 @@ const HAS_ENDED = [0, 'at the breakpoint\n']
 /** The amounts of the orders in the topic. */
 async function appended(): Promise<readonly number[]> {
   const topic = client.topic(TOPIC, { value: json<{ cents: number }>() })
-  const batches = await Array.fromAsync(topic.read({ from: 'earliest' }))
-  return batches.flatMap(({ records }) => Array.from(records, ({ value }) => value.cents))
+  const amounts: number[] = []
+  for await (const { records } of topic.read({ from: 'earliest' }))
+    for (const { value } of records) amounts.push(value.cents)
+  return amounts
 }
 
 describe.for(['SQLite', 'Postgres'])('with %s', kind => {
