@@ -147,7 +147,8 @@ function isBad(row: Row): boolean {
 /** Where it is not, records out of order are shown, and are no failure. */
 function promisesOrder({ system, way, workload }: Row): boolean {
   // Order per key, with several workers.
-  if (workload === 'W7' || workload === 'join') return system === 'millrace' || system === 'secure'
+  if (workload === 'W7' || workload === 'W12' || workload === 'join')
+    return system === 'millrace' || system === 'secure'
   // Producers of Kafka that are not idempotent, with several requests in flight.
   return !isKafkaClient(system) || way.startsWith('java')
 }

@@ -4,6 +4,7 @@
  * Takes orders over IPC, one at a time, and ends with the channel.
  */
 import { collectYoungBuffersFirst } from '@millrace/client/v8'
+import { ChainWorkload } from './chain-workload.ts'
 import type { BenchClient } from './client.ts'
 import { bareClient } from './clients/bare.ts'
 import { bullMqClient } from './clients/bullmq.ts'
@@ -58,6 +59,8 @@ async function carryOut(order: AnyOrder): Promise<Measured> {
       return await workloads.pace(order, order.metered, onWindow)
     case 'work':
       return await groupWorkloads.work(order, order.metered, onWindow)
+    case 'chain':
+      return await chainWorkload.run(order, order.metered)
     case 'join':
       return await groupWorkloads.join(order, order.metered)
     case 'later':
@@ -80,6 +83,7 @@ process.on('disconnect', () => process.exit(0))
 const client = await clientOf(JSON.parse(process.argv[2] ?? '') as ClientConfig)
 const workloads = new Workloads(client)
 const groupWorkloads = new GroupWorkloads(client)
+const chainWorkload = new ChainWorkload(client)
 process.on('message', (message: ToClient) => {
   if (message.type === 'proceed') return proceed.resolve()
   if (message.type === 'killed') return killed.resolve(message.atMs)

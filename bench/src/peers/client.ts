@@ -93,6 +93,14 @@ export interface Scheduler {
   send(records: readonly Outgoing[], dueMs: readonly number[]): Promise<unknown>
 }
 
+/** Jobs of two steps. The second one is released in the same write that ends the first one. */
+export interface Chains {
+  /** Begins a chain for each record. */
+  readonly appender: Appender
+  readonly joinFirst: Join
+  readonly joinSecond: Join
+}
+
 export interface BenchClient {
   readonly appends: Ways<Promise<Appender>>
   /** Read from the start until `done` says so, or until the end that the topic had; each resolves when it has ended. */
@@ -104,6 +112,8 @@ export interface BenchClient {
   readonly joins?: Readonly<Record<string, Join>>
   /** Ways to schedule records. */
   readonly schedules?: Readonly<Record<string, (topic: string) => Scheduler>>
+  /** Ways to chain the jobs of two topics. */
+  readonly chains?: Readonly<Record<string, (first: string, second: string) => Promise<Chains>>>
   /** Records that a group has not acknowledged, as the servers say. Absent where nothing is acknowledged by itself. */
   unsettled?(topic: string, group: string): Promise<number>
   /** One record at a time, each call with the result of its record, and an end to its patience: for failovers. */

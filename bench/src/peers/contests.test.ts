@@ -15,6 +15,8 @@ test('the second table has only what can differ when others acknowledge earlier'
     'W5 append 1024 B to 100 partitions',
     'W7 jobs of 100 B, 16 workers × 16',
     'W9 append to handler, 1000/s of 1024 B',
+    'W12 chains of two steps, added and done',
+    'W12 chains of two steps, of a backlog',
   ])
-  expect(titles(false)).toHaveLength(22)
+  expect(titles(false)).toHaveLength(24)
 })

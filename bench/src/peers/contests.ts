@@ -34,6 +34,8 @@ interface Ways {
   readonly joins?: readonly string[]
   /** To schedule records. */
   readonly schedules?: readonly string[]
+  /** To let a second job follow the first one. */
+  readonly chains?: readonly string[]
 }
 
 /** Of Millrace. */
@@ -50,6 +52,7 @@ const MILLRACE: Ways = {
   groupReads: [RUN],
   joins: [RUN],
   schedules: ['schedule()'],
+  chains: ['ack({ append })'],
 }
 
 const KAFKA: Ways = {
@@ -88,6 +91,7 @@ const WAYS: Readonly<Record<SystemName, Ways>> = {
     spread: [],
     workers: ['Worker'],
     schedules: ['addBulk with delay'],
+    chains: ['FlowProducer'],
   },
 }
 
@@ -295,6 +299,23 @@ const CONTESTS: Readonly<Record<WorkloadName, (limits: Limits) => readonly Kind[
   ],
   W10: limits => [later('scheduled jobs, all due at once', 0, limits)],
   W11: limits => [later('scheduled jobs, due over ten seconds: how late they start', 10_000, limits)],
+  W12: ({ warmUpMs, durationMs, bytesMax }) =>
+    [false, true].map(backlog => ({
+      title: `chains of two steps, ${backlog ? 'of a backlog' : 'added and done'}`,
+      of: ({ chains = [] }) => chains,
+      order: way => ({
+        type: 'chain',
+        way,
+        backlog,
+        recordBytes: SMALL_BYTES,
+        keys: KEYS,
+        members: WORKERS,
+        concurrency: HANDLERS,
+        warmUpMs,
+        durationMs,
+        recordsMax: Math.floor(bytesMax / SMALL_BYTES),
+      }),
+    })),
   join: ({ joins }) => [
     {
       title: 'a worker joins a busy group: time to its first record',

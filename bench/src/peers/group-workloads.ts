@@ -17,7 +17,7 @@ import { appendFor, SILENCE_MS, unlessSilent, type Window, wayOf } from './workl
 /** Of the first turn of a way, of which the rate is not known yet. */
 const FIRST_RECORDS = 5_000
 /** Fetched besides those that are handled, by clients that have to be told: enough for handlers that take no time. */
-const AHEAD = 500
+export const AHEAD = 500
 /** While members join, every partition has so many records that nobody has handled. */
 const BACKLOG = 1_000
 /** At a time: more would hold up the member that joins, in this process. */
@@ -28,12 +28,35 @@ const SUPPLY_MAX = 1_000_000
 const LOOK_MS = 100
 /** Between two joins, so that those who stay have got over the last one. */
 const AFTER_JOIN_MS = 1_000
-const GROUP = 'workers'
+export const GROUP = 'workers'
+
+/** How many records a turn needs to last as long as it should. A warm-up finds that out, once for each name. */
+export class TurnSizes {
+  readonly #records = new Map<string, number>()
+
+  async of(
+    name: string,
+    order: Pick<WorkOrder, 'warmUpMs' | 'durationMs' | 'recordsMax'>,
+    turn: (records: number) => Promise<Measured>,
+  ): Promise<number> {
+    let records = this.#records.get(name)
+    if (records !== undefined) return records
+    records = FIRST_RECORDS
+    let warmMs = 0
+    do {
+      const { records: handled, ms } = await turn(records)
+      warmMs += ms
+      const enough = Math.ceil((order.durationMs * handled) / ms)
+      records = Math.min(order.recordsMax, Math.max(FIRST_RECORDS, enough))
+    } while (warmMs < order.warmUpMs)
+    this.#records.set(name, records)
+    return records
+  }
+}
 
 export class GroupWorkloads {
   readonly #client: BenchClient
-  /** Records that a turn of a way needs. */
-  readonly #records = new Map<string, number>()
+  readonly #sizes = new TurnSizes()
   #serial = 0
 
   constructor(client: BenchClient) {
@@ -41,18 +64,7 @@ export class GroupWorkloads {
   }
 
   async work(order: WorkOrder, metered: Metered, window?: Window): Promise<Measured> {
-    let records = this.#records.get(order.way)
-    if (records === undefined) {
-      records = FIRST_RECORDS
-      let warmMs = 0
-      do {
-        const { records: handled, ms } = await this.#work(order, records, metered)
-        warmMs += ms
-        const enough = Math.ceil((order.durationMs * handled) / ms)
-        records = Math.min(order.recordsMax, Math.max(FIRST_RECORDS, enough))
-      } while (warmMs < order.warmUpMs)
-      this.#records.set(order.way, records)
-    }
+    const records = await this.#sizes.of(order.way, order, count => this.#work(order, count, metered))
     return await this.#work(order, records, metered, window)
   }
 
@@ -280,6 +292,6 @@ class Supply {
 }
 
 /** The number that a record of `StampedRecords` bears. */
-function sequenceIn(value: Uint8Array): number {
+export function sequenceIn(value: Uint8Array): number {
   return new DataView(value.buffer, value.byteOffset, value.byteLength).getUint32(4, true)
 }

@@ -9,7 +9,7 @@ export const SYSTEMS: readonly SystemName[] = ['millrace', 'secure', 'kafka-port
 /** Millrace with TLS and permissions, and as Kafka clients use it, takes part only if it is named. */
 const COMPARED = SYSTEMS.filter(system => system !== 'secure' && system !== 'kafka-port')
 export const DURABILITIES: readonly Durability[] = ['same', 'own']
-export const WORKLOADS = ['W1', 'W2', 'W3', 'W4', 'W5', 'W6', 'W7', 'W8', 'W9', 'W10', 'W11', 'join'] as const
+export const WORKLOADS = ['W1', 'W2', 'W3', 'W4', 'W5', 'W6', 'W7', 'W8', 'W9', 'W10', 'W11', 'W12', 'join'] as const
 export type WorkloadName = (typeof WORKLOADS)[number]
 
 export interface PeerOptions {

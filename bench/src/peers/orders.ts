@@ -99,6 +99,15 @@ export interface WorkOrder {
   readonly recordsMax: number
 }
 
+/** Chains of two steps, each with members of its own, until the servers know that all second steps are done. */
+export interface ChainOrder extends Omit<WorkOrder, 'type' | 'way' | 'fillWay'> {
+  readonly type: 'chain'
+  /** A name among the client's ways to chain. */
+  readonly way: string
+  /** The chains are added before the measurement. Otherwise adding them is part of it. */
+  readonly backlog: boolean
+}
+
 /** One more member joins a group, again and again, whose members are never without work. */
 export interface JoinOrder {
   readonly type: 'join'
@@ -150,6 +159,7 @@ export type Order =
   | ReadOrder
   | PaceOrder
   | WorkOrder
+  | ChainOrder
   | JoinOrder
   | LaterOrder
   | FailoverOrder

@@ -40,6 +40,7 @@ const FIGURES: Readonly<Record<Row['workload'], Figure>> = {
   W9: LATENCY,
   W10: RATE,
   W11: LATENCY,
+  W12: RATE,
   join: LATENCY,
 }
 

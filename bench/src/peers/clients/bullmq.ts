@@ -1,5 +1,5 @@
 /** BullMQ through its own client. It is a queue: there is nothing to read, and a job that is done is gone. */
-import { type BenchClient, type Join, untilAnswered } from '../client.ts'
+import { type Appender, type BenchClient, type Join, type Outgoing, untilAnswered } from '../client.ts'
 import { importPeer } from '../peer-module.ts'
 
 const CALL_JOBS = 500
@@ -30,13 +30,20 @@ interface Worker {
   close(): Promise<void>
 }
 
+interface FlowProducer {
+  waitUntilReady(): Promise<unknown>
+  addBulk(flows: readonly object[]): Promise<unknown>
+  close(): Promise<void>
+}
+
 interface BullMq {
+  FlowProducer: new (options: object) => FlowProducer
   Queue: new (name: string, options: object) => Queue
   Worker: new (name: string, processor: (job: Job) => Promise<unknown>, options: object) => Worker
 }
 
 export async function bullMqClient({ port, modules }: BullMqConfig): Promise<BenchClient> {
-  const { Queue, Worker } = await importPeer<BullMq>(modules, 'bullmq')
+  const { FlowProducer, Queue, Worker } = await importPeer<BullMq>(modules, 'bullmq')
   const connection = { host: '127.0.0.1', port, maxRetriesPerRequest: null }
   const queues = new Map<string, Queue>()
   const queueOf = (name: string): Queue => {
@@ -91,8 +98,26 @@ export async function bullMqClient({ port, modules }: BullMqConfig): Promise<Ben
           ),
       }),
     },
+    chains: {
+      FlowProducer: async (first, second) => {
+        const flows = new FlowProducer({ connection })
+        await flows.waitUntilReady()
+        // The child runs first. Its parent has the data too, which spares it the round trip of `getChildrenValues`.
+        const flowOf = ({ value }: Outgoing): object => {
+          const job = { name: 'job', data: { value: value.toString('base64') } }
+          return { ...job, queueName: second, children: [{ ...job, queueName: first }] }
+        }
+        const appender: Appender = {
+          callRecords: CALL_JOBS,
+          callsInFlight: CALLS_IN_FLIGHT,
+          send: records => flows.addBulk(records.map(flowOf)),
+          close: () => flows.close(),
+        }
+        return { appender, joinFirst: join, joinSecond: join }
+      },
+    },
     unsettled: async name => {
-      const counts = await queueOf(name).getJobCounts('wait', 'active', 'delayed', 'failed')
+      const counts = await queueOf(name).getJobCounts('wait', 'waiting-children', 'active', 'delayed', 'failed')
       return Object.values(counts).reduce((sum, count) => sum + count, 0)
     },
     retrying: noReaders,

@@ -6,6 +6,7 @@ import {
   type Appender,
   type BenchClient,
   type Join,
+  type Member,
   type Outgoing,
   readByFollowing,
   readByJoining,
@@ -20,6 +21,8 @@ const AMPLE = { callRecords: 500, callsInFlight: 128, bufferBytesMax: 256 * 1_04
 const RECORDS_IN_FLIGHT = 1_000
 /** Scheduled in one go: calls travel together. */
 const SCHEDULED = 5_000
+/** Chains are added as BullMQ's are. */
+const CHAINS = { callRecords: 500, callsInFlight: 4 }
 /** Of a worker that reads a topic alone. */
 const HANDLERS = 16
 /** Deliveries under way, as many as NATS is given. */
@@ -42,13 +45,24 @@ export async function millraceClient({ urls, access = {} }: MillraceConfig): Pro
     const worker = topicOf(name, own)
       .consume({ group })
       .run(({ partition, value }) => handle(partition, value), { concurrency })
-    return {
-      leave: async () => {
-        await worker.stop()
-        await own.close()
-      },
-    }
+    return memberOf(worker, own)
   }
+  const joinBefore =
+    (nextName: string): Join =>
+    async (name, { group, concurrency }, handle) => {
+      const own = connect(urls, access)
+      const next = topicOf(nextName, own)
+      const worker = topicOf(name, own)
+        .consume({ group })
+        .run(
+          async ({ partition, key, value }, delivery) => {
+            await handle(partition, value)
+            await delivery.ack({ append: [next.record({ key, value })] })
+          },
+          { concurrency },
+        )
+      return memberOf(worker, own)
+    }
   return {
     appends: {
       ...Object.fromEntries(
@@ -87,6 +101,13 @@ export async function millraceClient({ urls, access = {} }: MillraceConfig): Pro
           Promise.all(records.map(({ key, value }, i) => topicOf(name).schedule({ key, value, at: dueMs[i]! }))),
       }),
     },
+    chains: {
+      'ack({ append })': async (first, second) => ({
+        appender: many(topicOf(first), CHAINS.callRecords, CHAINS.callsInFlight),
+        joinFirst: joinBefore(second),
+        joinSecond: join,
+      }),
+    },
     unsettled: async (name, group) => {
       const { partitions } = await client.groups.describe(name, group)
       return partitions.reduce((sum, { unsettled }) => sum + unsettled, 0)
@@ -109,6 +130,15 @@ export async function millraceClient({ urls, access = {} }: MillraceConfig): Pro
     },
     close: async () => {
       await Promise.all([client.close(), ample.close()])
+    },
+  }
+}
+
+function memberOf(worker: { stop(): Promise<unknown> }, own: Client): Member {
+  return {
+    leave: async () => {
+      await worker.stop()
+      await own.close()
     },
   }
 }
