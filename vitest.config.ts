@@ -14,6 +14,7 @@ const UNIT_TESTS = [
   'bench/src/**/*.test.ts',
   'test/deploy/**/*.test.ts',
   'test/docs/**/*.test.ts',
+  'test/jobs/**/*.test.ts',
   'test/linearizability/**/*.test.ts',
   'test/log-reader/**/*.test.ts',
   'test/streams/**/*.test.ts',

@@ -11,6 +11,7 @@ export const TURNS: readonly (readonly string[])[] = [
     'test/end-to-end/growing-cluster.test.ts',
     'test/end-to-end/key-files.test.ts',
     'test/end-to-end/dev.test.ts',
+    'test/end-to-end/results-under-kills.test.ts',
     'test/end-to-end/halted-upgrade.test.ts',
   ],
   [

@@ -1,39 +1,72 @@
 /**
- * `pnpm chaos:jobs [--minutes N]`: 50 workers do 1,000 jobs a second on a cluster of three, and every 10 seconds a
- * worker or a node is killed. Then each node is restarted several times, a cluster grows from one node to five while its
- * topic changes, and jobs block or end their workers. Ends with `N passed, N failed`.
+ * `pnpm chaos:jobs [--minutes N] [--only kills,results,…] [--plant-defects]`: jobs of consumer groups on a cluster of real
+ * processes that are killed. docs/internals/testing.md describes the runs. Ends with `N passed, N failed`.
  */
 import { parseArgs } from 'node:util'
 import { scriptArguments } from '../script-arguments.ts'
-import type { JobsVerdict } from './check-jobs.ts'
 import { runDifficultJobs } from './difficult-jobs.ts'
 import { GROWTH_RUN } from './growing-cluster.ts'
+import { runResults } from './results/run-results.ts'
 import { type JobsRun, killInTurn, restartInTurn, runJobs } from './run-jobs.ts'
 
-const { values } = parseArgs({ args: scriptArguments, options: { minutes: { type: 'string', default: '5' } } })
-const seconds = Number(values.minutes) * 60
+const { values } = parseArgs({
+  args: scriptArguments,
+  options: {
+    minutes: { type: 'string', default: '5' },
+    only: { type: 'string' },
+    'plant-defects': { type: 'boolean', default: false },
+  },
+})
+const minutes = Number(values.minutes)
+const seconds = minutes * 60
 if (!(seconds >= 0.5)) throw new RangeError(`--minutes ${values.minutes}: a number is needed`)
 
-const load = { jobsPerSecond: 1_000, processes: 5, membersPerProcess: 10 }
-const RUNS: readonly (JobsRun & { readonly name: string; readonly repeatedMax: number })[] = [
-  { name: 'kills', ...load, seconds, everyMs: 10_000, disturb: killInTurn, repeatedMax: Number.POSITIVE_INFINITY },
-  { name: 'restarts', ...load, seconds: 80, everyMs: 4_000, disturb: restartInTurn, repeatedMax: 0 },
-  { name: 'growth', ...GROWTH_RUN, repeatedMax: 0 },
-]
-
-let failed = 0
-for (const { name, repeatedMax, ...run } of RUNS) {
-  const verdict: JobsVerdict = await runJobs(run)
-  const { violations, done, repeated, gapMs, appendGapMs } = verdict
-  const isGood = violations.length === 0 && repeated <= repeatedMax
-  if (!isGood) failed++
-  process.stdout.write(
-    `${name}: ${isGood ? 'ok' : 'FAILED'}, ${done} jobs done, ${repeated} of them twice, at most ${Math.round(gapMs)} ms without one; a partition took no record for at most ${Math.round(appendGapMs)} ms\n`,
-  )
-  for (const violation of violations.slice(0, 20)) process.stdout.write(`  ${violation}\n`)
+interface Outcome {
+  readonly violations: readonly string[]
+  readonly figures?: string
 }
-const problems = await runDifficultJobs()
-if (problems.length > 0) failed++
-process.stdout.write(`difficult jobs: ${problems.length === 0 ? 'ok' : `FAILED\n  ${problems.join('\n  ')}`}\n`)
-process.stdout.write(`${RUNS.length + 1 - failed} passed, ${failed} failed\n`)
+
+async function jobs(run: JobsRun, mayRepeat: boolean): Promise<Outcome> {
+  const { violations, done, repeated, gapMs, appendGapMs } = await runJobs(run)
+  return {
+    violations: mayRepeat || repeated === 0 ? violations : [...violations, 'jobs were done twice'],
+    figures: `${done} jobs done, ${repeated} of them twice, at most ${Math.round(gapMs)} ms without one; a partition took no record for at most ${Math.round(appendGapMs)} ms`,
+  }
+}
+
+async function results(): Promise<Outcome> {
+  const [orders, rows] = [Math.ceil(20_000 * minutes), Math.ceil(10_000 * minutes)]
+  const faults = { workerKillMs: 1_000, leaderKillMs: 8_000, plantsDefects: values['plant-defects'] }
+  const verdict = await runResults({ orders, rows, seconds, workers: 16, ...faults })
+  const { violations, workerKills, leaderKills, unconfirmed } = verdict
+  return {
+    violations,
+    figures: `${orders} orders and ${rows} rows; ${workerKills} workers and ${leaderKills} leaders were killed; the workers of ${unconfirmed} orders never heard that they were done`,
+  }
+}
+
+const load = { jobsPerSecond: 1_000, processes: 5, membersPerProcess: 10 }
+const RUNS: Readonly<Record<string, () => Promise<Outcome>>> = {
+  kills: () => jobs({ ...load, seconds, everyMs: 10_000, disturb: killInTurn }, true),
+  restarts: () => jobs({ ...load, seconds: 80, everyMs: 4_000, disturb: restartInTurn }, false),
+  growth: () => jobs(GROWTH_RUN, false),
+  difficult: async () => ({ violations: await runDifficultJobs() }),
+  results,
+}
+
+const names = values.only?.split(',') ?? Object.keys(RUNS)
+const unknown = names.find(name => !Object.hasOwn(RUNS, name))
+if (unknown !== undefined) throw new RangeError(`--only: there is no ${unknown}, only ${Object.keys(RUNS).join(', ')}`)
+if (values['plant-defects'] && !names.includes('results')) throw new RangeError('--plant-defects needs the run results')
+
+const SHOWN_MAX = 20
+let failed = 0
+for (const name of names) {
+  const { violations, figures } = await RUNS[name]!()
+  if (violations.length > 0) failed++
+  process.stdout.write(`${name}: ${violations.length === 0 ? 'ok' : 'FAILED'}${figures ? `, ${figures}` : ''}\n`)
+  for (const violation of violations.slice(0, SHOWN_MAX)) process.stdout.write(`  ${violation}\n`)
+  if (violations.length > SHOWN_MAX) process.stdout.write(`  and ${violations.length - SHOWN_MAX} more\n`)
+}
+process.stdout.write(`${names.length - failed} passed, ${failed} failed\n`)
 process.exitCode = failed === 0 ? 0 : 1

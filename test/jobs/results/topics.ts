@@ -1,0 +1,62 @@
+/** What the run, its workers and its checks agree on: topics, values, and the lines that workers write. */
+import { type Client, json } from '@millrace/client'
+
+export interface Order {
+  readonly number: number
+  /** Its handler cancels it and then acknowledges it with results, which must not count. */
+  readonly isWithdrawn: boolean
+}
+
+export interface Result {
+  /** Number of the order. */
+  readonly order: number
+  /** Where the order is. All orders of a key are in one partition. */
+  readonly partition: number
+  readonly offset: number
+  /** Names the run of the handler that has made it. */
+  readonly attempt: string
+  readonly fence: number
+}
+
+export interface Row {
+  readonly number: number
+  /** Is given back until {@link WorkerSettings.gate} exists. */
+  readonly isHeldBack: boolean
+}
+
+/**
+ * The one partition of `imports` gets the number of each row, appended by its handler before it returns, and the last record of
+ * the flow. So offsets say what came first, and no clock is needed.
+ */
+export type ImportEntry = number | 'last record'
+
+/** A line in the file of a worker: a handler has begun an order, or its acknowledgement was confirmed or refused. */
+export interface OrderEvent extends Pick<Result, 'order' | 'attempt' | 'fence'> {
+  readonly type: 'begun' | 'confirmed' | 'refused'
+}
+
+/** The argument of a worker process, as JSON. */
+export interface WorkerSettings {
+  readonly name: string
+  /** File for its events. */
+  readonly log: string
+  /** A file that the run creates when the last row may be done. */
+  readonly gate: string
+  /** A planted defect: results are appended, and the order is acknowledged afterwards. */
+  readonly appendsFirst: boolean
+}
+
+/** The numbers differ, so that each partition of results gets records from several partitions of orders. */
+export const PARTITIONS = { orders: 3, invoices: 2, parcels: 4, rows: 3, imports: 1 } as const
+export const GROUP = 'workers'
+export const FLOW = { topic: 'imports', id: 'import-1' } as const
+
+export function topicsOf(client: Client) {
+  return {
+    orders: client.topic('orders', { value: json<Order>() }),
+    invoices: client.topic('invoices', { value: json<Result>() }),
+    parcels: client.topic('parcels', { value: json<Result>() }),
+    rows: client.topic('rows', { value: json<Row>() }),
+    imports: client.topic('imports', { value: json<ImportEntry>() }),
+  }
+}

@@ -1,0 +1,71 @@
+/**
+ * A worker that turns orders into invoices and parcels, and imports rows. On SIGUSR2 it kills itself at the worst moment: while
+ * its next acknowledgement is under way. Argument: its settings as JSON.
+ */
+import { existsSync, openSync, writeSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { connect, MillraceError } from '@millrace/client'
+import { GROUP, type OrderEvent, topicsOf, type WorkerSettings } from './topics.ts'
+
+const FAILURES = 0.01
+const HANDLER_MS_MAX = 20
+/** About the time that an acknowledgement takes. */
+const DEATH_MS_MAX = 8
+const HANDLERS = { concurrency: 8 }
+/** Nothing is parked, however often its workers fail or die. */
+const MEMBER = { group: GROUP, attemptsMax: 1_000, deathsMax: 1_000, backoffMinMs: 20, backoffMaxMs: 200 }
+
+const settings = JSON.parse(process.argv[2] ?? '') as WorkerSettings
+const { MILLRACE_URL = '', MILLRACE_TOKEN } = process.env
+const client = connect(MILLRACE_URL.split(','), { token: () => MILLRACE_TOKEN, connectTimeoutMs: 60_000 })
+const { orders, invoices, parcels, rows, imports } = topicsOf(client)
+const log = openSync(settings.log, 'a')
+let attempts = 0
+let isDoomed = false
+
+function write(event: OrderEvent): void {
+  writeSync(log, `${JSON.stringify(event)}\n`)
+}
+
+async function work(): Promise<void> {
+  await sleep(Math.random() * HANDLER_MS_MAX)
+  if (Math.random() < FAILURES) throw new Error('one of a hundred')
+}
+
+function dieSoonIfDoomed(): void {
+  if (isDoomed) setTimeout(() => process.kill(process.pid, 'SIGKILL'), Math.random() * DEATH_MS_MAX)
+}
+
+const orderWorker = orders.consume(MEMBER).run(async ({ key, value, partition, offset }, delivery) => {
+  const event = { order: value.number, attempt: `${settings.name}.${attempts++}`, fence: delivery.fence }
+  const result = { key, value: { ...event, partition, offset } }
+  write({ type: 'begun', ...event })
+  await work()
+  if (value.isWithdrawn) await client.groups.cancel('orders', GROUP, { partition, offset })
+  dieSoonIfDoomed()
+  try {
+    if (settings.appendsFirst) {
+      await Promise.all([invoices.append(result), parcels.append(result)])
+      await delivery.ack()
+    } else await delivery.ack({ append: [invoices.record(result), parcels.record(result)] })
+    write({ type: 'confirmed', ...event })
+  } catch (error) {
+    if (error instanceof MillraceError && error.outcome === 'not_stored') write({ type: 'refused', ...event })
+    throw error
+  }
+}, HANDLERS)
+
+const rowWorker = rows.consume({ ...MEMBER, order: 'none' }).run(async ({ value }, delivery) => {
+  if (value.isHeldBack && !existsSync(settings.gate)) return delivery.release({ delayMs: 200 })
+  await work()
+  await imports.append({ value: value.number })
+  dieSoonIfDoomed()
+}, HANDLERS)
+
+// The run that started this process has ended.
+process.stdin.resume().once('end', () => process.exit(1))
+process.on('SIGUSR2', () => {
+  isDoomed = true
+})
+await Promise.all([orderWorker.ready, rowWorker.ready])
+process.stdout.write('ready\n')
