@@ -77,7 +77,8 @@ function start(program: string): Running {
 /** The consumer groups that a program joins at the broker of the test, and that have not done a record yet. */
 async function idleGroups(client: Client, program: string): Promise<readonly string[]> {
   if (!program.includes(URL_IN_DOCS)) return []
-  const idle = new Set([...program.matchAll(/\bgroup: '(\w+)'/g)].map(([, group]) => group!))
+  // `overlap` names a group without joining it.
+  const idle = new Set([...program.matchAll(/(?<!overlap: \{ )\bgroup: '(\w+)'/g)].map(([, group]) => group!))
   for (const { topic, group } of await client.groups.list()) {
     const { partitions } = await client.groups.describe(topic, group)
     if (partitions.some(({ highWatermark, unsettled }) => unsettled < highWatermark)) idle.delete(group)
