@@ -106,7 +106,7 @@ test('finish brings the last record, cancel never does, and may take the jobs al
   await expect.poll(lastRecords, SOON).toEqual(['other'])
 })
 
-test('a list has all pages in the order of the ids, by prefix and state', async () => {
+test('a list has all pages in the order of the ids, by prefix and state', { tags: ['slow'] }, async () => {
   const ids = Array.from({ length: 520 }, (_, i) => `a-${1_000 + i}`)
   await Promise.all([...ids, 'b'].map(id => schedule(1, id)))
   await client.flows.cancel({ ...FLOW, id: ids[3]! })

@@ -116,7 +116,7 @@ describe('ack({ append })', () => {
     }
   })
 
-  test('many jobs with large results get through', async () => {
+  test('many jobs with large results get through', { tags: ['slow'] }, async () => {
     const large = client.topic('paid', { value: bytes })
     const append = [0, 1].map(partition => large.record({ partition, value: new Uint8Array(1_000_000) }))
     await jobs.appendMany(Array(8).fill({ value: 'a' }))
@@ -139,7 +139,7 @@ describe('appendAll', () => {
     expect(await client.appendAll([])).toEqual([])
   })
 
-  test('calls that overlap are each stored once', async () => {
+  test('calls that overlap are each stored once', { tags: ['slow'] }, async () => {
     const places = await Promise.all(
       numbered(300).map(input => client.appendAll([paid.record(input), mails.record(input)])),
     )
