@@ -150,6 +150,8 @@ export class PartitionResults {
    * @param level feature level of the entry that says so
    */
   interrupt(level: number): void {
+    // The next records that are applied may be those of another decision.
+    this.tables.staged = undefined
     const rows = this.tables.rows()
     this.counted.missed(this.#groups.lastFence)
     if (level < RESULTS_LEVEL && rows.length === 0) return

@@ -161,10 +161,12 @@ export class OutboxSender {
     this.#isRecording = false
   }
 
-  /** The call has brought this node's catalogue up to date, if that did not know the topic. */
+  /** An id that this node's replica of the catalogue has not given yet is that of a new topic. */
   #isDeleted({ target }: Lane, error: unknown): boolean {
     const isGone = error instanceof MillraceError && (error.code === 'UNKNOWN_TOPIC' || error.code === 'TOPIC_REPLACED')
-    return isGone && this.#term.options.machine.state.topic(target.topic)?.info.id !== Number(target.topicId)
+    const { state } = this.#term.options.machine
+    const topicId = Number(target.topicId)
+    return isGone && topicId < state.counters.nextTopicId && state.topic(target.topic)?.info.id !== topicId
   }
 
   async #drop(lane: Lane): Promise<void> {
