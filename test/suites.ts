@@ -64,6 +64,7 @@ export const SUITES: readonly Suite[] = [
   counted('simulation-long', 'night', [SIMULATION, '--seeds', String(NIGHT_SEEDS)]),
   counted('partitions-long', 'night', [SIMULATION, '--only', 'partitions', '--seeds', '10000']),
   counted('keys-long', 'night', [SIMULATION, '--only', 'keys', '--seeds', '10000']),
+  counted('results-long', 'night', [SIMULATION, '--only', 'results,flows', '--seeds', '10000']),
   counted('elections-long', 'night', [SIMULATION, '--only', 'elections', '--seeds', '24']),
   counted('mutants-all', 'night', [MUTANTS]),
 ]

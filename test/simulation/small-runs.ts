@@ -17,6 +17,8 @@ const TITLES: Readonly<Record<SmallSimulation, string>> = {
   repeats: 'rules of scheduled records',
   keys: 'keys',
   streams: 'streams',
+  results: 'results',
+  flows: 'flows',
   mixed: 'all clients at once',
   changes: 'changes',
   elections: 'elections',

@@ -30,6 +30,8 @@ export const SMALL_SIMULATIONS = [
   'repeats',
   'keys',
   'streams',
+  'results',
+  'flows',
   'mixed',
   'changes',
   'elections',

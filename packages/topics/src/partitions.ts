@@ -1,5 +1,14 @@
-/** Partitions with their consumer groups, schedules, keys and retention: the parts that the simulator runs. */
-export { decodePartitionCommand, encodePartitionCommand, scheduleCommand } from '@millrace/proto'
+/** Partitions with their consumer groups, schedules, keys, results and retention: the parts that the simulator runs. */
+export {
+  type AddressedRecords,
+  decodePartitionCommand,
+  encodePartitionCommand,
+  type Flow,
+  type FlowCondition,
+  FlowState,
+  scheduleCommand,
+  type TransferRequest,
+} from '@millrace/proto'
 export { ClusterLevel } from './base/cluster-level.ts'
 export { TOPIC_LIMITS } from './base/topic-limits.ts'
 export { WORK_SIZES } from './base/work-sizes.ts'
@@ -28,6 +37,7 @@ export type {
 export { PartitionMachine } from './partition/partition-machine.ts'
 export { PartitionReplica } from './partition/partition-replica.ts'
 export { kafkaProducerId } from './partition/producer-sequence.ts'
+export { RESULTS_LEVEL } from './results/partition-results.ts'
 export { RESULT_LIMITS } from './results/result-limits.ts'
 export { Retention } from './retention/retention.ts'
 export { recordHash } from './schedules/record-hash.ts'

@@ -3,6 +3,7 @@ import { APPENDS } from './appends.ts'
 import { CHANGES } from './changes.ts'
 import { CONSUMERS } from './consumers.ts'
 import { ELECTION } from './election.ts'
+import { FLOWS } from './flows.ts'
 import { HOST } from './host.ts'
 import { KEY_LIMITS } from './key-limits.ts'
 import { KEYS } from './keys.ts'
@@ -15,6 +16,7 @@ import { PARTITIONS } from './partitions.ts'
 import { RAFT_NODE } from './raft-node.ts'
 import { REPEATS } from './repeats.ts'
 import { REPLICATION } from './replication.ts'
+import { RESULTS } from './results.ts'
 import { SCHEDULES } from './schedules.ts'
 import { STREAMS } from './streams.ts'
 
@@ -34,6 +36,8 @@ export const MUTANTS: readonly Mutant[] = [
   ...REPEATS,
   ...KEYS,
   ...STREAMS,
+  ...RESULTS,
+  ...FLOWS,
   ...CHANGES,
   ...MANY_ELECTIONS,
 ]

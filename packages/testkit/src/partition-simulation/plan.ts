@@ -4,13 +4,18 @@ import { CONSUMER_LIMITS } from '@millrace/topics/consumers'
 import { TOPIC_LIMITS, WORK_SIZES } from '@millrace/topics/partitions'
 import type { RandomStream } from '../simulation/base/random-stream.ts'
 import { KeyLog } from './checks/key-log.ts'
+import { ResultLog } from './checks/result-log.ts'
 import type { FaultName } from './cluster/faults.ts'
 import type { ClusterSettings, SimCluster } from './cluster/sim-cluster.ts'
+import { flowsPlan, resultsPlan } from './result-plans.ts'
+import { Acknowledgements } from './workloads/acknowledgements.ts'
 import { Appends } from './workloads/appends.ts'
 import { Counters } from './workloads/counters.ts'
+import { Flows } from './workloads/flows.ts'
 import { KafkaPositions } from './workloads/kafka-positions.ts'
 import { KeyReaders } from './workloads/key-readers.ts'
 import { KeyedRecords } from './workloads/keyed-records.ts'
+import { Outputs } from './workloads/outputs.ts'
 import { Reminders } from './workloads/reminders.ts'
 import { Repeats } from './workloads/repeats.ts'
 import { Sessions } from './workloads/sessions.ts'
@@ -26,6 +31,8 @@ export const FOCUSES = [
   'repeats',
   'keys',
   'streams',
+  'results',
+  'flows',
   'mixed',
 ] as const
 
@@ -42,6 +49,8 @@ export interface Plan extends ClusterSettings {
   readonly growths: readonly number[]
   /** How often the setting `keys` is turned on or off, in the first half of the faults. */
   readonly keySwitches: number
+  /** Whether the second topic is deleted and created again, in the first half of the faults. */
+  readonly replacesTopic: boolean
   /** Limits of the product, and what they are in this run. */
   readonly limits: readonly (readonly [limits: object, values: object])[]
   readonly workloads: (cluster: SimCluster) => readonly Workload[]
@@ -54,13 +63,16 @@ const LEADER_FAULTS: readonly FaultName[] = ['deposed leader', 'deposed leader',
 const MEMBER_FAULTS: readonly WorkersFault[] = ['blocked member', 'blocked member', 'ended member', 'ended member']
 
 const DEFAULTS = {
+  otherPartitions: 0,
   retentionBytes: 0,
   skewMs: 0,
   lostAnswersShare: 0.05,
   commitMs: 10,
+  deposedMs: 400,
   diskMs: 0,
   hasKeys: false,
   keySwitches: 0,
+  replacesTopic: false,
   growths: [],
   limits: [],
 }
@@ -71,7 +83,8 @@ export function drawPlan(focus: Focus, random: RandomStream): Plan {
   return { ...plan, limits: [...plan.limits, [WORK_SIZES, sizes], [TOPIC_LIMITS, { newPartitionsKnownMs: SWITCH_MS }]] }
 }
 
-type FocusPlan = Partial<Plan> & Pick<Plan, 'partitions' | 'faultsEndMs' | 'faults' | 'faultPauseMs' | 'workloads'>
+export type FocusPlan = Partial<Plan> &
+  Pick<Plan, 'partitions' | 'faultsEndMs' | 'faults' | 'faultPauseMs' | 'workloads'>
 
 const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
   appends(random) {
@@ -265,6 +278,10 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
     }
   },
 
+  results: resultsPlan,
+
+  flows: flowsPlan,
+
   mixed(random) {
     const others = some(random, ['stall', 'throttle', 'lost range', 'removed records', 'wrong clock'])
     const faults = [...MEMBER_FAULTS, 'broken connection', 'seek', 'taken back'] as const
@@ -272,24 +289,27 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
     return {
       partitions: random.between(1, 2),
       growths: growths(random, random.int(2)),
+      otherPartitions: 1,
       retentionBytes: random.pick([0, 1, 5_000]),
       limits: random.chance(0.5) ? [[CONSUMER_LIMITS, { openMax: 10, offsetsAheadMax: 40 }]] : [],
       faults: [...LEADER_FAULTS, ...others],
       faultsEndMs: 7_000,
       faultPauseMs: 1_500,
-      workloads: cluster => [
-        new Appends(cluster, { programs: 2, pauseMs: 500, hasRightClocks: !others.includes('wrong clock') }),
-        new Reminders(cluster, { programs: 2, repeating: 1 }),
-        new Workers(cluster, {
-          members: 2,
-          faults,
-          faultPauseMs: 3_000,
-          failures,
-          hasSlowHandlers: false,
-          isOrderly: false,
-        }),
-        new KafkaPositions(cluster),
-      ],
+      workloads: cluster => {
+        const log = new ResultLog(cluster)
+        const results = new Acknowledgements(cluster, log, new Outputs(cluster, 1, 0), 0.3)
+        const members = { members: 2, faults, faultPauseMs: 3_000, failures, results }
+        const workers = new Workers(cluster, { ...members, hasSlowHandlers: false, isOrderly: false })
+        const positions = new KafkaPositions(cluster)
+        return [
+          new Appends(cluster, { programs: 2, pauseMs: 500, hasRightClocks: !others.includes('wrong clock') }),
+          new Reminders(cluster, { programs: 2, repeating: 1 }),
+          workers,
+          positions,
+          new Flows(cluster, log, [workers.group, positions.group], { flows: 2, spanMs: 6_000, abandons: false }),
+          log,
+        ]
+      },
     }
   },
 }

@@ -1,5 +1,5 @@
 /**
- * One run of a topic on three nodes, with the product's partitions, consumer groups, schedules, keys and retention over a Raft that
+ * One run of a topic on three nodes, with the product's partitions, consumer groups, schedules, keys, results and retention over a Raft that
  * is reduced to its results. Faults occur for a while. Then every client must finish, and all replicas must be equal.
  *
  * A run changes limits of the product and globals of its thread, so nothing else may run there meanwhile.
@@ -71,7 +71,7 @@ async function run(world: World, plan: Plan): Promise<PartitionRun['history']> {
   await cluster.openPartitions()
   world.repeat(plan.faultPauseMs, () => world.hasFaults && injectFault(cluster, plan))
   world.repeat(CHECKPOINT_MS, () => {
-    const partition = random.pick(cluster.partitions)
+    const partition = random.pick(cluster.allPartitions)
     if (world.hasFaults) void random.pick([...partition.replicas.values()]).checkpoint()
     if (world.hasFaults && random.chance(0.3)) partition.checkReplicas()
   })
@@ -81,26 +81,30 @@ async function run(world: World, plan: Plan): Promise<PartitionRun['history']> {
   world.hasFaults = false
   for (const node of cluster.nodes) node.aheadMs = 0
   await finish(world, workloads)
-  for (const partition of cluster.partitions) {
+  for (const partition of cluster.allPartitions) {
     for (const replica of partition.replicas.values()) if (replica.isFollower) replica.catchUp()
     partition.checkReplicas()
+    const isReadable = cluster.hasResults || partition.state.results.entries().length === 0
+    invariant(isReadable, 'nothing is stored above the feature level', () => partition.name)
     for (const replica of partition.replicas.values()) await replica.checkpoint()
   }
   return workloads.flatMap(workload => workload.history?.() ?? [])
 }
 
 function injectFault(cluster: SimCluster, { faults }: Plan): void {
-  const { world, partitions } = cluster
-  const [name, partition] = [world.random.pick(faults), world.random.pick(partitions)]
-  world.trace?.(`${name}: partition ${partition.number}`)
+  const { world, allPartitions } = cluster
+  const [name, partition] = [world.random.pick(faults), world.random.pick(allPartitions)]
+  world.trace?.(`${name}: ${partition.name}`)
   FAULTS[name](cluster, partition)
 }
 
-/** Adds partitions, turns `keys` on and off, and in some runs ends an upgrade. */
-async function changeCatalogue(cluster: SimCluster, { growths, keySwitches, level, faultsEndMs }: Plan): Promise<void> {
+/** Adds partitions, turns `keys` on and off, replaces a topic, and in some runs ends an upgrade. */
+async function changeCatalogue(cluster: SimCluster, plan: Plan): Promise<void> {
+  const { growths, keySwitches, replacesTopic, level, faultsEndMs } = plan
   const { world } = cluster
   const changes = growths.map(count => () => cluster.addPartitions(count))
   for (let i = 0; i < keySwitches; i++) changes.push(() => cluster.switchKeys())
+  if (replacesTopic) changes.push(() => cluster.replaceOtherTopic())
   if (level < FEATURE_LEVEL && world.random.chance(0.5)) changes.push(() => cluster.raiseLevel(FEATURE_LEVEL))
   for (const change of world.random.shuffled(changes)) {
     await world.sleep(1 + world.random.int(faultsEndMs / 2 / changes.length))

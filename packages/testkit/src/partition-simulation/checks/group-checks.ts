@@ -164,7 +164,7 @@ export class GroupChecks implements HandlerObserver {
 
   #changed(applied: AppliedChange, term: number): void {
     const { change, effect } = applied
-    this.#world.trace?.(`  ${JSON.stringify(change)}`)
+    this.#world.trace?.(`  ${JSON.stringify(change, (name, value) => (name === 'results' ? value.length : value))}`)
     if (change.seek !== undefined) {
       this.#beginAgain()
       for (const name of this.#held) this.#sought.set(name, change.epoch)
@@ -214,10 +214,10 @@ export class GroupChecks implements HandlerObserver {
   }
 
   /** Handlers of a key run one after the other, so what was done was done before an earlier record failed. */
-  #checkTakenBack({ change: { seek, ends = [] }, effect }: AppliedChange): void {
+  #checkTakenBack({ change: { seek, cancels = [], ends = [] }, effect }: AppliedChange): void {
     // A member that is given up may not have said what it has done.
     const isGivenUp = ends.some(({ outcome, offsets }) => outcome === 'died' || (outcome === 'returned' && !offsets))
-    if (seek !== undefined || isGivenUp) return
+    if (seek !== undefined || cancels.length > 0 || isGivenUp) return
     for (const { fence, member, offsets, outcome } of effect.ended) {
       if (outcome !== 'superseded' || !this.members.get(member)!.isUp) continue
       const done = offsets.find(offset => this.#succeeded.has(`${fence}/${offset}`))

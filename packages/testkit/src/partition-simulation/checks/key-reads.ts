@@ -76,7 +76,7 @@ function refused({ process }: SimReplica, error: unknown, isOutOfRange: boolean)
   const isDeserved =
     code === 'REPLICA_BEHIND' ||
     (code === 'OFFSET_OUT_OF_RANGE' && isOutOfRange) ||
-    (code === 'UNSUPPORTED' && !process.hasKeys)
+    (code === 'UNSUPPORTED' && !process.hasKeys())
   invariant(isDeserved, 'a valid read by key is not refused for good', () => `node ${process.id}: ${code}: ${message}`)
   throw error
 }

@@ -1,6 +1,7 @@
 /** What goes wrong with nodes and partitions. Each fault begins and leaves the cluster able to go on. */
 import { TOPIC_LIMITS } from '@millrace/topics/partitions'
-import { ignoreRefusal, type SimCluster } from './sim-cluster.ts'
+import type { SimCluster } from './sim-cluster.ts'
+import { ignoreRefusal } from './sim-network.ts'
 import type { SimNode } from './sim-node.ts'
 import type { SimPartition } from './sim-partition.ts'
 import type { SimReplica } from './sim-replica.ts'
@@ -12,11 +13,13 @@ export const SKEW_MS = 1_000
 export type FaultName =
   | 'deposed leader'
   | 'deposed busy leader'
+  | 'deposed sender'
   | 'crash'
   | 'returning leader'
   | 'snapshot'
   | 'stall'
   | 'throttle'
+  | 'full disk'
   | 'lost range'
   | 'removed records'
   | 'removed old records'
@@ -28,6 +31,7 @@ export type FaultName =
 export const FAULTS: Readonly<Record<FaultName, (cluster: SimCluster, partition: SimPartition) => unknown>> = {
   'deposed leader': (cluster, partition) => partition.elect(otherThan(cluster, partition, partition.leader.process.id)),
   'deposed busy leader': deposeWhenBusy,
+  'deposed sender': deposeSender,
   crash: cluster => crash(cluster, cluster.world.random.pick(cluster.nodes)),
   'returning leader': leadAfterRestart,
   snapshot: sendSnapshot,
@@ -36,6 +40,9 @@ export const FAULTS: Readonly<Record<FaultName, (cluster: SimCluster, partition:
   },
   throttle: ({ world }, partition) => {
     partition.throttledUntilMs = world.nowMs + world.random.int(300)
+  },
+  'full disk': ({ world }, { leader }) => {
+    leader.process.fullUntilMs = world.nowMs + world.random.int(1_500)
   },
   'lost range': loseRange,
   'removed records': removeRecords,
@@ -71,12 +78,22 @@ async function deposeWhenBusy(cluster: SimCluster, partition: SimPartition): Pro
   }
 }
 
+/** Transfers of the leader are held up, and arrive after those of its successor. */
+async function deposeSender(cluster: SimCluster, partition: SimPartition): Promise<void> {
+  const { world } = cluster
+  const { process } = partition.leader
+  process.cutOffUntilMs = world.nowMs + world.random.between(300, 900)
+  await world.sleep(world.random.int(300))
+  if (world.hasFaults && partition.leader.process === process)
+    await partition.elect(otherThan(cluster, partition, process.id))
+}
+
 /** The node starts again at once. @param losing a partition that it leads */
 async function crash(cluster: SimCluster, node: SimNode, losing?: SimPartition): Promise<void> {
   node.process.crash()
-  const led = cluster.partitions.filter(({ leader }) => leader.process.id === node.id)
+  const led = cluster.allPartitions.filter(({ leader }) => leader.process.id === node.id)
   const started = led.map(partition => partition.elect(otherThan(cluster, partition, node.id), partition === losing))
-  await node.restart(cluster.partitions)
+  await node.restart(cluster.allPartitions)
   await started[losing === undefined ? 0 : led.indexOf(losing)]
 }
 

@@ -2,6 +2,7 @@
 import type { BaseRecord, LogPosition } from '@millrace/log-store'
 import { BIRTH_INDEX } from '@millrace/raft-node'
 import {
+  type FlowName,
   type Frame,
   type FrameBody,
   FrameCodec,
@@ -11,6 +12,7 @@ import {
   NO_PRODUCER,
   nextOffsetAfter,
   RecordSetReader,
+  recordSetFlows,
   recordSetNotes,
   sealFrame,
 } from '@millrace/record'
@@ -70,6 +72,7 @@ export interface StoredRecord {
   /** Until when the id counts. */
   readonly idEndMs: number
   readonly scheduledFor: number | undefined
+  readonly partOf: FlowName | undefined
 }
 
 /** Ids count per key. */
@@ -85,6 +88,7 @@ export function recordsIn(frame: Frame, partition: number): readonly StoredRecor
   const { baseOffset, timestamp } = frame.header
   const payload = framePayload(frame)
   const notes = recordSetNotes(payload)
+  const flows = recordSetFlows(payload)
   return Array.from(new RecordSetReader(payload), ({ key, value, scheduledFor }, i) => {
     const id = notes?.ids?.[i]
     return {
@@ -97,6 +101,7 @@ export function recordsIn(frame: Frame, partition: number): readonly StoredRecor
       id: id && idWithKey(textOf(id), key),
       idEndMs: timestamp + (notes?.idWindowMs ?? 0),
       scheduledFor,
+      partOf: flows?.[i],
     }
   })
 }

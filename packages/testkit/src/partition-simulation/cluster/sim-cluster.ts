@@ -1,23 +1,24 @@
-/** Three nodes with one topic, and the network over which they and their clients call the leaders of its partitions. */
+/** Three nodes with a topic, in some runs with a second one, and how they and their clients reach the leaders of partitions. */
 import { MillraceError } from '@millrace/record'
 import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
-import { type CatalogueCommand, CatalogueState } from '@millrace/topics/partitions'
-import { Violation } from '../../simulation/invariants/violation.ts'
+import { type CatalogueCommand, CatalogueState, RESULTS_LEVEL } from '@millrace/topics/partitions'
+import { SimNetwork } from './sim-network.ts'
 import { SimNode } from './sim-node.ts'
-import { type Committed, SimPartition } from './sim-partition.ts'
-import { type Peers, TOPIC } from './sim-process.ts'
+import { type Committed, type RaftTiming, SimPartition } from './sim-partition.ts'
+import { OTHER_TOPIC, type Peers, TOPIC } from './sim-process.ts'
 import type { SimReplica } from './sim-replica.ts'
 import { START_MS, type World } from './world.ts'
 
 const NODES = [1, 2, 3]
 /** After this time all nodes know a change of the catalogue. */
 const CATALOGUE_MS = 10
-const CALL_TIMEOUT_MS = 700
-/** No call here deserves one of them. */
-const UNEXPECTED = new Set(['INTERNAL', 'INVALID_ARGUMENT', 'CORRUPT_BATCH', 'UNSUPPORTED', 'PARTITION_HALTED'])
+/** The same for a topic that is replaced, which clients may address before nodes know it. */
+const REPLACEMENT_MS = 400
 
-export interface ClusterSettings {
+export interface ClusterSettings extends RaftTiming {
   readonly partitions: number
+  /** Of the second topic. 0: there is none. */
+  readonly otherPartitions: number
   readonly level: number
   /** 0: all records are kept. */
   readonly retentionBytes: number
@@ -25,8 +26,6 @@ export interface ClusterSettings {
   readonly skewMs: number
   /** Of the calls while there are faults. */
   readonly lostAnswersShare: number
-  /** From a proposal to its commit, at most. */
-  readonly commitMs: number
   /** How long a read of a disk takes, at most; 0: no time. */
   readonly diskMs: number
   /** The setting `keys` of the topic at the start. */
@@ -36,17 +35,22 @@ export interface ClusterSettings {
 export class SimCluster implements Peers {
   readonly world: World
   readonly nodes: readonly SimNode[]
-  /** Those that have had a leader. */
+  /** Those of the first topic that have had a leader. */
   readonly partitions: SimPartition[] = []
-  /** Called for each entry of each partition. */
+  /** The same of the second topic. */
+  readonly others: SimPartition[] = []
+  /** Called for each entry of the first topic. */
   readonly onCommitted: ((committed: Committed) => void)[] = []
-  /** Called for each partition, when it has a leader. */
+  /** Called after that, and also for entries of the second topic. */
+  readonly onAnyCommitted: ((committed: Committed) => void)[] = []
+  /** Called for each partition of the first topic, when it has a leader. */
   readonly onPartition: ((partition: SimPartition) => void)[] = []
   /** The feature level that all nodes know. */
   level: number
   /** The latest time of day by which any partition has gone. */
   latestMs = 0
   readonly #settings: ClusterSettings
+  readonly #network: SimNetwork
   /** As it is committed. Nodes follow it. */
   readonly #catalogue = new CatalogueState(undefined, () => undefined)
   #catalogueIndex = 1
@@ -55,6 +59,7 @@ export class SimCluster implements Peers {
     const { partitions, level, retentionBytes, hasKeys } = settings
     this.world = world
     this.#settings = settings
+    this.#network = new SimNetwork(world, settings.lostAnswersShare)
     this.level = level
     this.nodes = NODES.map(id => new SimNode(world, id, this, world.random.int(settings.skewMs), settings.diskMs))
     for (const node of NODES) this.#found({ type: 'registerNode', node, clientUrl: '', peerAddress: '' })
@@ -67,6 +72,26 @@ export class SimCluster implements Peers {
       ...(hasKeys && { keys: true }),
     }
     this.#found({ type: 'createTopic', name: TOPIC, config, ifNotExists: false, nodes: NODES })
+    if (settings.otherPartitions > 0) this.#found(this.#otherTopicCreation)
+  }
+
+  get allPartitions(): readonly SimPartition[] {
+    return [...this.partitions, ...this.others]
+  }
+
+  /** When the last of the late requests arrives. */
+  get lastArrivalMs(): number {
+    return this.#network.lastArrivalMs
+  }
+
+  /** Whether all nodes know that the feature level allows results and flows. */
+  get hasResults(): boolean {
+    return this.level >= RESULTS_LEVEL
+  }
+
+  /** The id that a topic has now; undefined: it was deleted. */
+  topicId(topic: string): number | undefined {
+    return this.#catalogue.topic(topic)?.info.id
   }
 
   /** Only before {@link openPartitions}. */
@@ -78,15 +103,17 @@ export class SimCluster implements Peers {
 
   /** Starts the partitions that are new in the catalogue. */
   async openPartitions(): Promise<void> {
-    for (const { partition: number, group } of this.#topic.partitions.slice(this.partitions.length)) {
-      const partition = new SimPartition(this.world, number, group, this.#settings.commitMs, committed => {
-        for (const listener of this.onCommitted) listener(committed)
-      })
-      for (const node of this.nodes) await node.create(partition)
-      this.partitions.push(partition)
-      for (const listener of this.onPartition) listener(partition)
-      void partition.elect(this.world.random.pick([...partition.replicas.values()]))
-    }
+    await this.#open(TOPIC, this.partitions)
+    await this.#open(OTHER_TOPIC, this.others)
+  }
+
+  /** Deletes the second topic, and creates another one of its name. */
+  async replaceOtherTopic(): Promise<void> {
+    this.others.length = 0
+    await this.#change({ type: 'deleteTopic', name: OTHER_TOPIC }, REPLACEMENT_MS)
+    await this.#change(this.#otherTopicCreation, REPLACEMENT_MS)
+    await this.openPartitions()
+    this.world.count('replaced topics')
   }
 
   async addPartitions(count: number): Promise<void> {
@@ -114,12 +141,29 @@ export class SimCluster implements Peers {
    * @throws MillraceError what `run` throws, or APPEND_TIMEOUT
    */
   call<T>(partition: number, run: (replica: SimReplica) => Promise<T>): Promise<T> {
-    return this.#call(() => this.addressed(this.partitions[partition]!), run)
+    return this.callAt(this.partitions[partition]!, run)
+  }
+
+  /** The same for a partition of either topic. */
+  callAt<T>(partition: SimPartition, run: (replica: SimReplica) => Promise<T>): Promise<T> {
+    return this.#network.call(() => this.addressed(partition), run)
+  }
+
+  /** The same where the request may arrive late. */
+  callLate<T>(partition: SimPartition, run: (replica: SimReplica) => Promise<T>): Promise<T> {
+    return this.#network.callLate(() => this.addressed(partition), run)
+  }
+
+  /** A call of a node that may arrive late, twice, or at a leader that was deposed. @throws as {@link call} */
+  callUnreliably<T>(topic: string, partition: number, run: (replica: SimReplica) => Promise<T>): Promise<T> {
+    const found = (topic === TOPIC ? this.partitions : this.others)[partition]
+    if (found === undefined) return this.#refuse(topic)
+    return this.#network.callUnreliably(() => this.addressed(found), run)
   }
 
   /** A call of another node. @throws as {@link call} */
   callLeader<T>(partition: number, run: (leader: SimReplica) => Promise<T>): Promise<T> {
-    return this.#call(() => this.partitions[partition]?.leader, run)
+    return this.#network.call(() => this.partitions[partition]?.leader, run)
   }
 
   /** The replica that a client takes for the leader. */
@@ -143,30 +187,32 @@ export class SimCluster implements Peers {
     return this.#catalogue.topic(TOPIC)!.info
   }
 
-  #call<T>(target: () => SimReplica | undefined, run: (replica: SimReplica) => Promise<T>): Promise<T> {
-    const { world } = this
-    const { promise, resolve, reject } = Promise.withResolvers<T>()
-    let isAnswered = false
-    world.after(CALL_TIMEOUT_MS, () => isAnswered || reject(new MillraceError('APPEND_TIMEOUT', 'no answer')))
-    world.after(world.random.between(1, 15), () => {
-      const replica = target()
-      if (replica === undefined) return
-      const answer = (tell: () => void): void => {
-        if (!replica.process.isUp || (world.hasFaults && world.random.chance(this.#settings.lostAnswersShare))) return
-        isAnswered = true
-        world.after(world.random.between(1, 15), tell)
-      }
-      run(replica).then(
-        value => answer(() => resolve(value)),
-        (error: unknown) => {
-          if (!(error instanceof MillraceError)) world.fail(error)
-          else if (UNEXPECTED.has(error.code))
-            world.fail(new Violation('a valid call is not refused for good', `${error.code}: ${error.message}`))
-          else answer(() => reject(error))
-        },
-      )
-    })
-    return promise
+  /** For a partition that is not open. A node that does not know its topic yet says the same as of one that was deleted. */
+  async #refuse(topic: string): Promise<never> {
+    await this.world.sleep(this.world.random.between(1, 15))
+    throw new MillraceError('UNKNOWN_TOPIC', `there is no topic ${topic}`)
+  }
+
+  get #otherTopicCreation(): CatalogueCommand {
+    const { otherPartitions: partitions, retentionBytes } = this.#settings
+    const config = { partitions, replication: NODES.length, retentionMs: 0, retentionBytes }
+    return { type: 'createTopic', name: OTHER_TOPIC, config, ifNotExists: false, nodes: NODES }
+  }
+
+  async #open(topic: string, opened: SimPartition[]): Promise<void> {
+    const info = this.#catalogue.topic(topic)?.info
+    if (info === undefined) return
+    for (const { partition: number, group } of info.partitions.slice(opened.length)) {
+      const name = { topic, topicId: info.id, number, group }
+      const partition = new SimPartition(this.world, name, this.#settings, committed => {
+        if (topic === TOPIC) for (const listener of this.onCommitted) listener(committed)
+        for (const listener of this.onAnyCommitted) listener(committed)
+      })
+      for (const node of this.nodes) await node.create(partition)
+      opened.push(partition)
+      if (topic === TOPIC) for (const listener of this.onPartition) listener(partition)
+      void partition.elect(this.world.random.pick([...partition.replicas.values()]))
+    }
   }
 
   /** What all nodes know from the start. */
@@ -176,14 +222,14 @@ export class SimCluster implements Peers {
   }
 
   /** Resolves when all nodes know it. Changes must be further apart than that takes. */
-  async #change(command: CatalogueCommand): Promise<void> {
+  async #change(command: CatalogueCommand, withinMs = CATALOGUE_MS): Promise<void> {
     const at = this.#commitToCatalogue(command)
     for (const node of this.nodes)
-      this.world.after(this.world.random.int(CATALOGUE_MS), () => {
+      this.world.after(this.world.random.int(withinMs), () => {
         node.catalogue.apply(command, at)
         node.process.followCatalogue()
       })
-    await this.world.sleep(CATALOGUE_MS)
+    await this.world.sleep(withinMs)
   }
 
   #commitToCatalogue(command: CatalogueCommand): { readonly index: number; readonly timestamp: number } {
@@ -193,10 +239,4 @@ export class SimCluster implements Peers {
     this.world.trace?.(`catalogue: ${JSON.stringify(command)}`)
     return at
   }
-}
-
-/** For callers that try again later, or not at all. Other errors are thrown. */
-export function ignoreRefusal(error: unknown): undefined {
-  if (error instanceof MillraceError) return undefined
-  throw error
 }

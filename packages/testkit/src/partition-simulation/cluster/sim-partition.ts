@@ -19,13 +19,26 @@ export interface Committed {
   readonly result: unknown
   /** It is given up, or stands between such an entry and the one that says so: only its records count. */
   readonly isVoid: boolean
+  /** It is given up: no replica applies it. */
+  readonly isLost: boolean
+}
+
+export interface RaftTiming {
+  /** From a proposal to its commit, at most. */
+  readonly commitMs: number
+  /** Until a leader learns that it was deposed, at most. */
+  readonly deposedMs: number
 }
 
 const KIND_NAMES = new Map(Object.entries(FrameKind).map(([name, kind]) => [kind, name]))
 
 export class SimPartition {
+  readonly topic: string
+  readonly topicId: number
   readonly number: number
   readonly group: number
+  /** For traces and failures. */
+  readonly name: string
   /** By node; those that run now. */
   readonly replicas: Map<number, SimReplica> = new Map()
   /** By offset, with those that retention has removed. */
@@ -36,7 +49,7 @@ export class SimPartition {
   /** Until then the leader takes no proposals. */
   throttledUntilMs = 0
   readonly #world: World
-  readonly #commitMs: number
+  readonly #timing: RaftTiming
   readonly #onCommitted: (committed: Committed) => void
   readonly #witness: Witness
   /** All committed entries. */
@@ -45,18 +58,19 @@ export class SimPartition {
   #term = BIRTH.term
   #isReplicating = false
 
-  /** @param commitMs from a proposal to its commit, at most */
   constructor(
     world: World,
-    number: number,
-    group: number,
-    commitMs: number,
+    { topic, topicId, number, group }: Pick<SimPartition, 'topic' | 'topicId' | 'number' | 'group'>,
+    timing: RaftTiming,
     onCommitted: (committed: Committed) => void,
   ) {
     this.#world = world
+    this.topic = topic
+    this.topicId = topicId
+    this.name = `${topic}/${number}`
     this.number = number
     this.group = group
-    this.#commitMs = commitMs
+    this.#timing = timing
     this.#onCommitted = onCommitted
     this.#witness = new Witness(world, group)
   }
@@ -83,7 +97,7 @@ export class SimPartition {
   /** An entry of a leader that was deposed, which may not know it, is never committed. */
   proposed(by: SimReplica, { header: { index, term } }: Frame): void {
     const { random, nowMs } = this.#world
-    this.#world.after(Math.max(0, this.stalledUntilMs - nowMs) + random.between(2, this.#commitMs), () => {
+    this.#world.after(Math.max(0, this.stalledUntilMs - nowMs) + random.between(2, this.#timing.commitMs), () => {
       if (this.#term !== term || index <= this.commit) return
       for (const frame of by.uncommitted.splice(0, index - this.commit)) this.#commit(frame)
       by.catchUp()
@@ -102,7 +116,7 @@ export class SimPartition {
     const open = old?.uncommitted.splice(0) ?? []
     const term = ++this.#term
     this.#world.count('leaders')
-    this.#world.trace?.(`partition ${this.number}: node ${next.process.id} leads term ${term}`)
+    this.#world.trace?.(`${this.name}: node ${next.process.id} leads term ${term}`)
     this.#leader = next
     this.stalledUntilMs = 0
     next.elected(term)
@@ -111,7 +125,8 @@ export class SimPartition {
       for (const frame of open.slice(0, random.int(open.length + 1))) this.#commit(frame)
       this.#commitEmpty(FrameKind.noop)
     }
-    if (old !== undefined) this.#world.after(random.int(400), () => old === this.#leader || old.stepDown())
+    if (old !== undefined)
+      this.#world.after(random.int(this.#timing.deposedMs), () => old === this.#leader || old.stepDown())
     await this.#world.sleep(random.between(1, 40))
     if (this.#term === term) next.start()
   }
@@ -157,13 +172,15 @@ export class SimPartition {
   #append(frame: Frame, result: unknown): void {
     const { index, kind, timestamp } = frame.header
     const records = kind === FrameKind.records ? recordsIn(frame, this.number) : []
-    const isVoid = index < (this.lostRanges.at(-1)?.givenUpAt ?? 0)
+    const lost = this.lostRanges.at(-1)
+    const isVoid = index < (lost?.givenUpAt ?? 0)
+    const isLost = index <= (lost?.last.index ?? 0)
     this.#frames.push(frame)
     this.records.push(...records)
     this.#world.count('entries')
     this.#world.trace?.(
-      `partition ${this.number}: ${isVoid ? 'void ' : ''}entry ${index} at ${timestamp}, ${KIND_NAMES.get(kind)} ${records.map(({ offset, value }) => `${offset}=${value}`).join(' ')}`,
+      `${this.name}: ${isVoid ? 'void ' : ''}entry ${index} at ${timestamp}, ${KIND_NAMES.get(kind)} ${records.map(({ offset, value }) => `${offset}=${value}`).join(' ')}`,
     )
-    this.#onCommitted({ partition: this, frame, records, result, isVoid })
+    this.#onCommitted({ partition: this, frame, records, result, isVoid, isLost })
   }
 }

@@ -1,5 +1,6 @@
-/** A node from its start to its crash: the product's time, schedules, consumer groups, keys and retention, wired as in a broker. */
+/** A node from its start to its crash: the product's time, schedules, consumer groups, results, keys and retention, wired as in a broker. */
 import type { Clock, GroupHandle, NodeEvent } from '@millrace/raft-node'
+import { MillraceError } from '@millrace/record'
 import {
   type AppendBatch,
   type AppendDone,
@@ -13,17 +14,23 @@ import {
   type PartitionMachine,
   PartitionReplica,
   RecordAges,
+  Results,
+  type ResultsHost,
   Retention,
   Schedules,
   TOPIC_LIMITS,
+  type TransferRequest,
   WantedReplicas,
 } from '@millrace/topics/partitions'
 import { Violation } from '../../simulation/invariants/violation.ts'
 import { SimDisk } from './sim-disk.ts'
+import type { SimPartition } from './sim-partition.ts'
 import type { SimReplica } from './sim-replica.ts'
 import { START_MS, type World } from './world.ts'
 
 export const TOPIC = 'orders'
+/** Gets results and last records. No group reads it. */
+export const OTHER_TOPIC = 'reports'
 
 /** The machine on which a process runs. */
 interface Host {
@@ -38,6 +45,7 @@ interface Host {
 /** What a process needs of the other nodes. */
 export interface Peers {
   callLeader<T>(partition: number, run: (leader: SimReplica) => Promise<T>): Promise<T>
+  callUnreliably<T>(topic: string, partition: number, run: (replica: SimReplica) => Promise<T>): Promise<T>
   /** How far the clocks of those that answer are ahead of this node's. */
   skewsMs(node: Pick<Host, 'id' | 'aheadMs'>): readonly number[]
   /** Hears each time of day by which a partition goes. */
@@ -54,16 +62,27 @@ export function appendTo(
   return new Promise((stored, failed) => target.append(batch, { stored, failed }))
 }
 
+/** A broker refuses a transfer that is for another topic of the same name. */
+async function receiveAt(to: SimReplica, request: TransferRequest): ReturnType<ResultsHost['receive']> {
+  if (to.partition.topicId !== Number(request.topicId)) throw new MillraceError('TOPIC_REPLACED', 'another topic')
+  return await to.results.receive(request)
+}
+
 export class SimProcess {
   readonly id: number
   readonly level: ClusterLevel
   readonly schedules: Schedules
   readonly consumers: ConsumerGroups
+  readonly results: Results
   readonly retention: Retention
   readonly disk: SimDisk
   /** Called when it crashes. */
   readonly onCrash: Set<() => void> = new Set()
   isUp = true
+  /** Until then its disk takes no records. */
+  fullUntilMs = 0
+  /** Until then its transfers do not leave. */
+  cutOffUntilMs = 0
   readonly #world: World
   readonly #catalogue: CatalogueState
   readonly #peers: Peers
@@ -71,7 +90,7 @@ export class SimProcess {
   readonly #time: ClusterTime
   readonly #ages: RecordAges
   readonly #keys: NodeKeys
-  readonly #replicas: PartitionReplica[] = []
+  #replicas: readonly PartitionReplica[] = []
 
   constructor(world: World, host: Host, peers: Peers) {
     this.id = host.id
@@ -99,7 +118,7 @@ export class SimProcess {
       log,
       machine: { state: host.catalogue },
       level: this.level,
-      hasSpace: () => true,
+      hasSpace: () => this.hasSpace,
       replicas: () => this.#replicas,
     }
     this.schedules = new Schedules({ ...common, time, recordsMax: TOPIC_LIMITS.scheduledRecordsMax })
@@ -107,16 +126,37 @@ export class SimProcess {
     this.schedules.askUnfinished = (_, question) =>
       peers.callLeader(question.partition, to => to.process.schedules.findUnfinished(to.replica, question))
     // Nothing is proposed to the catalogue here.
-    this.consumers = new ConsumerGroups({ ...common, timeMs: () => time.wallMs(), proposals: undefined as never })
+    this.consumers = new ConsumerGroups({
+      ...common,
+      timeMs: () => time.wallMs(),
+      hasRoomForResults: () => this.results.hasRoom,
+      proposals: undefined as never,
+    })
     this.consumers.openKeys = (group, question) =>
       peers.callLeader(question.partition, to => to.consumers.openKeys(group, question))
+    this.results = new Results({ ...common, timeMs: () => time.wallMs(), consumers: this.consumers })
+    this.results.peers = {
+      transfer: async request => {
+        if (world.nowMs < this.cutOffUntilMs) await world.sleep(this.cutOffUntilMs - world.nowMs)
+        return peers.callUnreliably(request.topic, request.partition, to => receiveAt(to, request))
+      },
+      reportJobs: request =>
+        peers.callUnreliably(request.topic, request.partition, async to => ({
+          $typeName: 'millrace.v1alpha1.ReportJobsResponse',
+          flows: to.results.flows.report(request),
+        })),
+    }
     this.retention = this.#newRetention(host)
     this.retention.start()
   }
 
-  /** The setting of the topic, as far as this node knows. */
-  get hasKeys(): boolean {
-    return this.#catalogue.topic(TOPIC)!.info.config.keys === true
+  /** The setting of a topic, as far as this node knows. */
+  hasKeys(topic: string = TOPIC): boolean {
+    return this.#catalogue.topic(topic)?.info.config.keys === true
+  }
+
+  get hasSpace(): boolean {
+    return this.#world.nowMs >= this.fullUntilMs
   }
 
   timeMs(): number {
@@ -125,8 +165,8 @@ export class SimProcess {
     return timeMs
   }
 
-  open(partition: number, machine: PartitionMachine, handle: GroupHandle): PartitionReplica {
-    const replica = new PartitionReplica(TOPIC, partition, machine, handle, {
+  open({ topic, number }: SimPartition, machine: PartitionMachine, handle: GroupHandle): PartitionReplica {
+    const replica = new PartitionReplica(topic, number, machine, handle, {
       ages: this.#ages,
       nowMs: this.#clock.monotonicMs,
       timeMs: () => this.timeMs(),
@@ -137,15 +177,20 @@ export class SimProcess {
         ask: (_, question) => this.#peers.callLeader(question.partition, to => to.replica.findIds(question)),
       },
     })
-    this.#replicas.push(replica)
+    this.#replicas = [...this.#replicas, replica]
     this.schedules.host(replica)
-    replica.indexKeys(this.hasKeys)
+    this.results.host(replica)
+    replica.indexKeys(this.hasKeys(topic))
     return replica
   }
 
   /** Must be called when the catalogue of its node has changed. */
   followCatalogue(): void {
-    for (const replica of this.#replicas) replica.indexKeys(this.hasKeys)
+    const { plans } = new WantedReplicas(this.#catalogue, this.id, '')
+    for (const replica of this.#replicas)
+      if (!plans.has(replica.group)) replica.close(new MillraceError('UNKNOWN_TOPIC', `${replica.topic} was deleted`))
+    this.#replicas = this.#replicas.filter(({ group }) => plans.has(group))
+    for (const replica of this.#replicas) replica.indexKeys(this.hasKeys(replica.topic))
     this.consumers.follow()
   }
 
@@ -155,13 +200,13 @@ export class SimProcess {
   }
 
   #newRetention(host: Host): Retention {
-    const topic = () => this.#catalogue.topic(TOPIC)!.info
+    const topic = (name: string) => this.#catalogue.topic(name)?.info
     return new Retention({
       clock: this.#clock,
       time: this.#time,
       ages: this.#ages,
       timing: { retentionIntervalMs: this.#world.random.between(2_000, 4_000) },
-      hasSpace: () => true,
+      hasSpace: () => this.hasSpace,
       peerSkewsMs: async () => this.#peers.skewsMs(host),
       log: event => this.#log(event),
       replicas: () => {
@@ -169,9 +214,9 @@ export class SimProcess {
         return this.#replicas.map(replica => ({ plan: wanted.plans.get(replica.group)!, replica }))
       },
       groups: () => this.#replicas.map(({ group }) => group),
-      configOf: () => topic().config,
-      consumedBefore: replica => this.consumers.doneBefore(topic().id, replica),
-      beforeRemoval: (replica, offset) => this.consumers.beginBefore(topic().id, replica, offset),
+      configOf: plan => topic(plan.topic)?.config,
+      consumedBefore: replica => this.consumers.doneBefore(topic(replica.topic)?.id ?? 0, replica),
+      beforeRemoval: (replica, offset) => this.consumers.beginBefore(topic(replica.topic)?.id ?? 0, replica, offset),
       beforeTrim: replica => this.schedules.host(replica).makeRoom(),
     })
   }

@@ -11,6 +11,7 @@ import type {
   MemoryStateStore,
   PartitionMachine,
   PartitionReplica,
+  ResultsHost,
   ScheduleHost,
 } from '@millrace/topics/partitions'
 import { BIRTH, positionAfter, type Stamp, sealAfter } from './frames.ts'
@@ -57,7 +58,7 @@ export class SimReplica implements GroupHandle {
     this.#commit = base.index
     const stored = stateStore.load(group)
     this.machine = newMachine(world, { group, stateStore, stored, base, snapshotStore: new MemorySnapshotStore() })
-    this.replica = process.open(partition.number, this.machine, this)
+    this.replica = process.open(partition, this.machine, this)
   }
 
   get leading(): boolean {
@@ -76,6 +77,10 @@ export class SimReplica implements GroupHandle {
     return this.process.schedules.host(this.replica)
   }
 
+  get results(): ResultsHost {
+    return this.process.results.host(this.replica)
+  }
+
   stamp(): Stamp {
     return { group: this.group, term: this.term, timeMs: this.process.timeMs(), level: this.process.level.current }
   }
@@ -85,6 +90,8 @@ export class SimReplica implements GroupHandle {
       return { type: 'dropped', reason: this.#role === 'starting' ? 'starting' : 'notLeader', message: 'not leading' }
     if (this.#world.nowMs < this.partition.throttledUntilMs)
       return { type: 'dropped', reason: 'uncommittedBytesMax', message: 'too much is under way' }
+    if (!this.process.hasSpace && this.machine.contentOf(body) === 'data')
+      return { type: 'dropped', reason: 'diskFull', message: 'the disk is nearly full' }
     const frame = sealAfter(this.log.end, body, this.stamp())
     this.log.write({ frames: [frame], commit: this.#commit }, () => undefined)
     this.uncommitted.push(frame)

@@ -10,7 +10,8 @@ import { CounterHistory, type CounterOperation, counterValue, totalOf } from '..
 import type { KeyLog } from '../checks/key-log.ts'
 import { KeyReads } from '../checks/key-reads.ts'
 import { textOf } from '../cluster/frames.ts'
-import { ignoreRefusal, type SimCluster } from '../cluster/sim-cluster.ts'
+import type { SimCluster } from '../cluster/sim-cluster.ts'
+import { ignoreRefusal } from '../cluster/sim-network.ts'
 import { appendTo } from '../cluster/sim-process.ts'
 import type { SimReplica } from '../cluster/sim-replica.ts'
 import { START_MS } from '../cluster/world.ts'
@@ -233,7 +234,7 @@ const NO_RECORD: Newest = { offset: -1, value: null }
 /** Programs here wait for the setting, where real ones would end with the error. */
 function untilKeysAreOn({ process }: SimReplica): (error: unknown) => never {
   return error => {
-    const isOff = error instanceof MillraceError && error.code === 'UNSUPPORTED' && !process.hasKeys
+    const isOff = error instanceof MillraceError && error.code === 'UNSUPPORTED' && !process.hasKeys()
     throw isOff ? new MillraceError('REPLICA_BEHIND', error.message) : error
   }
 }

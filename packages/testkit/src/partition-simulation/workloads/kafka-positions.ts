@@ -4,7 +4,9 @@
  */
 import type { ConsumerGroupInfo, GroupCommit } from '@millrace/topics/consumers'
 import { invariant } from '../../simulation/invariants/violation.ts'
-import { ignoreRefusal, type SimCluster } from '../cluster/sim-cluster.ts'
+import { changeOf } from '../checks/group-checks.ts'
+import type { SimCluster } from '../cluster/sim-cluster.ts'
+import { ignoreRefusal } from '../cluster/sim-network.ts'
 import type { SimPartition } from '../cluster/sim-partition.ts'
 import type { Workload } from './workload.ts'
 
@@ -20,12 +22,21 @@ interface Confirmed extends GroupCommit {
 export class KafkaPositions implements Workload {
   readonly #cluster: SimCluster
   readonly #group: ConsumerGroupInfo
+  /** Where a flow has cancelled jobs, which moves the group. */
+  readonly #moved = new Set<SimPartition>()
   #running = 0
 
   constructor(cluster: SimCluster) {
     this.#cluster = cluster
     this.#group = cluster.createGroup({ name: 'kafka', order: 'none', ...SETTINGS })
     cluster.onPartition.push(partition => void this.#run(partition))
+    cluster.onCommitted.push(committed => {
+      if (changeOf(committed, this.#group.id)?.change.cancels?.length) this.#moved.add(committed.partition)
+    })
+  }
+
+  get group(): ConsumerGroupInfo {
+    return this.#group
   }
 
   unfinished(): string | undefined {
@@ -43,7 +54,8 @@ export class KafkaPositions implements Workload {
       const confirmed = await this.#commit(partition, { offset, metadata: `at ${world.nowMs}`, term: 1, generation })
       if (random.chance(0.3)) await this.#commitLate(partition, confirmed)
       await world.sleep(random.int(PAUSE_MS))
-      if (partition.lostRanges.length === confirmed.losses) this.#checkPosition(partition, confirmed)
+      if (partition.lostRanges.length === confirmed.losses && !this.#moved.has(partition))
+        this.#checkPosition(partition, confirmed)
     }
     this.#running--
   }

@@ -1,9 +1,9 @@
 /** The stream of a member at the node that it takes for the leader: passes on what both say, as a broker does. */
 import type { HeldRecord } from '@millrace/client/member'
-import type { ConsumerGroupInfo, Credit, MemberMessage, Settlement } from '@millrace/topics/consumers'
+import type { ConsumerGroupInfo, Credit, JobResults, MemberMessage, Settlement } from '@millrace/topics/consumers'
 import type { MemberChannel } from '@millrace/topics/partitions'
 import { Violation } from '../../simulation/invariants/violation.ts'
-import { ignoreRefusal } from '../cluster/sim-cluster.ts'
+import { ignoreRefusal } from '../cluster/sim-network.ts'
 import type { SimReplica } from '../cluster/sim-replica.ts'
 import type { World } from '../cluster/world.ts'
 
@@ -11,6 +11,8 @@ import type { World } from '../cluster/world.ts'
 export interface Said {
   readonly room: number
   readonly settlements: readonly Settlement[]
+  /** Records that are done with results. */
+  readonly jobs: readonly JobResults[]
   /** What the member begins to handle. */
   readonly begun: readonly HeldRecord[]
   /** Comes back as a sign that it has arrived. */
@@ -68,7 +70,7 @@ export class MemberStream {
     })
   }
 
-  say({ room, settlements, begun, saidMs }: Said): void {
+  say({ room, settlements, jobs, begun, saidMs }: Said): void {
     this.#world.send(this, () => {
       if (!this.isOpen) return
       const { consumers } = this.#to
@@ -80,6 +82,7 @@ export class MemberStream {
       credit.left = room
       for (const { fence, offset } of begun) consumers.begun(id, member, fence, [offset])
       consumers.settle(id, member, settlements)
+      for (const job of jobs) consumers.settleWithResults(id, member, job)
       this.#world.send(this.#channel, () => this.#client.answered(this, saidMs))
     })
   }

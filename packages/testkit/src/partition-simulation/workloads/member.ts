@@ -11,6 +11,7 @@ import {
 import type { ConsumerGroupInfo, MemberMessage } from '@millrace/topics/consumers'
 import type { SimReplica } from '../cluster/sim-replica.ts'
 import type { World } from '../cluster/world.ts'
+import type { MemberResults } from './acknowledgements.ts'
 import { MemberStream, type StreamClient } from './member-stream.ts'
 
 const HEARTBEAT_MS = 400
@@ -30,6 +31,8 @@ export interface HandlerObserver {
 export interface MemberOptions {
   readonly group: ConsumerGroupInfo
   readonly observer: HandlerObserver
+  /** Undefined: its handlers have no results. */
+  readonly results: MemberResults | undefined
   /** The replica that it takes for the leader. */
   readonly leader: () => SimReplica
   /** How long the handler of a record takes, and how the next one ends. */
@@ -102,7 +105,10 @@ export class Member implements StreamClient {
         const { fence, offsets } = message
         const lost =
           message.type === 'holds' ? this.#held.keepOnly(fence, new Set(offsets)) : this.#held.end(fence, offsets)
-        for (const record of lost) if (record.outcome === undefined) this.#observer.stopped(this, record)
+        for (const record of lost) {
+          if (record.outcome === undefined) this.#observer.stopped(this, record)
+          else if (message.type === 'ended') this.#options.results?.answered(record, message.as)
+        }
       }
       this.#work()
     })
@@ -183,10 +189,18 @@ export class Member implements StreamClient {
   #report(settled: readonly SettledRecord[], begun: readonly HeldRecord[] = []): void {
     const stream = this.#stream
     if (stream === undefined) return
-    const settlements = settled.map(({ fence, offset, outcome }) => ({ fence, offsets: [offset], outcome }))
+    const plain = settled.filter(({ details }) => details?.results === undefined)
+    const settlements = plain.map(({ fence, offset, outcome }) => ({ fence, offsets: [offset], outcome }))
+    const jobs = settled.flatMap(record => this.#options.results?.sent(record) ?? [])
     const isBlocked = this.#held.running < HANDLERS && this.#held.mayStart(this.#world.nowMs)
     const room = this.isOld ? WINDOW - this.#held.size : freeRoom(this.#room, isBlocked)
-    stream.say({ room: Math.max(0, room), settlements, begun: this.isOld ? [] : begun, saidMs: this.#world.nowMs })
+    stream.say({
+      room: Math.max(0, room),
+      settlements,
+      jobs,
+      begun: this.isOld ? [] : begun,
+      saidMs: this.#world.nowMs,
+    })
   }
 
   #sendHeartbeats(): void {
@@ -229,7 +243,9 @@ export class Member implements StreamClient {
   #handled(record: HeldRecord): void {
     this.#pace.end(record, this.#world.nowMs)
     const result = this.#options.result()
-    const settled = this.#held.settle(record, result)
+    const hasResults =
+      result === 'done' && record.state === 'running' && this.#options.results?.produce(record) === true
+    const settled = this.#held.settle(record, result, hasResults ? { results: { bytes: 0, sets: [] } } : undefined)
     if (settled === undefined) return
     if (result === 'done') this.#observer.succeeded(this, record)
     else if (result === 'failed') this.#observer.failed(this, record)

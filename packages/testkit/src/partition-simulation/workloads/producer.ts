@@ -26,7 +26,15 @@ export function batchOf(records: readonly RecordInput[]): AppendBatch {
   for (const record of records) if (!builder.add(record)) throw new RangeError('the records do not fit into one set')
   const { bytes: payload, count, codec } = builder.build()
   const notes = recordSetNotes(payload)
-  return { payload, payloadCrc: crc32(payload), count, codec, ...(notes !== undefined && { notes }) }
+  const hasFlows = records.some(({ partOf }) => partOf !== undefined)
+  return {
+    payload,
+    payloadCrc: crc32(payload),
+    count,
+    codec,
+    ...(notes !== undefined && { notes }),
+    ...(hasFlows && { hasFlows }),
+  }
 }
 
 export class Producer {

@@ -3,7 +3,8 @@ import { crc32, encodeRecordSet, MillraceError } from '@millrace/record'
 import type { ReadStart, StepAnswer, StreamStep } from '@millrace/topics'
 import { StreamAnswers } from '../checks/stream-answers.ts'
 import { type Message, StreamLog } from '../checks/stream-log.ts'
-import { ignoreRefusal, type SimCluster } from '../cluster/sim-cluster.ts'
+import type { SimCluster } from '../cluster/sim-cluster.ts'
+import { ignoreRefusal } from '../cluster/sim-network.ts'
 import type { Workload } from './workload.ts'
 
 export interface SessionsPlan {

@@ -7,19 +7,24 @@ import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
 import { GroupChecks } from '../checks/group-checks.ts'
 import { KeyLimitChecks } from '../checks/key-limit-checks.ts'
 import { MovedKeyChecks } from '../checks/moved-key-checks.ts'
-import { ignoreRefusal, type SimCluster } from '../cluster/sim-cluster.ts'
+import type { SimCluster } from '../cluster/sim-cluster.ts'
+import { ignoreRefusal } from '../cluster/sim-network.ts'
 import type { SimPartition } from '../cluster/sim-partition.ts'
 import type { SimReplica } from '../cluster/sim-replica.ts'
+import type { Acknowledgements, MemberResults } from './acknowledgements.ts'
 import { Member } from './member.ts'
 import type { Workload } from './workload.ts'
 
 export type WorkersFault =
   | 'blocked member'
+  | 'short block'
   | 'frozen member'
   | 'ended member'
   | 'broken connection'
   | 'seek'
   | 'taken back'
+  | 'cancelled record'
+  | 'dropped records'
   | 'removed open records'
 
 export interface WorkersPlan {
@@ -36,6 +41,10 @@ export interface WorkersPlan {
   readonly isOrderly: boolean
   /** Absent: the group has the order `key`, and no limits. */
   readonly keyLimits?: Pick<ConsumerGroupInfo, 'order' | 'keyConcurrency' | 'keyRatePerSecond'>
+  /** Absent: handlers have no results. */
+  readonly results?: Acknowledgements
+  /** Between two visits of the operator, at most. */
+  readonly operatorMs?: number
 }
 
 const SETTINGS = { attemptsMax: 1_000, backoffMinMs: 20, backoffMaxMs: 200, deathsMax: 3, isPaused: false }
@@ -48,6 +57,7 @@ export class Workers implements Workload {
   readonly #group: ConsumerGroupInfo
   /** By partition. */
   readonly #checks: GroupChecks[] = []
+  readonly #results: (MemberResults | undefined)[] = []
   #members = 0
   /** For each partition the records that have to be settled. Records that repeat go on coming after them. */
   #ends: readonly number[] | undefined
@@ -63,6 +73,10 @@ export class Workers implements Workload {
     cluster.onPartition.push(partition => this.#begin(partition))
     cluster.onCommitted.push(committed => this.#checks[committed.partition.number]!.committed(committed))
     world.repeat(plan.faultPauseMs, () => world.hasFaults && this.#injectFault(world.random.pick(plan.faults)))
+  }
+
+  get group(): ConsumerGroupInfo {
+    return this.#group
   }
 
   unfinished(): string | undefined {
@@ -81,20 +95,27 @@ export class Workers implements Workload {
     const { world } = this.#cluster
     const checks = new GroupChecks(world, partition, this.#group)
     this.#checks.push(checks)
+    this.#results.push(this.#plan.results?.at(partition, this.#group))
     for (let i = world.random.between(1, this.#plan.members); i > 0; i--) this.#addMember(partition)
     if (this.#plan.hasSlowHandlers) world.repeat(IDLE_CHECK_MS, () => checks.checkIdle())
-    world.repeat(OPERATOR_MS, () => this.#tidyUp(partition, checks))
+    world.repeat(this.#plan.operatorMs ?? OPERATOR_MS, () => this.#tidyUp(partition, checks))
   }
 
   /** Releases parked records. Where handlers are fast, waiting for a member that is gone would be most of the run. */
   #tidyUp(partition: SimPartition, { state, members }: GroupChecks): void {
     if (state === undefined) return
-    const parked = [...state.listed].filter(([, { dueMs }]) => dueMs === undefined)
-    const offsets = parked.map(([offset]) => offset).sort((a, b) => a - b)
-    if (offsets.length > 0) this.#operate(partition, to => to.consumers.release(this.#group, { offsets, drop: false }))
+    this.#releaseParked(partition, false)
     if (this.#cluster.world.hasFaults || this.#plan.hasSlowHandlers) return
     const gone = [...state.handOuts.values()].find(({ member }) => !members.get(member)!.isUp)
     if (gone !== undefined) this.#takeBack(partition, gone.member)
+  }
+
+  #releaseParked(partition: SimPartition, drop: boolean): void {
+    const parked = [...(this.#checks[partition.number]!.state?.listed ?? [])].filter(
+      ([, { dueMs }]) => dueMs === undefined,
+    )
+    const offsets = parked.map(([offset]) => offset).sort((a, b) => a - b)
+    if (offsets.length > 0) this.#operate(partition, to => to.consumers.release(this.#group, { offsets, drop }))
   }
 
   #addMember(partition: SimPartition): void {
@@ -103,6 +124,7 @@ export class Workers implements Workload {
     const member = new Member(world, ++this.#members, {
       group: this.#group,
       observer,
+      results: this.#results[partition.number],
       leader: () => this.#cluster.addressed(partition),
       handlingMs: offset => this.#handlingMs(offset),
       result: () => (world.hasFaults && world.random.chance(0.15) ? world.random.pick(this.#plan.failures) : 'done'),
@@ -132,6 +154,7 @@ export class Workers implements Workload {
     world.trace?.(`${fault}: partition ${partition.number}, member ${member.id}`)
     const faults: Record<WorkersFault, () => void> = {
       'blocked member': () => member.block(50 + random.int(5_000)),
+      'short block': () => member.block(random.int(600)),
       'frozen member': () => member.block(random.chance(0.3) ? 50_000 : 5_000),
       'ended member': () => {
         member.end(random.chance(0.5))
@@ -140,6 +163,8 @@ export class Workers implements Workload {
       'broken connection': () => member.breakConnection(random.chance(0.3) ? 20_000 : 100),
       seek: () => this.#seek(random.chance(0.5) ? partitions : [partition]),
       'taken back': () => this.#takeBack(partition, member.id),
+      'cancelled record': () => this.#cancel(partition),
+      'dropped records': () => this.#releaseParked(partition, true),
       'removed open records': () => void this.#removeOpen(partition, member.id),
     }
     faults[fault]()
@@ -150,6 +175,11 @@ export class Workers implements Workload {
       this.#checks[partition.number]!.robbedMs.set(member, this.#cluster.world.nowMs)
       return to.consumers.takeBack(this.#group, { member })
     })
+  }
+
+  #cancel(partition: SimPartition): void {
+    const offset = (this.#checks[partition.number]!.state?.firstUnsettled ?? 0) + this.#cluster.world.random.int(3)
+    this.#operate(partition, to => to.consumers.cancel(this.#group, offset))
   }
 
   /** Retention reaches records that are handled now, or that are just being handed out again. */

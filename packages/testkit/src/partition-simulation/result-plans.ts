@@ -1,0 +1,127 @@
+/** The plans of the focuses `results` and `flows`. */
+import { RESULT_LIMITS, RESULTS_LEVEL } from '@millrace/topics/partitions'
+import type { RandomStream } from '../simulation/base/random-stream.ts'
+import { ResultLog } from './checks/result-log.ts'
+import type { FaultName } from './cluster/faults.ts'
+import type { FocusPlan } from './plan.ts'
+import { Acknowledgements } from './workloads/acknowledgements.ts'
+import { AtomicAppends } from './workloads/atomic-appends.ts'
+import { Flows } from './workloads/flows.ts'
+import { KafkaPositions } from './workloads/kafka-positions.ts'
+import { KeyedRecords } from './workloads/keyed-records.ts'
+import { Outputs } from './workloads/outputs.ts'
+import { Workers, type WorkersFault, type WorkersPlan } from './workloads/workers.ts'
+
+const FAULTS_END_MS = 3_000
+/** So long after the start, no request about a flow is on its way any more. */
+const FORGETTING_MS = 8_000
+
+export function resultsPlan(random: RandomStream): FocusPlan {
+  const otherPartitions = random.between(1, 2)
+  const forgetsCallers = random.chance(0.15)
+  const kind = random.pick(['jobs', 'calls', 'both'])
+  const keys = [['a', 'a', 'b', 'c', null]]
+  const workers = workersPlan(random, ['seek', 'taken back', 'taken back', 'broken connection', 'removed open records'])
+  return {
+    ...clusterPlan(random),
+    otherPartitions,
+    hasKeys: random.chance(0.2),
+    diskMs: random.pick([0, 3]),
+    replacesTopic: random.chance(0.15),
+    limits: [[RESULT_LIMITS, { ...smallLimits(random), ...(forgetsCallers && { callers: 1 }) }]],
+    workloads: cluster => {
+      const log = new ResultLog(cluster)
+      const outputs = new Outputs(cluster, otherPartitions, kind === 'calls' ? 1 : 0.2)
+      const results = new Acknowledgements(cluster, log, outputs, 0.8)
+      const programs = { programs: forgetsCallers ? 4 : random.between(2, 3), pauseMs: 300, forgetsCallers }
+      const jobs = () => [
+        new KeyedRecords(cluster, { records: 20, keys, pauseMs: 150, isInTime: true }),
+        new Workers(cluster, { ...workers, results }),
+      ]
+      const calls = () => [new AtomicAppends(cluster, log, outputs, programs)]
+      return [...(kind === 'jobs' ? [] : calls()), ...(kind === 'calls' ? [] : jobs()), log]
+    },
+  }
+}
+
+export function flowsPlan(random: RandomStream): FocusPlan {
+  const otherPartitions = random.pick([1, 1, 2])
+  const abandons = random.chance(0.15)
+  const forgetting = abandons && { endedFlowMs: FORGETTING_MS, unscheduledFlowMs: FORGETTING_MS }
+  const operations = ['seek', 'seek', 'cancelled record', 'dropped records', 'removed open records'] as const
+  const workers = workersPlan(random, operations)
+  return {
+    ...clusterPlan(random),
+    otherPartitions,
+    growths: random.chance(0.15) ? [1] : [],
+    limits: [[RESULT_LIMITS, { ...smallLimits(random), ...forgetting }]],
+    workloads: cluster => {
+      const log = new ResultLog(cluster)
+      const outputs = new Outputs(cluster, otherPartitions, 0.7)
+      const results = new Acknowledgements(cluster, log, outputs, random.pick([0, 0.25]))
+      const failures = ['failed', 'parked', 'parked', 'returned'] as const
+      const consumers = [
+        new Workers(cluster, { ...workers, failures, results }),
+        ...(random.chance(0.3) ? [new KafkaPositions(cluster)] : []),
+      ]
+      const plan = { flows: random.between(2, 4), spanMs: FAULTS_END_MS / 2, abandons }
+      const flows = new Flows(
+        cluster,
+        log,
+        consumers.map(({ group }) => group),
+        plan,
+      )
+      const calls = { programs: random.pick([0, 0, 1]), pauseMs: 1_000, forgetsCallers: false }
+      outputs.partOf = () => flows.anyFlow()
+      return [new AtomicAppends(cluster, log, outputs, calls), ...consumers, flows, log]
+    },
+  }
+}
+
+function clusterPlan(random: RandomStream): Omit<FocusPlan, 'workloads'> {
+  const always: readonly FaultName[] = ['deposed leader', 'deposed busy leader', 'deposed sender', 'crash', 'snapshot']
+  const others: readonly FaultName[] = ['stall', 'throttle', 'full disk', 'removed old records']
+  return {
+    partitions: random.between(1, 2),
+    level: random.chance(0.08) ? RESULTS_LEVEL - 1 : RESULTS_LEVEL,
+    commitMs: random.pick([10, 10, 80]),
+    // A call that gets no answer is sent again before the longer one is over.
+    deposedMs: random.pick([400, 2_000]),
+    lostAnswersShare: random.pick([0.02, 0.1]),
+    faults: [
+      ...always,
+      ...others.filter(() => random.chance(0.4)),
+      ...(random.chance(0.25) ? (['lost range', 'lost range'] as const) : []),
+    ],
+    faultsEndMs: FAULTS_END_MS,
+    faultPauseMs: random.pick([400, 1_000]),
+  }
+}
+
+function workersPlan(random: RandomStream, operations: readonly WorkersFault[]): WorkersPlan {
+  return {
+    members: 2,
+    faults: ['ended member', 'short block', ...operations.filter(() => random.chance(0.5))],
+    faultPauseMs: 800,
+    failures: ['failed', 'parked', 'returned'],
+    hasSlowHandlers: false,
+    isOrderly: false,
+    operatorMs: 500,
+  }
+}
+
+/** Some of them in each run, so that few records reach them. */
+function smallLimits(random: RandomStream): Partial<Record<keyof typeof RESULT_LIMITS, number>> {
+  const small = {
+    targetBytes: 1_000,
+    outboxBytes: 2_000,
+    nodeOutboxBytes: 3_000,
+    queuedBytes: 120,
+    entryBytes: 1,
+    transferBytes: 80,
+    countedJobs: 2,
+    flowsAtOnce: 1,
+    restatedBytes: 30,
+  }
+  return Object.fromEntries(Object.entries(small).filter(() => random.chance(0.4)))
+}
