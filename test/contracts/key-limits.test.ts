@@ -76,6 +76,9 @@ test.each(['none', 'key'] as const)(
     const handled: string[] = []
     jobs.consume({ group: 'g', order, keyRatePerSecond: 0.001 }).run(({ value }) => handled.push(value))
     await expect.poll(() => handled.toSorted()).toEqual(['busy', 'none', 'none', 'none', 'small'])
+    await expect(broker.idle('jobs', 'g', { timeoutMs: 0 })).rejects.toThrow(
+      '19 records are due, at a rate of 0.001 a second for each key',
+    )
     await client.groups.alter('jobs', 'g', { keyRatePerSecond: 100 })
     await expect.poll(() => handled.length, { timeout: 5_000 }).toBe(24)
   },

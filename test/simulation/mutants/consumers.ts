@@ -101,7 +101,7 @@ export const CONSUMERS: readonly Mutant[] = [
     name: 'member-goes-on-without-an-answer',
     description: 'a member that stood still, or was cut off, starts records that others have',
     simulation: 'consumers',
-    edits: [{ file: MEMBER, from: ' && this.isTrusted(nowMs)\n', to: '\n' }],
+    edits: [{ file: MEMBER, from: ' && this.isTrusted(nowMs) &&', to: ' &&' }],
   },
   {
     name: 'seek-ends-the-first-hand-out-first',

@@ -28,6 +28,9 @@ test('keyConcurrency holds over a restart of all nodes', { tags: ['slow'] }, asy
   await Promise.all(NODES.map(node => cluster.stop(node)))
   await Promise.all(NODES.map(node => cluster.start(node)))
   await expect.poll(take, { timeout: 20_000 }).toMatchObject([{ value: 'small' }])
+  // More workers would not help the two records that wait.
+  const pages = await Promise.all(cluster.nodes.map(async node => (await fetch(`${node!.adminUrl}/metrics`)).text()))
+  expect(pages.join('').match(/^millrace_group_ready_records\{.*$/gm)).toEqual([expect.stringMatching(/ 0$/)])
   await post('/jobs/groups/g/settle', { ack: [held[0]!.receipt] })
   expect(await take()).toMatchObject([{ value: 'busy 2' }])
 })
