@@ -211,11 +211,14 @@ export async function runResults(run: ResultsRun): Promise<ResultsVerdict> {
       await killer.kill(topicNames[round % topicNames.length]!)
     }),
   ])
-  // The others end early only if they fail. No node may be started once the cluster is gone.
-  await Promise.race([work, watching, kills]).finally(() => {
+  try {
+    // The others end early only if they fail.
+    await Promise.race([work, watching, kills])
+  } finally {
     over.abort()
-    return kills
-  })
+    // No node may be started once the cluster is gone.
+    await kills
+  }
   await sleep(QUIET_MS)
 
   const { invoices, parcels, imports } = topicsOf(client)
