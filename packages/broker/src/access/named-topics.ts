@@ -28,6 +28,19 @@ export function checkNamedTopics(access: CallRights, request: Message): void {
   }
 }
 
+/** Counts the records in such a request towards the limits of its caller, whose later calls wait for them. */
+export function countCarriedRecords(access: CallRights, request: Message): void {
+  if (!access.isLimited) return
+  for (const { recordSet } of carriedRecords(request)) access.count(recordSet.length)
+}
+
+function carriedRecords(request: Message): readonly Pick<AddressedRecords, 'recordSet'>[] {
+  if (isMessage(request, ConsumeRequestSchema) || isMessage(request, SettleRecordsRequestSchema))
+    return request.settlements.flatMap(({ results }) => results)
+  if (isMessage(request, AppendAllRequestSchema)) return [request, ...request.others]
+  return isMessage(request, StartFlowRequestSchema) ? [request] : []
+}
+
 /** A job brings the last record of its flow nearer. @throws MillraceError as `CallRights.require` */
 export function checkFlowTopics(access: CallRights, recordSet: Uint8Array): void {
   if (access.caller.type === 'anyone') return

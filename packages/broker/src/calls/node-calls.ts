@@ -7,6 +7,7 @@ import { CancelScheduledByPrefixRequestSchema, Permission } from '@millrace/prot
 import { performance } from '@millrace/record/real-timers'
 import type { CallRights } from '../access/call-rights.ts'
 import { checkRequest, sizeOf } from '../access/check-request.ts'
+import { countCarriedRecords } from '../access/named-topics.ts'
 import { needOf, targetOf } from '../access/needs.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { AnswerOf, HandledCall, NodeCall, PlacedCall, RequestOf } from '../cluster/node-call.ts'
@@ -41,6 +42,7 @@ export function nodeCalls(context: () => BrokerContext): NodeCall {
     checkRequest(access, method, request)
     if (row.aboveLimits === 'waits') await access.untilAllowed(call.deadline, signal)
     access.countRequest(row.aboveLimits === 'allowed')
+    countCarriedRecords(access, request)
     const what = `${method.parent.name}/${method.name}`
     const answer = await access.audited(needOf(method), what, targetOf(request), run)
     if (!forwarded) noteAct(context(), access, method, request)

@@ -4,6 +4,7 @@ import { type ContextKey, createContextKey, type HandlerContext, type Intercepto
 import { GroupService, LogService, Permission, StreamService } from '@millrace/proto'
 import type { CallAccess } from '../access/call-access.ts'
 import { checkRequest, sizeOf } from '../access/check-request.ts'
+import { countCarriedRecords } from '../access/named-topics.ts'
 import { showsState } from '../access/needs.ts'
 import { CALLS } from '../calls/call-table.ts'
 import { toConnectError } from '../support/connect-error.ts'
@@ -62,6 +63,7 @@ async function* checkedMessages<T extends Message>(
 ): AsyncGenerator<T> {
   for await (const message of messages) {
     checkRequest(access, method, message)
+    countCarriedRecords(access, message)
     yield message
   }
 }
