@@ -1,5 +1,5 @@
 /** `millrace consume`: the records of a consumer group, printed or given to a command each. */
-import type { GroupDelivery, GroupStart } from '@millrace/client'
+import type { GroupDelivery, GroupStart, OutgoingRecord } from '@millrace/client'
 import { LIMITS, MillraceError } from '@millrace/record'
 import { Command, Option } from 'commander'
 import { describeTopic } from '../cluster/topic-api.ts'
@@ -107,41 +107,58 @@ async function consume(
   if (order !== undefined) options.order = order
   if (name !== undefined) options.name = name
   const results = target && { ...target, topic: client.topic(target.topic, { key: bytes, value: bytes }) }
-  const handle = async (delivery: GroupDelivery<Uint8Array>): Promise<void> => {
+  /** @returns the results */
+  const work = async (delivery: GroupDelivery<Uint8Array>): Promise<readonly OutgoingRecord[]> => {
     const { record } = delivery
-    if (command.length === 0) return terminal.write(json ? jsonLine(record) : plainLine(record))
+    if (command.length === 0) {
+      await terminal.write(json ? jsonLine(record) : plainLine(record))
+      return []
+    }
     const input = json ? jsonLine(record) : (record.valueBytes ?? new Uint8Array())
     const output = await runForRecord(command, input, record, delivery, results && LIMITS.resultBytesMax)
-    if (results === undefined) return
-    const printed = await resultsOf(output, record.keyBytes, results)
-    if (printed.length > 0) await delivery.ack({ append: printed.map(result => results.topic.record(result)) })
+    if (results === undefined) return []
+    return (await resultsOf(output, record.keyBytes, results)).map(result => results.topic.record(result))
   }
+  const failed = async (delivery: GroupDelivery<Uint8Array>, error: unknown): Promise<void> => {
+    if (!isAboutRecord(error)) {
+      // The command cannot run at all, or no result can be appended: no record is to blame.
+      over.reject(error)
+      delivery.release({ delayMs: 0 })
+      return
+    }
+    const { record } = delivery
+    terminal.note(`millrace: ${record.topic}/${record.partition} offset ${record.offset}: ${error.message}`)
+    // Results that were refused have settled it.
+    if (!delivery.settled || error instanceof CommandFailed) await delivery.nack({ reason: error.message })
+    if (delivery.parked) countOne()
+  }
+  /** The last reason why results were not accepted. */
+  let refusal: unknown
   const worker = client
     .topic(topic, { value: bytes })
     .consume({ group, ...options })
     .run(
-      async (record, delivery) => {
-        try {
-          await handle(delivery)
-        } catch (error) {
-          if (isAboutRecord(error)) {
-            terminal.note(`millrace: ${record.topic}/${record.partition} offset ${record.offset}: ${error.message}`)
-            // Results that were refused have settled it.
-            if (!delivery.settled || error instanceof CommandFailed) await delivery.nack({ reason: error.message })
-            if (delivery.parked) countOne()
-            return
-          }
-          // The command cannot run at all, or no result can be appended: no record is to blame.
-          over.reject(error)
-          delivery.release({ delayMs: 0 })
-          return
-        }
+      async (_record, delivery) => {
+        const append = await work(delivery).catch((error: unknown) => failed(delivery, error))
+        if (append === undefined) return
         // Before the record is settled, so that no other one begins.
         countOne()
+        if (append.length === 0) return
+        try {
+          await delivery.ack({ append })
+        } catch (error) {
+          done--
+          refusal = error
+          await failed(delivery, error)
+        }
       },
       { concurrency, timeoutMs: timeout },
     )
-  worker.finished.catch(error => over.reject(error))
+  let workerFailure: unknown
+  worker.finished.catch(error => {
+    workerFailure = error
+    over.reject(error)
+  })
   if (terminal.interactive) terminal.note(`millrace: ${group} handles records of ${topic}; Ctrl-C stops it`)
   try {
     await over.promise
@@ -153,6 +170,8 @@ async function consume(
     await overdueCommandsEnded()
   }
   if (stop.signal.aborted) throw new Interrupted()
+  if (done < count)
+    throw new CliError(`ended after ${done} of ${count} records: ${describeError(workerFailure ?? refusal)}`)
 }
 
 function isMissingCommand(error: unknown): boolean {
