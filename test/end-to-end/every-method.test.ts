@@ -13,19 +13,34 @@ import {
   AccessService,
   ClusterService,
   ConsoleService,
+  FlowService,
   GroupService,
   LogService,
+  ResultService,
   StreamService,
   TopicService,
 } from '../../packages/proto/src/index.ts'
+import { encodeRecordSet } from '../../packages/record/src/index.ts'
 import { configureCluster, startCluster, TestCluster, temporaryFolder, waitFor } from './testkit.ts'
 
 const isSecure = process.env.SECURE === '1'
 const NODES = [1, 2, 3]
-const SERVICES = [TopicService, GroupService, LogService, ClusterService, AccessService, ConsoleService, StreamService]
+const SERVICES = [
+  TopicService,
+  GroupService,
+  LogService,
+  ClusterService,
+  AccessService,
+  ConsoleService,
+  StreamService,
+  ResultService,
+  FlowService,
+]
 
 /** Only nodes may call it, and without authentication everybody is taken for one. */
 const forNodes = isSecure ? 'permission_denied' : 'ok'
+
+const recordSet = Buffer.from(encodeRecordSet([{ value: 'a', createTime: 1 }]).bytes).toString('base64')
 
 /** What a method is called with in turn: a request, and the outcome where it is not `ok`. */
 type Calls = readonly (readonly [method: string, request: object, outcome?: string])[]
@@ -34,6 +49,7 @@ type Calls = readonly (readonly [method: string, request: object, outcome?: stri
 function callsOf(own: string): Calls {
   const group = { topic: own, group: 'billing' }
   const stream = { topic: 'sessions', stream: own }
+  const flow = { topic: own, id: 'import' }
   const identity = { name: own, grants: [{ permission: 'PERMISSION_READ', topics: own }] }
   return [
     ['TopicService/CreateTopic', { name: own, config: { partitions: 3, replication: 3 } }],
@@ -77,6 +93,17 @@ function callsOf(own: string): Calls {
       forNodes,
     ],
     ['GroupService/CommittedOffsets', { group: 'billing', positions: [{ topic: own, partition: 1 }] }, forNodes],
+    [
+      'ResultService/AppendAll',
+      { topic: own, partition: 0, recordSet, others: [{ topic: own, partition: 2, recordSet }] },
+    ],
+    ['ResultService/DescribeOutbox', { topic: own }],
+    ['ResultService/Transfer', { topic: own, partition: 2, source: '999999', number: '1', recordSet }, forNodes],
+    ['FlowService/StartFlow', { ...flow, after: [{ ...group, done: '5' }], recordSet }],
+    ['FlowService/DescribeFlow', flow],
+    ['FlowService/ListFlows', { topic: own }],
+    ['FlowService/ReportJobs', { topic: own, partition: 1, fromTopic: own }, forNodes],
+    ['FlowService/EndFlow', { ...flow, cancelJobs: true }],
     ['GroupService/DeleteGroup', group],
     ['TopicService/TrimPartition', { topic: own, partition: 1, beforeOffset: '1' }],
     ['TopicService/DeleteTopic', { name: own }],
@@ -128,6 +155,8 @@ const NEWER = [
   'ClusterService/AnnounceStop',
   ...ConsoleService.methods.map(({ name }) => `ConsoleService/${name}`),
   ...StreamService.methods.map(({ name }) => `StreamService/${name}`),
+  ...ResultService.methods.map(({ name }) => `ResultService/${name}`),
+  ...FlowService.methods.map(({ name }) => `FlowService/${name}`),
   'LogService/CancelScheduled',
   'LogService/CancelScheduledByPrefix',
   'LogService/FindUnfinished',

@@ -1,5 +1,6 @@
 /** Large requests for the plain routes. A route names its parameters and members itself, when it gets an unknown one. */
 import type { Route } from '../../packages/broker/src/http/routes/route-table.ts'
+import { LARGE } from '../../packages/broker/src/testing/large-requests.ts'
 import type { ClusterUser, HttpOptions } from './testkit.ts'
 
 export interface RouteCall extends HttpOptions {
@@ -69,6 +70,7 @@ const NEEDED = { to: '"earliest"' }
 const LISTS: Readonly<Record<string, readonly [item: string, max: number]>> = {
   ...Object.fromEntries(['ack', 'extend'].map(name => [name, ['"0-1-2"', 16_384]])),
   ...Object.fromEntries(['nack', 'park', 'release'].map(name => [name, ['{"receipt":"0-1-2","reason":"no"}', 16_384]])),
+  records: ['{"topic":"routes","value":1}', 23_000],
   offsets: ['7', 32_768],
   partitions: ['0', 4_096],
 }
@@ -104,7 +106,7 @@ export function largeBodies(topic: string): readonly (RouteCall & { readonly sta
     ['lines for later with a long key', 400, text, 'a\n'.repeat(65_536), `delayMs=1h&key=${long}`],
     ['a long cron expression', 400, text, 'a\n'.repeat(16_384), `cron=${'1,'.repeat(HEAD_BYTES / 2)}1+*+*+*+*`],
   ]
-  return bodies.map(([name, status, type, body, query = '']) => ({
+  const appends = bodies.map(([name, status, type, body, query = '']) => ({
     name: `an append of ${name}`,
     path: `/v1/topics/${topic}/records?${query}`,
     method: 'POST',
@@ -112,4 +114,24 @@ export function largeBodies(topic: string): readonly (RouteCall & { readonly sta
     body,
     status,
   }))
+  return [...appends, ...largeJsonRecords(topic)]
+}
+
+/** The same for records that name their topic in a JSON body. */
+function largeJsonRecords(topic: string): readonly (RouteCall & { readonly status: number })[] {
+  const recordOf = (value: string, name = topic): string => `{"topic":"${name}","value":${value}}`
+  const times = (count: number, item: string): string => Array(count).fill(item).join()
+  const all = (records: string) => ['/v1/records', `{"records":[${records}]}`] as const
+  const settle = (acks: string) => [`/v1/topics/${topic}/groups/${LARGE.group}/settle`, `{"ack":[${acks}]}`] as const
+  const ackOf = (records: string): string => `{"receipt":"0-1-2","append":[${records}]}`
+  const bodies: readonly (readonly [name: string, status: number, path: string, body: string])[] = [
+    ['23,000 records of two topics', 200, ...all(times(11_500, `${recordOf('1')},${recordOf('2', 'routes')}`))],
+    ['too many records', 400, ...all(times(60_000, recordOf('1')))],
+    ['a record of small values among others', 200, ...all(recordOf(`[${times(340_000, '{}')}]`))],
+    ['too large a record among others', 413, ...all(recordOf(`[${times(660_000, '{}')}]`))],
+    ['23,000 results of one job', 200, ...settle(ackOf(times(23_000, recordOf('1'))))],
+    ['results of 11,000 jobs', 200, ...settle(times(11_000, ackOf(recordOf('1'))))],
+  ]
+  const headers = { 'content-type': 'application/json' }
+  return bodies.map(([name, status, path, body]) => ({ name, path, method: 'POST', headers, body, status }))
 }

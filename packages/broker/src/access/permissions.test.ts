@@ -1,9 +1,11 @@
 import {
   AccessService,
   ClusterService,
+  FlowService,
   GroupService,
   LogService,
   Permission,
+  ResultService,
   StreamService,
   TopicService,
 } from '@millrace/proto'
@@ -13,7 +15,16 @@ import { needOf, topicIn } from './needs.ts'
 import { ANY, isGranted, NO_TARGET } from './permissions.ts'
 
 const { APPEND, READ, CONSUME, MANAGE, MONITOR, ADMINISTER, KNOW_TOPIC, KNOWN, NODE, JOIN } = Permission
-const SERVICES = [AccessService, ClusterService, GroupService, LogService, StreamService, TopicService]
+const SERVICES = [
+  AccessService,
+  ClusterService,
+  GroupService,
+  LogService,
+  StreamService,
+  TopicService,
+  ResultService,
+  FlowService,
+]
 const METHODS = SERVICES.flatMap(({ methods }) => methods)
 const PER_TOPIC: readonly Permission[] = [APPEND, READ, CONSUME, MANAGE, KNOW_TOPIC]
 

@@ -12,7 +12,16 @@ import {
   ScalarType,
   toBinary,
 } from '@bufbuild/protobuf'
-import { AccessService, ClusterService, GroupService, LogService, StreamService, TopicService } from '@millrace/proto'
+import {
+  AccessService,
+  ClusterService,
+  FlowService,
+  GroupService,
+  LogService,
+  ResultService,
+  StreamService,
+  TopicService,
+} from '@millrace/proto'
 import { crc32, encodeRecordSet } from '@millrace/record'
 import fc from 'fast-check'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
@@ -74,8 +83,17 @@ function expectAnswer({ status, text }: Answer, what: string): void {
 }
 
 describe('in calls', () => {
-  const methods = [LogService, TopicService, ClusterService, GroupService, AccessService, StreamService].flatMap(
-    service => service.methods.map((method): [string, DescMethod] => [`${service.name}/${method.name}`, method]),
+  const methods = [
+    LogService,
+    TopicService,
+    ClusterService,
+    GroupService,
+    AccessService,
+    StreamService,
+    ResultService,
+    FlowService,
+  ].flatMap(service =>
+    service.methods.map((method): [string, DescMethod] => [`${service.name}/${method.name}`, method]),
   )
 
   test.each(methods.filter(([, { input }]) => paths(input).length > 0))(
@@ -106,6 +124,7 @@ describe('in routes', () => {
     ['GET', `${topic}/records`, ['partition', 'max', 'last', 'from']],
     ['POST', `${topic}/records`, ['partition']],
     ['DELETE', `${topic}/records`, ['partition', 'before']],
+    ['GET', `${topic}/flows`, ['max']],
     ['POST', `${topic}/groups/g/take`, ['max', 'waitMs', 'leaseMs']],
   ])('%s %s: parameters', async (method, path, names) => {
     for (const name of names) {
@@ -132,6 +151,21 @@ describe('in routes', () => {
         const body = { ...base(), [name]: isList ? [number] : number }
         expectAnswer(await send(method, path, body), JSON.stringify(body))
       }
+    }
+    await expectWorking()
+  })
+
+  test('records that name their topics, and what a flow waits for', async () => {
+    for (const number of NUMBERS) {
+      for (const name of ['partition', 'expect']) {
+        const record = { topic: 'keyed', key: 'k', value: 1, [name]: number }
+        const what = JSON.stringify(record)
+        expectAnswer(await send('POST', '/v1/records', { records: [record, { topic: 'demo', value: 1 }] }), what)
+        const ack = [{ receipt: '0-1-0', append: [record] }]
+        expectAnswer(await send('POST', `${topic}/groups/g/settle`, { ack }), what)
+      }
+      const query = `id=f${made++}&after=g:${number}`
+      expectAnswer(await call('POST', `${topic}/records?${query}`, 'text/plain', 'last'), query)
     }
     await expectWorking()
   })
@@ -212,14 +246,20 @@ function paths(type: DescMessage): readonly (readonly DescField[])[] {
 }
 
 const ONE = encodeRecordSet([{ key: null, value: 'one', createTime: 1 }], { codec: 'none' })
+const recordSet = Buffer.from(ONE.bytes).toString('base64')
 /** What else a call needs so that its numbers are looked at. */
 const NEEDED: Readonly<Record<string, () => Json>> = {
-  Append: () => ({ partition: 0, recordSet: Buffer.from(ONE.bytes).toString('base64') }),
+  Append: () => ({ partition: 0, recordSet }),
   AppendStream: () => ({
-    recordSet: Buffer.from(ONE.bytes).toString('base64'),
+    recordSet,
     payloadCrc: crc32(ONE.bytes),
     count: 1,
   }),
+  AppendAll: () => ({ recordSet, others: [{ topic: 'keyed', recordSet }] }),
+  Transfer: () => ({ source: made++, number: 1, recordSet }),
+  StartFlow: () => ({ id: `f${made++}`, after: [{ group: 'g', done: 1 }], recordSet }),
+  EndFlow: () => ({ id: `f${made++}`, cancels: [{ group: 'g' }] }),
+  ReportJobs: () => ({ fromTopic: 'demo', flows: [{ id: 'f', groups: [{ group: 'g' }] }] }),
   AppendToStream: () => ({
     topic: 'keyed',
     stream: 's',

@@ -27,10 +27,12 @@ import {
   ClusterService,
   ConsoleService,
   ErrorDetailSchema,
+  FlowService,
   GroupService,
   LogService,
   PeerService,
   Permission,
+  ResultService,
   StreamService,
   TopicService,
 } from '@millrace/proto'
@@ -261,7 +263,8 @@ function fetchStatus(url: string, method: string, sent: Sent): Promise<number> {
       response.destroy()
       resolve(response.statusCode ?? 0)
     })
-    const bodies: Readonly<Record<string, string>> = { POST: JSON.stringify({ name: TOPIC }), PATCH: '{}' }
+    const named = url.endsWith('/v1/records') ? { records: [{ topic: TOPIC, value: 1 }] } : { name: TOPIC }
+    const bodies: Readonly<Record<string, string>> = { POST: JSON.stringify(named), PATCH: '{}' }
     request.end(bodies[method])
   })
 }
@@ -384,7 +387,17 @@ function rpcRows(services: readonly DescService[], way: (sent: Sent) => Transpor
   )
 }
 
-const SERVICES = [LogService, TopicService, GroupService, StreamService, ClusterService, AccessService, ConsoleService]
+const SERVICES = [
+  LogService,
+  TopicService,
+  GroupService,
+  StreamService,
+  ClusterService,
+  AccessService,
+  ConsoleService,
+  ResultService,
+  FlowService,
+]
 
 test('every call and route of every listener', { tags: ['slow'] }, async () => {
   const rows = await Promise.all([

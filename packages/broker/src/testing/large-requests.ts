@@ -14,12 +14,14 @@ import {
   AccessService,
   ClusterService,
   ConsoleService,
+  FlowService,
   GroupService,
   LogService,
+  ResultService,
   StreamService,
   TopicService,
 } from '@millrace/proto'
-import { LIMITS } from '@millrace/record'
+import { encodeRecordSet, LIMITS } from '@millrace/record'
 import { isList, itemsMaxOf } from '../access/request-limits.ts'
 
 export const METHODS: readonly DescMethod[] = [
@@ -30,6 +32,8 @@ export const METHODS: readonly DescMethod[] = [
   AccessService,
   ConsoleService,
   StreamService,
+  ResultService,
+  FlowService,
 ].flatMap(service => service.methods as DescMethod[])
 
 /** The requests name this topic, with one partition, and this group. */
@@ -125,6 +129,8 @@ function requestWith(type: DescMessage, [field, ...rest]: Path, value: JsonValue
   return { ...usual(type), [field!.jsonName]: field!.fieldKind === 'list' ? [inner] : inner }
 }
 
+const recordSet = Buffer.from(encodeRecordSet([{ value: 'x', createTime: 1 }]).bytes).toString('base64')
+
 /** What messages need to get past the first checks of their handlers. */
 const USUAL: Readonly<Record<string, (at: number) => JsonObject>> = {
   ConsumeRequest: () => ({ member: 1, joins: [{}] }),
@@ -147,6 +153,15 @@ const USUAL: Readonly<Record<string, (at: number) => JsonObject>> = {
   DeleteStreamRequest: () => ({ topic: LARGE_STREAMS, stream: 'created' }),
   DescribeStreamRequest: () => ({ topic: LARGE_STREAMS, stream: 'appended' }),
   ReadStreamRequest: () => ({ topic: LARGE_STREAMS, stream: 'appended' }),
+  AddressedRecords: () => ({ recordSet }),
+  AppendAllRequest: () => ({ recordSet, others: [{ topic: LARGE_STREAMS, recordSet }] }),
+  FlowCondition: at => ({ group: `${LARGE.group}-${at}`, done: 1 }),
+  StartFlowRequest: () => ({ id: 'flow', after: [{ group: LARGE.group, done: 1 }], recordSet }),
+  DescribeFlowRequest: () => ({ id: 'flow' }),
+  EndFlowRequest: () => ({ id: 'flow' }),
+  ReportJobsRequest: () => ({ fromTopic: LARGE.topic }),
+  JobsReport: at => ({ id: `flow-${at}`, appended: 1 }),
+  GroupJobs: at => ({ group: `${LARGE.group}-${at}`, counts: { appended: 1 } }),
   SeekGroupRequest: () => ({ to: { earliest: true } }),
   Identity: () => ({ name: 'large', usesCertificate: true }),
   Grant: at => ({ permission: 'PERMISSION_READ', topics: `topic-${at}` }),
@@ -163,6 +178,7 @@ const ITEMS: Readonly<Record<string, (at: number) => JsonValue>> = {
   series: at => `node/${at}/busy`,
   hashes: at => Buffer.alloc(16, String(at)).toString('base64'),
   partitions: () => 0,
+  states: () => 'FLOW_STATE_WAITING',
   runs: at => (at < 32_768 ? 1 : 0),
 }
 

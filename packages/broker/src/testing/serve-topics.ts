@@ -11,6 +11,7 @@ import { StopNotice } from '../cluster/stop-notice.ts'
 import { heldBytesMax } from '../config/held-bytes-max.ts'
 import type { ClusterNodeConfig, NodeConfig } from '../config/node-config.ts'
 import { NodeTls } from '../config/node-tls.ts'
+import { connectResults } from '../results/outbox-calls.ts'
 import { clientPortHandler } from '../server/client-port.ts'
 import { type Listener, listenHttp } from '../server/http-listener.ts'
 import { BrokerCounters } from '../support/counters.ts'
@@ -72,6 +73,7 @@ export async function serveTopics(
     call: nodeCalls(() => context),
   }
   let forwarder: Forwarder | undefined
+  connectResults(context, topics.results)
   const access = new AccessControl({
     isEnabled: config.auth.enabled,
     nodeId,
