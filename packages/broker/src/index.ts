@@ -1,3 +1,4 @@
+export type { ResultMismatch } from '@millrace/topics/offline'
 export { BackupError, type BackupErrorCode } from './backup/backup-error.ts'
 export { type BackupProgress, type CreateBackupOptions, createBackup } from './backup/create-backup.ts'
 export type { BackupDamage } from './backup/group-scan.ts'

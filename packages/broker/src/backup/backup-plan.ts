@@ -35,6 +35,8 @@ export function chosenTopics(
 /**
  * The partitions of the chosen topics that exist now, each topic's in their order: a record for later only ever moves to a higher
  * partition, so it is in the copy of at least one of the two.
+ *
+ * @param topics their ids, in the order in which they are copied
  */
 export function plansOf(
   catalogue: CatalogueContents,
@@ -43,8 +45,9 @@ export function plansOf(
 ): readonly GroupPlan[] {
   const urls = new Map(catalogue.nodes.map(({ node, clientUrl }) => [node, clientUrl]))
   for (const { node, url } of places.nodes) urls.set(node, url)
-  return catalogue.topics
-    .filter(({ info }) => topics.has(info.id))
+  const byId = new Map(catalogue.topics.map(entry => [entry.info.id, entry]))
+  return [...topics]
+    .flatMap(id => byId.get(id) ?? [])
     .flatMap(({ info }) =>
       info.partitions.map(({ partition, group, replicas }) => {
         // Partitions begin with different nodes, so that all nodes share the work.

@@ -16,8 +16,16 @@ import { type CatalogueContents, catalogueOf, readState } from '@millrace/topics
 import { secureUrl } from '../config/node-tls.ts'
 import { BackupError } from './backup-error.ts'
 import { chosenTopics, type GroupPlan, plansOf } from './backup-plan.ts'
+import { copyOrder } from './copy-order.ts'
 import { scanGroup } from './group-scan.ts'
-import { type BackupSource, type ClusterPlaces, clusterPlaces, type GroupCopy, withGroupCopy } from './group-source.ts'
+import {
+  type BackupSource,
+  type ClusterPlaces,
+  clusterPlaces,
+  type GroupCopy,
+  receiversOf,
+  withGroupCopy,
+} from './group-source.ts'
 import {
   type BackupGroup,
   type BackupManifest,
@@ -99,7 +107,7 @@ class BackupRun {
     const startedAt = new Date().toISOString()
     this.#places = await this.#findPlaces()
     let catalogue = await this.#copyCatalogue()
-    const topics = chosenTopics(catalogue, this.#options.topics)
+    const topics = await this.#inOrder(catalogue, chosenTopics(catalogue, this.#options.topics))
     for (;;) {
       const plans = plansOf(catalogue, topics, this.#places)
       const missing = plans.filter(({ group }) => !this.#groups.has(group))
@@ -113,6 +121,12 @@ class BackupRun {
     for (const { group } of this.#groups.values()) if (!copied.has(group)) await this.#dropCopy(group)
     const leftOut = catalogue.topics.filter(({ info }) => !topics.has(info.id)).map(({ info }) => info.name)
     return await this.#finish({ startedAt, clusterId: this.#places.clusterId, leftOut })
+  }
+
+  async #inOrder(catalogue: CatalogueContents, chosen: ReadonlySet<number>): Promise<ReadonlySet<number>> {
+    const asked = chosen.size > 1 ? catalogue.topics.map(({ info }) => info).filter(({ id }) => chosen.has(id)) : []
+    const receivers = await receiversOf(this.#source(this.#places.asked.url), asked, this.#signal)
+    return new Set(copyOrder(catalogue, receivers).filter(id => chosen.has(id)))
   }
 
   async #finish(about: Pick<BackupManifest, 'startedAt' | 'clusterId' | 'leftOut'>): Promise<BackupManifest> {

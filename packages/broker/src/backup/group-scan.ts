@@ -9,7 +9,16 @@ import { join } from 'node:path'
 import type { BaseRecord, LogPosition } from '@millrace/log-store'
 import { isSamePosition } from '@millrace/log-store/offline'
 import { type Frame, FrameKind, framePayload } from '@millrace/record'
-import { GroupReplay, isReplayable, movedIn, readState } from '@millrace/topics/offline'
+import {
+  type CopiedResults,
+  copiedResults,
+  type ForgottenFlow,
+  forgottenIn,
+  GroupReplay,
+  isReplayable,
+  movedIn,
+  readState,
+} from '@millrace/topics/offline'
 import { isMissing } from '../support/durable-file.ts'
 import { FrameScanner } from './frame-scanner.ts'
 import { type BackupGroup, groupFiles } from './manifest.ts'
@@ -22,6 +31,8 @@ export interface GroupExtent {
   readonly base: BaseRecord
   readonly point: LogPosition
   readonly stateHash: number
+  /** Flows that were forgotten from this time on are listed. Default: none. */
+  readonly forgottenSinceMs?: number
 }
 
 /** A damaged file of a backup. */
@@ -35,6 +46,8 @@ export interface GroupScan extends Pick<BackupGroup, 'frames' | 'state' | 'confi
   readonly damage: readonly BackupDamage[]
   /** Records that have waited in another partition before. */
   readonly moved: readonly MovedRecord[]
+  readonly results: CopiedResults | undefined
+  readonly forgotten: readonly ForgottenFlow[]
 }
 
 /** A record for later that was moved to the partition that has its key now. */
@@ -51,7 +64,7 @@ export async function scanGroup(
   onBytes: (bytes: number) => void = () => undefined,
 ): Promise<GroupScan> {
   const damage: BackupDamage[] = []
-  const state = await scanState(dir, extent, damage, onBytes)
+  const { state, results } = await scanState(dir, extent, damage, onBytes)
   const scan = new FramesScan(extent)
   const file = groupFiles(extent.group).frames
   const hash = createHash('sha256')
@@ -61,8 +74,16 @@ export async function scanGroup(
   } catch (error) {
     damage.push({ file, what: unreadable(error) })
   }
-  const { bytes, count, records, configuration, moved } = scan
-  return { state, frames: { bytes, sha256: hash.digest('hex'), count, records }, configuration, damage, moved }
+  const { bytes, count, records, configuration, moved, forgotten } = scan
+  return {
+    state,
+    frames: { bytes, sha256: hash.digest('hex'), count, records },
+    configuration,
+    damage,
+    moved,
+    results,
+    forgotten,
+  }
 }
 
 /** Reads a file in chunks, and updates `hash` with them. */
@@ -83,7 +104,7 @@ async function scanState(
   { group, point, stateHash }: GroupExtent,
   damage: BackupDamage[],
   onBytes: (bytes: number) => void,
-): Promise<BackupGroup['state']> {
+): Promise<Pick<GroupScan, 'state' | 'results'>> {
   const file = groupFiles(group).state
   const hash = createHash('sha256')
   let bytes = 0
@@ -92,6 +113,7 @@ async function scanState(
     onBytes(length)
   }
   const found = { entries: 0, hash: 0 }
+  let results: CopiedResults | undefined
   try {
     const read = await readState(chunksOf(join(dir, file), hash, counted))
     found.entries = read.stored.entries.length
@@ -100,10 +122,11 @@ async function scanState(
     if (index !== point.index || term !== point.term)
       damage.push({ file, what: `it is the state at entry ${index} of term ${term}, not at the point` })
     if (read.hash !== stateHash) damage.push({ file, what: 'the state does not match its hash' })
+    if (group !== 0) results = copiedResults(read.stored.entries)
   } catch (error) {
     damage.push({ file, what: unreadable(error) })
   }
-  return { bytes, sha256: hash.digest('hex'), ...found }
+  return { state: { bytes, sha256: hash.digest('hex'), ...found }, results }
 }
 
 class FramesScan {
@@ -116,6 +139,7 @@ class FramesScan {
   records = 0
   configuration: BackupGroup['configuration']
   readonly moved: MovedRecord[] = []
+  readonly forgotten: ForgottenFlow[] = []
 
   constructor(extent: GroupExtent) {
     const { group, base } = extent
@@ -155,10 +179,12 @@ class FramesScan {
   }
 
   #count(frame: Frame): void {
-    const { kind, recordCount, index } = frame.header
+    const { kind, recordCount, index, timestamp } = frame.header
+    const { group, forgottenSinceMs = Number.POSITIVE_INFINITY } = this.#extent
     this.count++
     this.records += recordCount
     this.moved.push(...movedIn(frame))
+    if (group !== 0 && timestamp >= forgottenSinceMs) this.forgotten.push(...forgottenIn(frame))
     // The state was made without entries that an operator has given up, so a replay does not lead to it.
     if (kind === FrameKind.lostRange) this.#replay = this.#replayFault = undefined
     if (kind === FrameKind.configuration) this.configuration = { index, bytes: base64(framePayload(frame)) }

@@ -11,8 +11,9 @@ import {
 } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
-import { clusterClient } from '../cluster/single-calls.ts'
+import { clusterClient, resultClient } from '../cluster/single-calls.ts'
 import { toMillraceError } from '../support/connect-error.ts'
+import type { Receivers } from './copy-order.ts'
 
 /** A call is cancelled after this time without a message. */
 const SILENCE_MS = 30_000
@@ -53,6 +54,30 @@ export async function clusterPlaces({ url, credentials }: BackupSource, signal: 
   } catch (error) {
     throw toMillraceError(error)
   }
+}
+
+/**
+ * Asks which topics depend on which. It ends with the first that gets no answer, as from an older cluster: the answers only
+ * improve the order of a backup, and a partition without a leader is reported when it is copied.
+ */
+export async function receiversOf(
+  { url, credentials }: BackupSource,
+  topics: readonly { readonly id: number; readonly name: string }[],
+  signal: AbortSignal,
+): Promise<Receivers> {
+  const client = resultClient(url, credentials)
+  const found = new Map<number, readonly number[]>()
+  for (const { id, name } of topics) {
+    try {
+      const request = { topic: name, withReceivers: true }
+      const { receivers } = await client.describeOutbox(request, { signal, timeoutMs: SILENCE_MS })
+      found.set(id, receivers.map(Number))
+    } catch (error) {
+      signal.throwIfAborted()
+      if (toMillraceError(error).code !== 'UNKNOWN_TOPIC') break
+    }
+  }
+  return found
 }
 
 /**

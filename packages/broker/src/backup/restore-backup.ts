@@ -14,7 +14,7 @@ import { createReadStream } from 'node:fs'
 import { join } from 'node:path'
 import type { GroupLog } from '@millrace/log-store'
 import { checkOptions } from '@millrace/record'
-import { type CatalogueContents, catalogueOf, readState } from '@millrace/topics/offline'
+import { type ResultMismatch, readState } from '@millrace/topics/offline'
 import pino from 'pino'
 import type { NodeConfig } from '../config/node-config.ts'
 import { checkClusterId, newClusterId } from '../storage/cluster-id.ts'
@@ -29,7 +29,7 @@ import { BackupError } from './backup-error.ts'
 import { FrameScanner } from './frame-scanner.ts'
 import { type BackupGroup, type BackupManifest, baseOf, groupFiles } from './manifest.ts'
 import { RestorePlan } from './restore-plan.ts'
-import { readBackup, type VerifyBackupOptions } from './verify-backup.ts'
+import { catalogueIn, readBackup, type VerifyBackupOptions } from './verify-backup.ts'
 
 export interface RestoreOptions extends VerifyBackupOptions {
   /** Id of the new cluster, the same on all of its nodes. Default: a new id. */
@@ -41,6 +41,8 @@ export interface Restored {
   readonly manifest: BackupManifest
   /** Groups with a replica on this node. */
   readonly groups: readonly BackupGroup[]
+  /** Results and flows that the restore could not bring in line, in all partitions of the backup. */
+  readonly mismatches: readonly ResultMismatch[]
 }
 
 /**
@@ -56,9 +58,9 @@ export async function restoreBackup(dir: string, config: NodeConfig, options: Re
   const { clusterId = newClusterId(nodes) } = options
   checkClusterId(clusterId, nodes)
   if ((await foundingOf(dataDir)).state !== 'none') throw notEmpty(dataDir)
-  const { manifest, manifestSha256, moved } = await wholeBackup(dir, options)
+  const { manifest, manifestSha256, mismatches, ...others } = await wholeBackup(dir, options)
   checkOther(manifest, clusterId)
-  const plan = new RestorePlan(manifest, await catalogueIn(dir), nodes, moved)
+  const plan = new RestorePlan(manifest, await catalogueIn(dir), nodes, others)
   const groups = manifest.groups.filter(group => plan.replicaOn(node, group) !== undefined)
   const bytes = groups.reduce((sum, { frames, state }) => sum + frames.bytes + state.bytes, 0)
   await checkFreeSpace(dataDir, bytes + storage.diskReserveBytes)
@@ -87,7 +89,7 @@ export async function restoreBackup(dir: string, config: NodeConfig, options: Re
   } finally {
     await opened.close()
   }
-  return { clusterId, manifest, groups }
+  return { clusterId, manifest, groups, mismatches }
 }
 
 class GroupRestore {
@@ -141,16 +143,12 @@ function streamOf(dir: string, file: string): AsyncIterable<Buffer> {
   return createReadStream(join(dir, file), { highWaterMark: CHUNK_BYTES }) as AsyncIterable<Buffer>
 }
 
-async function catalogueIn(dir: string): Promise<CatalogueContents> {
-  return catalogueOf((await readState(streamOf(dir, groupFiles(0).state))).stored)
-}
-
 /** @throws BackupError NOT_A_BACKUP, DAMAGED */
 async function wholeBackup(dir: string, options: VerifyBackupOptions) {
-  const { report, moved } = await readBackup(dir, options)
-  const { manifest, manifestSha256, damage } = report
+  const { report, moved, results } = await readBackup(dir, options)
+  const { manifest, manifestSha256, damage, mismatches } = report
   const [first] = damage
-  if (first === undefined && manifest !== undefined) return { manifest, manifestSha256, moved }
+  if (first === undefined && manifest !== undefined) return { manifest, manifestSha256, mismatches, moved, results }
   const places = damage.length === 1 ? '1 place is' : `${damage.length} places are`
   throw new BackupError(
     'DAMAGED',

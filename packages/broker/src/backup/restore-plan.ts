@@ -18,6 +18,7 @@ import {
 } from '@millrace/topics/offline'
 import type { MovedRecord } from './group-scan.ts'
 import type { BackupGroup, BackupManifest } from './manifest.ts'
+import type { ReadBackup } from './verify-backup.ts'
 
 type PlacedGroups = readonly { readonly group: number; readonly replicas: readonly ReplicaPlace[] }[]
 
@@ -26,23 +27,25 @@ export class RestorePlan {
   readonly #catalogue: CatalogueContents
   readonly #nodes: readonly number[]
   readonly #moved: ReadonlyMap<number, readonly MovedRecord[]>
+  readonly #results: ReadBackup['results']
   /** New places by group; undefined if all replicas stay where they were. */
   readonly #newPlaces: ReadonlyMap<number, readonly ReplicaPlace[]> | undefined
 
   /**
    * @param nodes ids of the new cluster's nodes, in any order
-   * @param moved records of all partitions that have waited in another one
+   * @param others what the copies of partitions say about each other
    */
   constructor(
     manifest: BackupManifest,
     catalogue: CatalogueContents,
     nodes: readonly number[],
-    moved: readonly MovedRecord[] = [],
+    { moved, results }: Pick<ReadBackup, 'moved' | 'results'> = { moved: [], results: new Map() },
   ) {
     this.#manifest = manifest
     this.#catalogue = catalogue
     this.#nodes = nodes.toSorted((a, b) => a - b)
     this.#moved = Map.groupBy(moved, ({ group }) => group)
+    this.#results = results
     this.#newPlaces = this.#mayStay() ? undefined : this.#placeAgain()
   }
 
@@ -117,6 +120,7 @@ export class RestorePlan {
       consumerGroups: consumerGroups.filter(consumers => consumers.topicId === topicId),
       nextConsumerGroup,
       moved: (this.#moved.get(group) ?? []).map(({ number }) => number),
+      results: this.#results.get(group),
     }
   }
 

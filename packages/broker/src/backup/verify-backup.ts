@@ -1,8 +1,18 @@
 /** `millrace backup verify`: reads a complete backup and reports all damage. Changes nothing. */
 
+import { createReadStream } from 'node:fs'
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { checkOptions } from '@millrace/record'
+import {
+  type CatalogueContents,
+  type ComparedResults,
+  catalogueOf,
+  compareResults,
+  type PartitionCopy,
+  type ResultMismatch,
+  readState,
+} from '@millrace/topics/offline'
 import { BackupError } from './backup-error.ts'
 import { type BackupDamage, type GroupScan, type MovedRecord, scanGroup } from './group-scan.ts'
 import {
@@ -27,6 +37,8 @@ export interface BackupReport {
   readonly damage: readonly BackupDamage[]
   /** Files that do not belong to the backup. They do no harm. */
   readonly others: readonly string[]
+  /** Where results and flows do not fit together, since partitions were copied at different moments. Empty if it is damaged. */
+  readonly mismatches: readonly ResultMismatch[]
 }
 
 export interface VerifyBackupOptions {
@@ -44,6 +56,16 @@ export async function verifyBackup(dir: string, options: VerifyBackupOptions = {
 export interface ReadBackup {
   readonly report: BackupReport
   readonly moved: readonly MovedRecord[]
+  readonly results: ComparedResults['commands']
+}
+
+/** By how much the clocks of two leaders may differ, and still no flow that ended during the backup is missed. */
+const CLOCKS_MS = 60_000
+
+/** The catalogue of a backup that is not damaged. */
+export async function catalogueIn(dir: string): Promise<CatalogueContents> {
+  const content = createReadStream(join(dir, groupFiles(0).state)) as AsyncIterable<Buffer>
+  return catalogueOf((await readState(content)).stored)
 }
 
 /** @throws BackupError as {@link verifyBackup} */
@@ -60,7 +82,11 @@ export async function readBackup(dir: string, options: VerifyBackupOptions): Pro
   } catch (error) {
     if (!(error instanceof BackupError)) throw error
     const all = [...damage, { file: MANIFEST_FILE, what: error.message }]
-    return { report: { manifest: undefined, manifestSha256, damage: all, others: [] }, moved: [] }
+    return {
+      report: { manifest: undefined, manifestSha256, damage: all, others: [], mismatches: [] },
+      moved: [],
+      results: new Map(),
+    }
   }
   if (damage.length === 0 && sums !== sumsText(manifest, bytes))
     damage.push({ file: SUMS_FILE, what: `does not list what ${MANIFEST_FILE} says` })
@@ -71,13 +97,20 @@ export async function readBackup(dir: string, options: VerifyBackupOptions): Pro
     options.onProgress?.(Math.min(bytesRead, bytesTotal), bytesTotal)
   }
   const moved: MovedRecord[] = []
+  const copies: PartitionCopy[] = []
+  const tookMs = Date.parse(manifest.finishedAt) - Date.parse(manifest.startedAt)
   for (const group of manifest.groups) {
+    const { timestamp: timeMs, nextOffset } = group.point
     const extent = { group: group.group, base: baseOf(group), point: group.point, stateHash: group.state.hash }
-    const scan = await scanGroup(dir, extent, onBytes)
+    const scan = await scanGroup(dir, { ...extent, forgottenSinceMs: timeMs - tookMs - CLOCKS_MS }, onBytes)
     damage.push(...scan.damage, ...differences(group, scan))
     for (const record of scan.moved) moved.push(record)
+    copies.push({ group: group.group, timeMs, nextOffset, results: scan.results, forgotten: scan.forgotten })
   }
-  return { report: { manifest, manifestSha256, damage, others: await othersIn(dir, manifest) }, moved }
+  const { commands, mismatches } =
+    damage.length === 0 ? compareResults(await catalogueIn(dir), copies) : { commands: new Map(), mismatches: [] }
+  const others = await othersIn(dir, manifest)
+  return { report: { manifest, manifestSha256, damage, others, mismatches }, moved, results: commands }
 }
 
 async function manifestOf(dir: string): Promise<Buffer> {

@@ -1,8 +1,8 @@
 /** Calls to a node over HTTP/1.1, for those that need no lasting connection: joining a cluster, and backups. */
-import { type Client, createClient } from '@connectrpc/connect'
+import { type Client, createClient, type Transport } from '@connectrpc/connect'
 import { createConnectTransport } from '@connectrpc/connect-node'
 import { Credentials } from '@millrace/credentials'
-import { ClusterService } from '@millrace/proto'
+import { ClusterService, ResultService } from '@millrace/proto'
 import type { NodeTls } from '../config/node-tls.ts'
 
 /** Larger than any piece of a backup, which may be one frame with the largest payload. */
@@ -10,7 +10,15 @@ const MESSAGE_BYTES_MAX = 64 * 1_048_576
 
 /** @param credentials read for each call */
 export function clusterClient(url: string, credentials: Credentials): Client<typeof ClusterService> {
-  const transport = createConnectTransport({
+  return createClient(ClusterService, transportTo(url, credentials))
+}
+
+export function resultClient(url: string, credentials: Credentials): Client<typeof ResultService> {
+  return createClient(ResultService, transportTo(url, credentials))
+}
+
+function transportTo(url: string, credentials: Credentials): Transport {
+  return createConnectTransport({
     baseUrl: url,
     httpVersion: '1.1',
     acceptCompression: [],
@@ -23,7 +31,6 @@ export function clusterClient(url: string, credentials: Credentials): Client<typ
       },
     ],
   })
-  return createClient(ClusterService, transport)
 }
 
 /**

@@ -44,8 +44,14 @@ export const describeOutbox: PartitionMethod<typeof ResultService.method.describ
     // A node below that level would not know the call, and has no outbox.
     return { topic, requests: context.topics.results.isSupported ? forPartitions(topic, request) : new Map() }
   },
-  handle: async (context, partition) => ({ targets: context.topics.results.host(partition).describeOutbox() }),
-  join: answers => ({ targets: answers.flatMap(({ targets = [] }) => targets) }),
+  handle: async (context, partition, { withReceivers }) => {
+    const host = context.topics.results.host(partition)
+    return { targets: host.describeOutbox(), receivers: withReceivers ? host.receivers() : [] }
+  },
+  join: answers => ({
+    targets: answers.flatMap(({ targets = [] }) => targets),
+    receivers: [...new Set(answers.flatMap(({ receivers = [] }) => receivers))],
+  }),
 }
 
 /** One request for the partition that is named, or for each. @throws MillraceError UNKNOWN_PARTITION */

@@ -5,6 +5,7 @@ import { addClusterOptions, type ClusterFlags, clusterOf, jsonOption } from '../
 import { addSettingOptions, type SettingFlags } from '../options/node-settings.ts'
 import { stopSignal } from '../process/stop-signal.ts'
 import { extentOf, ProgressLine, printReport } from '../reports/backup-report.ts'
+import { mismatchLines } from '../reports/result-mismatches.ts'
 import { CliError, Interrupted } from '../terminal/cli-error.ts'
 import { EXIT, type ExitCode } from '../terminal/exit-code.ts'
 import { formatBytes } from '../terminal/quantities.ts'
@@ -112,16 +113,19 @@ async function restore(terminal: Terminal, dir: string, flags: RestoreFlags): Pr
   const config = loadConfig({ ...(file === undefined ? {} : { file }), env: process.env, flags: set })
   const progress = new ProgressLine(terminal)
   try {
-    const { clusterId, manifest, groups } = await restoreBackup(dir, config, {
+    const { clusterId, manifest, groups, mismatches } = await restoreBackup(dir, config, {
       ...(asked === undefined ? {} : { clusterId: asked }),
       onProgress: percent(progress, `verifying ${dir}`),
     })
     progress.end()
     const { node, dataDir } = config
     if (json === true)
-      terminal.print(JSON.stringify({ node, dataDir, clusterId, groups: groups.length, ...timesOf(manifest) }))
+      terminal.print(
+        JSON.stringify({ node, dataDir, clusterId, groups: groups.length, ...timesOf(manifest), mismatches }),
+      )
     else
       terminal.print(`${dataDir}: node ${node} of cluster ${clusterId}, ${groups.length} groups; ${extentOf(manifest)}`)
+    for (const line of mismatchLines(mismatches)) terminal.note(line)
     if (config.tls.cert !== '') terminal.note(`before serve, ${newCertificates(clusterId)}`)
     if (asked === undefined && config.cluster.nodes.length > 1)
       terminal.note(

@@ -3,6 +3,7 @@ import type { BackupManifest, BackupReport } from '@millrace/broker'
 import { formatBytes, formatCount, formatCounted } from '../terminal/quantities.ts'
 import { left, right, tableLines } from '../terminal/table.ts'
 import type { Terminal } from '../terminal/terminal.ts'
+import { mismatchLines } from './result-mismatches.ts'
 
 const LIVE_INTERVAL_MS = 100
 const NOTE_INTERVAL_MS = 5_000
@@ -58,7 +59,11 @@ export function pointLines({ groups }: BackupManifest): string[] {
   )
 }
 
-export function printReport(terminal: Terminal, dir: string, { manifest, damage, others }: BackupReport): void {
+export function printReport(
+  terminal: Terminal,
+  dir: string,
+  { manifest, damage, others, mismatches }: BackupReport,
+): void {
   for (const { file, what } of damage) terminal.print(`${terminal.paint('red', 'damaged')}      ${file}: ${what}`)
   for (const file of others) terminal.print(`not checked  ${file}: no part of the backup`)
   if (manifest !== undefined) {
@@ -67,6 +72,7 @@ export function printReport(terminal: Terminal, dir: string, { manifest, damage,
     terminal.print(`${dir}: ${of}; ${extentOf(manifest)}`)
     for (const topic of manifest.leftOut)
       terminal.print(`without topic ${topic}, which was not asked for or is newer than the backup`)
+    for (const line of mismatchLines(mismatches)) terminal.print(line)
   }
   const places = damage.length === 1 ? '1 place is damaged' : `${formatCount(damage.length)} places are damaged`
   const advice = 'use another backup; what is whole in this one is not restored without the rest'

@@ -21,12 +21,14 @@ export async function printDump(
 ): Promise<boolean> {
   // Loaded only here: the other commands start without it.
   const { dumpLog } = await import('@millrace/log-store/offline')
+  const { markText } = await import('@millrace/topics/offline')
   let isWhole = true
   let chunk = json ? '' : `${TITLES}\n`
   for await (const item of dumpLog(dir, options)) {
     if (item.type === 'damage') isWhole = false
     if ((item.type === 'segment' || item.type === 'round') && !rounds) continue
-    const line = json ? JSON.stringify(itemJson(item)) : itemLine(item)
+    const mark = item.type === 'frame' ? markText(item.header) : undefined
+    const line = json ? JSON.stringify({ ...itemJson(item), mark }) : itemLine(item, mark)
     if (!json && (item.type === 'damage' || item.type === 'repaired' || item.type === 'incomplete')) terminal.note(line)
     else chunk += `${line}\n`
     if (chunk.length < CHUNK_CHARACTERS) continue
@@ -37,7 +39,10 @@ export async function printDump(
   return isWhole
 }
 
-const COLUMNS: readonly (readonly [title: string, width: number, cell: (frame: DumpedFrame) => string])[] = [
+/** @param mark of a frame of results, which stands in place of its producer */
+type Cell = (frame: DumpedFrame, mark: string | undefined) => string
+
+const COLUMNS: readonly (readonly [title: string, width: number, cell: Cell])[] = [
   ['group', 6, ({ header }) => String(header.group)],
   ['index', 10, ({ header }) => String(header.index)],
   ['term', 5, ({ header }) => String(header.term)],
@@ -48,15 +53,15 @@ const COLUMNS: readonly (readonly [title: string, width: number, cell: (frame: D
   ['crc', -8, ({ header }) => hex(header.payloadCrc)],
   ['chain', -8, ({ header }) => hex(header.chain)],
   ['position', 10, ({ position }) => String(position)],
-  ['producer', -8, producer],
+  ['producer', -8, (frame, mark) => mark ?? producer(frame)],
 ]
 
 const TITLES = COLUMNS.map(([title, width]) => pad(title.toUpperCase(), width)).join(' ')
 
-function itemLine(item: DumpItem): string {
+function itemLine(item: DumpItem, mark: string | undefined): string {
   switch (item.type) {
     case 'frame':
-      return COLUMNS.map(([, width, cell]) => pad(cell(item), width))
+      return COLUMNS.map(([, width, cell]) => pad(cell(item, mark), width))
         .join(' ')
         .trimEnd()
     case 'segment': {

@@ -2,8 +2,11 @@
 
 export type { StateEntry } from '../checkpoints/state-store.ts'
 export { loadState } from '../checkpoints/stored-state.ts'
+export { type ComparedResults, compareResults, type PartitionCopy, type ResultMismatch } from './compare-results.ts'
+export { type CopiedResults, copiedResults, type ForgottenFlow, forgottenIn } from './copied-results.ts'
 export * from './group-replay.ts'
 export { LogContinuation } from './log-continuation.ts'
+export { markText } from './mark-text.ts'
 export { cataloguePlacesOn, placesOn } from './placement.ts'
 export { movedIn, type OtherCopies, reconcilePartition } from './reconcile-partition.ts'
 export { type LogExtent, STATE_FOLDER, type StateDamage, type StateReport, verifyState } from './verify-state.ts'

@@ -47,11 +47,14 @@ export class LogContinuation {
     return this.#seal(FrameKind.command, encodeCommand(command, FIRST_FEATURE_LEVEL))
   }
 
-  /** Appends a command of a partition, which changes what waits there. */
+  /** Appends a command of a partition, which changes what waits there or its outbox. */
   partitionCommand(command: NewPartitionCommand): this {
     return this.#seal(
       FrameKind.command,
-      encodeStoredCommand(command, storedLevel(PartitionCommandSchema.field.schedule)),
+      encodeStoredCommand(
+        command,
+        storedLevel(PartitionCommandSchema.field[command.case === 'results' ? 'results' : 'schedule']),
+      ),
     )
   }
 

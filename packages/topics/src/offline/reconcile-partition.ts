@@ -11,6 +11,7 @@ import { decodePartition } from '../partition/partition-checkpoint.ts'
 import { RowState } from '../schedules/numbered-rows.ts'
 import { PartitionSchedules } from '../schedules/partition-schedules.ts'
 import { parseMovedRecordId } from '../scheduling/moved-record-id.ts'
+import type { NewResultsCommand } from '../transfers/results-term.ts'
 import type { LogContinuation } from './log-continuation.ts'
 
 /** What the other copies say about a partition. */
@@ -22,6 +23,8 @@ export interface OtherCopies {
   readonly nextConsumerGroup: number
   /** Numbers of records that waited here, and that the copy of another partition holds. */
   readonly moved: readonly number[]
+  /** What `compareResults` has found for its outbox and its transfers. */
+  readonly results?: readonly NewResultsCommand[] | undefined
 }
 
 /** Records in the frame that have waited in another partition: its group, and their numbers there. */
@@ -40,7 +43,7 @@ export function movedIn(frame: Frame): readonly { readonly group: number; readon
 export function reconcilePartition(
   entries: LogContinuation,
   stored: readonly StateEntry[],
-  { partition, consumerGroups, nextConsumerGroup, moved }: OtherCopies,
+  { partition, consumerGroups, nextConsumerGroup, moved, results = [] }: OtherCopies,
 ): void {
   const { position, consumers, schedules } = decodePartition(stored)
   const known = new PartitionConsumers(consumers)
@@ -55,6 +58,7 @@ export function reconcilePartition(
     ),
   ]
   if (changes.length > 0) entries.consumers(changes)
+  for (const command of results) entries.partitionCommand({ case: 'results', value: { command } })
   if (moved.length === 0) return
   const { waiting, leaving } = new PartitionSchedules(schedules, position.forgottenAt > 0)
   const here = moved.filter(number => waiting.state(number) === RowState.waiting).map(BigInt)

@@ -45,7 +45,7 @@ export function contentOf({ kind, payload }: Pick<FrameBody, 'kind' | 'payload'>
 }
 
 /** @returns undefined also for what needs newer software: that is said when the entry is applied */
-function commandIn(payload: Uint8Array): PartitionCommand['command'] | undefined {
+export function commandIn(payload: Uint8Array): PartitionCommand['command'] | undefined {
   try {
     return decodePartitionCommand(payload).command
   } catch {

@@ -99,6 +99,15 @@ export class ResultsHost {
     })
   }
 
+  /** Ids of the topics that get or got results from here, and of those with flows that have jobs here. */
+  receivers(): bigint[] {
+    const { outbox, jobs } = this.#replica.machine.results.tables
+    const ofResults = [...outbox.queues.keys(), ...outbox.delivered.all.keys()].map(key => Number.parseInt(key, 10))
+    const names = new Set(Array.from(jobs.table.all.values(), ({ topic }) => topic))
+    const ofFlows = [...names].flatMap(name => this.#options.machine.state.topic(name)?.info.id ?? [])
+    return Array.from(new Set([...ofResults, ...ofFlows]), BigInt)
+  }
+
   #work(): void {
     const leader = this.#follow()
     if (leader === undefined) return

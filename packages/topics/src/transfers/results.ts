@@ -13,6 +13,17 @@ export interface NodeResultsOptions extends Omit<ResultsOptions, 'peers' | 'appe
   readonly replicas: () => Iterable<PartitionReplica>
 }
 
+/** The outboxes and flows of a topic, in the partitions that this node leads. */
+export interface ResultProgress {
+  readonly topic: string
+  /** In outboxes. */
+  readonly records: number
+  /** How long the oldest of them has waited. */
+  readonly oldestMs: number
+  /** Those that wait. */
+  readonly flows: number
+}
+
 /** How long the bytes of all outboxes are not counted again. */
 const COUNT_MS = 100
 const IDLE_POLL_MS = 2
@@ -64,6 +75,25 @@ export class Results {
       this.#hosts.set(partition, host)
     }
     return host
+  }
+
+  /** Only of topics that have had results or flows here. */
+  progress(): readonly ResultProgress[] {
+    const nowMs = this.#options.timeMs()
+    const byTopic = new Map<string, ResultProgress>()
+    for (const replica of this.#options.replicas()) {
+      const { topic, leading, machine } = replica
+      const { outbox, flows } = machine.results.tables
+      if (!leading || (outbox.lastNumber === 0 && flows.waiting === 0)) continue
+      const sum = { ...(byTopic.get(topic) ?? { topic, records: 0, oldestMs: 0, flows: 0 }) }
+      sum.flows += flows.waiting
+      for (const { records, oldestTime } of this.host(replica).describeOutbox()) {
+        sum.records += Number(records)
+        sum.oldestMs = Math.max(sum.oldestMs, nowMs - Number(oldestTime))
+      }
+      byTopic.set(topic, sum)
+    }
+    return [...byTopic.values()]
   }
 
   /** The partition in which a flow waits. @throws MillraceError UNKNOWN_TOPIC */

@@ -1,0 +1,11 @@
+import { expect, test } from 'vitest'
+import { mismatchLines } from './result-mismatches.ts'
+
+test('a loss is not hidden behind many repeats', () => {
+  const repeated = Array.from({ length: 25 }, (_, i) => ({ kind: 'repeated', from: `a/${i}`, to: 'b/0' }) as const)
+  const lines = mismatchLines([...repeated, { kind: 'lost', from: 'b/0', to: 'a/0', offset: 7 }])
+  expect(lines.slice(20)).toEqual([
+    'and 5 more like these; --json lists all',
+    expect.stringMatching(/^results lost: a\/0 ends before offset 7, and lacks results that b\/0 has delivered/),
+  ])
+})

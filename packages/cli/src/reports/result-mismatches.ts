@@ -1,0 +1,32 @@
+/** What a restore cannot make up for where the copies of partitions are of different moments, in words. */
+import type { ResultMismatch } from '@millrace/broker'
+import { formatCounted } from '../terminal/quantities.ts'
+
+/** Of each kind; `--json` has all. */
+const LINES_MAX = 20
+
+export function mismatchLines(mismatches: readonly ResultMismatch[]): string[] {
+  return [...Map.groupBy(mismatches, ({ kind }) => kind).values()].flatMap(some => [
+    ...some.slice(0, LINES_MAX).map(lineOf),
+    ...(some.length > LINES_MAX ? [`and ${some.length - LINES_MAX} more like these; --json lists all`] : []),
+  ])
+}
+
+function lineOf(mismatch: ResultMismatch): string {
+  switch (mismatch.kind) {
+    case 'lost':
+      return `results lost: ${mismatch.to} ends before offset ${mismatch.offset}, and lacks results that ${mismatch.from} has delivered; move its consumer group back to make them again`
+    case 'repeated':
+      return `results repeated: ${mismatch.to} has results of jobs that ${mismatch.from} has not done, or lacks`
+    case 'dropped':
+      return `results dropped: ${mismatch.from} has ${formatCounted(mismatch.records, 'record')} for ${mismatch.to}, which is not in the backup`
+    case 'flowEnded': {
+      const advice = mismatch.isScheduled
+        ? 'it waits although its jobs are no longer counted: finish or cancel it'
+        : 'its last record is missing'
+      return `flow ${JSON.stringify(mismatch.id)} of ${mismatch.topic} ended while the backup was made; ${advice}`
+    }
+    case 'flowWithoutJobs':
+      return `flow ${JSON.stringify(mismatch.id)} of ${mismatch.topic} waits for jobs of ${mismatch.jobs}, which is not in the backup: finish or cancel it`
+  }
+}

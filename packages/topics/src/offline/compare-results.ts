@@ -1,0 +1,139 @@
+/**
+ * Compares what the copies of partitions in a backup, which are of different moments, know of each other through results and
+ * flows. Pure, and depends on the copies only.
+ *
+ * The numbers of an outbox rise, and a target gets its items in order. So the target's last transfer says which items it has.
+ */
+import type { CatalogueContents } from '../catalogue/catalogue-state.ts'
+import { targetKey } from '../results/outbox.ts'
+import { homeOfFlow } from '../transfers/flow-home.ts'
+import type { NewResultsCommand } from '../transfers/results-term.ts'
+import type { CopiedResults, ForgottenFlow } from './copied-results.ts'
+
+export interface PartitionCopy {
+  readonly group: number
+  /** Of its last entry. */
+  readonly timeMs: number
+  readonly nextOffset: number
+  readonly results: CopiedResults | undefined
+  /** At least those of the time while the backup was made. */
+  readonly forgotten: readonly ForgottenFlow[]
+}
+
+/** What a restore cannot make up for. Partitions are named `topic/partition`. */
+export type ResultMismatch =
+  /** `from` has delivered results that the copy of `to`, which ends before `offset`, lacks. */
+  | { readonly kind: 'lost'; readonly from: string; readonly to: string; readonly offset: number }
+  /** The copy of `to` has results of jobs or calls that the copy of `from` has not seen end. */
+  | { readonly kind: 'repeated'; readonly from: string; readonly to: string }
+  /** The topic of `to` is not in the backup. */
+  | { readonly kind: 'dropped'; readonly from: string; readonly to: string; readonly records: number }
+  /** It ended after the copy of its topic and before that of its jobs, which are no longer counted. */
+  | { readonly kind: 'flowEnded'; readonly topic: string; readonly id: string; readonly isScheduled: boolean }
+  /** It waits for jobs of a topic that is not in the backup. */
+  | { readonly kind: 'flowWithoutJobs'; readonly topic: string; readonly id: string; readonly jobs: string }
+
+export interface ComparedResults {
+  /** What a restore adds to the log of each partition, by its Raft group. */
+  readonly commands: ReadonlyMap<number, readonly NewResultsCommand[]>
+  readonly mismatches: readonly ResultMismatch[]
+}
+
+interface Place {
+  readonly name: string
+  readonly topic: string
+  readonly topicId: bigint
+  readonly partition: number
+  readonly group: number
+  /** Undefined: its topic was left out. */
+  readonly copy: PartitionCopy | undefined
+}
+
+export function compareResults(catalogue: CatalogueContents, copies: readonly PartitionCopy[]): ComparedResults {
+  const byGroup = new Map(copies.map(copy => [copy.group, copy]))
+  const places = catalogue.topics.flatMap(({ info: { name: topic, id, partitions } }) =>
+    partitions.map(({ partition, group }): Place => {
+      return { name: `${topic}/${partition}`, topic, topicId: BigInt(id), partition, group, copy: byGroup.get(group) }
+    }),
+  )
+  const commands = new Map<number, NewResultsCommand[]>()
+  const mismatches: ResultMismatch[] = []
+  for (const [from, to] of linksOf(places)) {
+    const { mismatch, added } = compareLink(from, to)
+    if (mismatch !== undefined) mismatches.push(mismatch)
+    for (const [{ group }, command] of added) commands.set(group, [...(commands.get(group) ?? []), command])
+  }
+  return { commands, mismatches: [...mismatches, ...endedFlows(catalogue, byGroup), ...flowsWithoutJobs(places)] }
+}
+
+/** Each copied partition with each other one for which it has or had results, as either of the two knows. */
+function linksOf(places: readonly Place[]): readonly (readonly [from: Place, to: Place])[] {
+  const byKey = new Map(places.map(place => [targetKey(place), place]))
+  const byGroup = new Map(places.map(place => [String(place.group), place]))
+  const links = new Map<string, readonly [Place, Place]>()
+  const add = (from: Place | undefined, to: Place | undefined): void => {
+    // A partition that the catalogue does not have was deleted.
+    if (from?.copy !== undefined && to !== undefined && from !== to) links.set(`${from.group} ${to.group}`, [from, to])
+  }
+  for (const place of places) {
+    const results = place.copy?.results
+    if (results === undefined) continue
+    for (const key of [...results.waiting.keys(), ...results.delivered.keys()]) add(place, byKey.get(key))
+    for (const group of results.sources.keys()) add(byGroup.get(group), place)
+  }
+  return [...links.values()].sort(([a, x], [b, y]) => a.group - b.group || x.group - y.group)
+}
+
+interface ComparedLink {
+  readonly mismatch?: ResultMismatch
+  readonly added: readonly (readonly [Place, NewResultsCommand])[]
+}
+
+function compareLink(from: Place, to: Place): ComparedLink {
+  const names = { from: from.name, to: to.name }
+  const key = targetKey(to)
+  const sender = from.copy?.results
+  const waiting = sender?.waiting.get(key)
+  // The restore deletes that topic, and the partition drops the records when it runs.
+  if (to.copy === undefined)
+    return { ...(waiting && { mismatch: { kind: 'dropped', ...names, records: waiting.records } }), added: [] }
+  const last = to.copy.results?.sources.get(String(from.group))
+  const received = Number(last?.number ?? 0)
+  // The two begin again, so that a later backup does not find the same difference.
+  const forgotten = [
+    [from, { case: 'forget', value: { keys: [`d${key}`] } }],
+    [to, { case: 'forget', value: { keys: [`s${from.group}`] } }],
+  ] satisfies ComparedLink['added']
+  if (Number(sender?.delivered.get(key)?.number ?? 0) > received)
+    return { mismatch: { kind: 'lost', ...names, offset: to.copy.nextOffset }, added: forgotten }
+  const targets = [{ topicId: to.topicId, partition: to.partition, last: last! }]
+  const struck: ComparedLink['added'] =
+    waiting !== undefined && waiting.firstNumber <= received ? [[from, { case: 'delivered', value: { targets } }]] : []
+  if (received <= (sender?.lastNumber ?? 0)) return { added: struck }
+  return { mismatch: { kind: 'repeated', ...names }, added: [...struck, ...forgotten] }
+}
+
+function endedFlows({ topics }: CatalogueContents, copies: ReadonlyMap<number, PartitionCopy>): ResultMismatch[] {
+  const entries = new Map(topics.map(entry => [entry.info.name, entry]))
+  const found = new Map<string, ResultMismatch>()
+  for (const { topic, id, timeMs } of [...copies.values()].flatMap(({ forgotten }) => forgotten)) {
+    const entry = entries.get(topic)
+    const home = entry && copies.get(entry.info.partitions[homeOfFlow(entry, id)]!.group)
+    if (home === undefined) continue
+    const flow = home.results?.flows.get(id)
+    // Otherwise the copy has its end, has forgotten that already, or has a later flow with the same id.
+    const isMissed = flow === undefined ? timeMs > home.timeMs : flow.isWaiting && timeMs >= flow.startMs
+    if (isMissed) found.set(`${topic} ${id}`, { kind: 'flowEnded', topic, id, isScheduled: flow !== undefined })
+  }
+  return [...found.values()]
+}
+
+function flowsWithoutJobs(places: readonly Place[]): ResultMismatch[] {
+  const leftOut = new Set(places.flatMap(({ topic, copy }) => (copy === undefined ? topic : [])))
+  return places.flatMap(({ topic, copy }) =>
+    [...(copy?.results?.flows ?? [])].flatMap(([id, { isWaiting, after }]): ResultMismatch[] => {
+      const jobs = after.find(condition => condition.done > 0n && leftOut.has(condition.topic))?.topic
+      return isWaiting && jobs !== undefined ? [{ kind: 'flowWithoutJobs', topic, id, jobs }] : []
+    }),
+  )
+}

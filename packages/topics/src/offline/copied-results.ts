@@ -1,0 +1,66 @@
+/** What the copy of one partition in a backup knows of other partitions, through results and flows. Holds no records. */
+import { type FlowCondition, FlowState, type LastTransfer } from '@millrace/proto'
+import { type FlowName, type Frame, FrameKind, framePayload } from '@millrace/record'
+import type { StateEntry } from '../checkpoints/state-store.ts'
+import { commandIn } from '../partition/entry-content.ts'
+import { recordCountOf } from '../results/outbox.ts'
+import { isResultsEntry } from '../results/partition-results.ts'
+import { ResultTables } from '../results/result-tables.ts'
+
+export interface CopiedResults {
+  /** The last number that its outbox has given. */
+  readonly lastNumber: number
+  /** What its outbox holds, by the key of the target. */
+  readonly waiting: ReadonlyMap<string, { readonly firstNumber: number; readonly records: number }>
+  /** The last transfer that each target has confirmed, by its key. */
+  readonly delivered: ReadonlyMap<string, LastTransfer>
+  /** The last transfer from each other partition, by its Raft group. */
+  readonly sources: ReadonlyMap<string, LastTransfer>
+  /** The flows whose last record waits here or has waited, by id. */
+  readonly flows: ReadonlyMap<string, CopiedFlow>
+}
+
+interface CopiedFlow {
+  readonly isWaiting: boolean
+  readonly startMs: number
+  readonly after: readonly FlowCondition[]
+}
+
+/** A partition has stopped counting the jobs of a flow, since that was over. */
+export interface ForgottenFlow extends FlowName {
+  readonly timeMs: number
+}
+
+/** @param stored the state of a partition. @returns undefined: it has never had results or flows */
+export function copiedResults(stored: readonly StateEntry[]): CopiedResults | undefined {
+  const entries = stored.filter(({ key }) => isResultsEntry(key))
+  if (entries.length === 0) return undefined
+  const { outbox, sources, flows } = new ResultTables(
+    entries.map(({ key, value }) => [Buffer.from(key.subarray(1)).toString(), value]),
+  )
+  const waiting = Array.from(outbox.queues, ([key, { items }]) => {
+    let records = 0
+    for (let at = 0; at < items.length; at++) records += recordCountOf(items.at(at)!)
+    return [key, { firstNumber: items.first!.number, records }] as const
+  })
+  const known = Array.from(
+    flows.table.all,
+    ([id, { state, startTime, after }]) =>
+      [id, { isWaiting: state === FlowState.WAITING, startMs: Number(startTime), after }] as const,
+  )
+  return {
+    lastNumber: outbox.lastNumber,
+    waiting: new Map(waiting),
+    delivered: outbox.delivered.all,
+    sources: sources.all,
+    flows: new Map(known),
+  }
+}
+
+/** @param frame of a partition */
+export function forgottenIn(frame: Frame): readonly ForgottenFlow[] {
+  if (frame.header.kind !== FrameKind.command) return []
+  const command = commandIn(framePayload(frame))
+  if (command?.case !== 'results' || command.value.command.case !== 'forgetJobs') return []
+  return command.value.command.value.flows.map(({ topic, id }) => ({ topic, id, timeMs: frame.header.timestamp }))
+}
