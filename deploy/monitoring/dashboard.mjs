@@ -84,6 +84,23 @@ const ROWS = [
       },
       { title: 'Scheduled records', unit: 'short', shows: byNode(`millrace_scheduled_records{${NODES}}`) },
     ],
+    [
+      {
+        title: 'Results in outboxes',
+        unit: 'short',
+        shows: [[`sum by (topic) (millrace_outbox_records{${TOPICS}})`, '{{topic}}']],
+      },
+      {
+        title: 'Oldest result in an outbox',
+        unit: 's',
+        shows: [[`max by (topic) (millrace_outbox_oldest_seconds{${TOPICS}})`, '{{topic}}']],
+      },
+      {
+        title: 'Flows that wait',
+        unit: 'short',
+        shows: [[`sum by (topic) (millrace_flows_waiting{${TOPICS}})`, '{{topic}}']],
+      },
+    ],
   ],
   [
     'Traffic',

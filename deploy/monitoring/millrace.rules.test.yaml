@@ -358,3 +358,32 @@ tests:
         exp_samples:
           - { labels: '{alertname="MillraceCertificateEnds"}', value: 1 }
           - { labels: '{alertname="MillraceCertificateEndsToday"}', value: 1 }
+  - interval: 1m
+    name: an outbox that is stuck while its leader changes, and one that is only busy
+    input_series:
+      - { series: 'millrace_outbox_oldest_seconds{job="millrace",instance="a",topic="orders"}', values: '0 30 90 stale' }
+      - { series: 'millrace_outbox_oldest_seconds{job="millrace",instance="b",topic="orders"}', values: '_ _ _ 150 210 270 0x5' }
+      - { series: 'millrace_outbox_oldest_seconds{job="millrace",instance="a",topic="mails"}', values: '2x11' }
+    promql_expr_test:
+      - expr: count by (alertname, topic) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples: []
+      - expr: count by (alertname, topic) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples:
+          - { labels: '{alertname="MillraceOutboxStuck",topic="orders"}', value: 1 }
+      - expr: count by (alertname, topic) (ALERTS{alertstate="firing"})
+        eval_time: 7m
+        exp_samples: []
+  - interval: 1m
+    name: results for a deleted topic
+    input_series:
+      - { series: 'millrace_outbox_dropped_records_total{job="millrace",instance="a"}', values: '0x5 3x5' }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - { labels: '{alertname="MillraceResultsDropped"}', value: 1 }

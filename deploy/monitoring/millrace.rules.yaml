@@ -140,6 +140,18 @@ groups:
         labels: { severity: page }
         annotations:
           summary: 'Scheduled records of {{ $labels.instance }} are {{ $value | humanizeDuration }} late'
+      - alert: MillraceOutboxStuck
+        expr: max without (instance, pod, node, zone) (millrace_outbox_oldest_seconds) > 60
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: 'Results of jobs of {{ $labels.topic }} have not reached their topics for {{ $value | humanizeDuration }}'
+          description: 'millrace topics describe {{ $labels.topic }} says where they go, and why they wait.'
+      - alert: MillraceResultsDropped
+        expr: sum without (instance, pod, node, zone) (increase(millrace_outbox_dropped_records_total[1h])) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: 'Results of jobs were dropped, since the topic that they were meant for was deleted'
       - alert: MillraceIdsForgotten
         expr: max without (instance, pod, node, zone, part) (increase(millrace_contradictions_total{part="schedules"}[1h])) > 0
         labels: { severity: ticket }

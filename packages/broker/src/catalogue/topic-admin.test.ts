@@ -9,7 +9,8 @@ test('the deletion of a topic counts no failed calls', async () => {
   const { topics, context } = nodes[0]!
   await topics.create({ name: 'orders', ifNotExists: false })
   await context.call(TopicService.method.deleteTopic, { name: 'orders' })
-  expect(context.counters).toMatchObject({ forwards: 2, forwardsFailed: 0 })
+  // Each of the other nodes is asked for its outbox, and told of the deletion.
+  expect(context.counters).toMatchObject({ forwards: 4, forwardsFailed: 0 })
   await Promise.all(nodes.map(node => node.close()))
 })
 

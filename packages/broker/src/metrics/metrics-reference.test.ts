@@ -31,6 +31,7 @@ async function page(oldNames: boolean): Promise<string> {
     },
     topics: {
       schedules: { progress: () => [], released: new Map([['mails', 4]]) },
+      results: { progress: () => [], dropped: new Map() },
       contradictions: new Map([['schedules', 1]]),
       list: () => [{ name: 'mails', partitions: [], config: {} }],
       replicas: () => [],

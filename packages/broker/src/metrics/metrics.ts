@@ -18,6 +18,7 @@ import { addCounter, addGauge } from './metric-values.ts'
 import { OLD_DISK_METRICS, OLD_LOOP_METRIC, OLD_MEMORY_METRIC, oldHelp } from './old-metrics.ts'
 import { addPartitionMetrics } from './partition-metrics.ts'
 import { addReplicaMetrics } from './replica-metrics.ts'
+import { addResultMetrics, renderResultMetrics } from './result-metrics.ts'
 import { addScheduleMetrics } from './schedule-metrics.ts'
 import { renderTopicMetrics } from './topic-metrics.ts'
 
@@ -206,6 +207,7 @@ export function createMetrics(sources: MetricSources, oldNames: boolean): Metric
   addPartitionMetrics(registry, { ...sources, seen })
   let scheduled: readonly ScheduleProgress[] = []
   addScheduleMetrics(registry, topics, () => scheduled)
+  addResultMetrics(registry, topics)
   const groups = new GroupMetrics(topics)
   addProcessMetrics(registry)
   if (tls !== undefined) {
@@ -233,7 +235,8 @@ export function createMetrics(sources: MetricSources, oldNames: boolean): Metric
       replicas = seeReplicas(topics)
       scheduled = topics.schedules.progress()
       const page = (await registry.metrics()) + sources.counters.appendSeconds.render()
-      return page + renderTopicMetrics(sources.counters, topics, replicas) + (await groups.render())
+      const ofTopics = renderTopicMetrics(sources.counters, topics, replicas) + renderResultMetrics(topics)
+      return page + ofTopics + (await groups.render())
     },
     close: () => {
       loop.disable()

@@ -30,7 +30,7 @@ const { describeCluster: DESCRIBE, nodeStatus: STATUS } = ClusterService.method
 
 const QUESTION_MS = 5_000
 /** A node may pass a change on to the leader of the catalogue, and waits 10 s for it. */
-const CHANGE_MS = 12_000
+export const CHANGE_MS = 12_000
 /** How long a call may be refused for the moment: two elections. */
 const PATIENCE_MS = 6_000
 

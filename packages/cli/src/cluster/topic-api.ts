@@ -1,6 +1,6 @@
 /** Topics as any node of the cluster has them. Changes are passed on by the node that is asked. */
 import { fromJson } from '@bufbuild/protobuf'
-import { type Topic, TopicConfigSchema, TopicService } from '@millrace/proto'
+import { type OutboxTarget, ResultService, type Topic, TopicConfigSchema, TopicService } from '@millrace/proto'
 import { MillraceError, type TopicSettings, topicConfigJson, withKnownSettings } from '@millrace/record'
 import type { ClusterTarget } from './cluster-target.ts'
 import { ask, change } from './node-api.ts'
@@ -32,6 +32,28 @@ export async function alterTopic(target: ClusterTarget, name: string, settings: 
 export async function describeTopic(target: ClusterTarget, name: string): Promise<Topic> {
   const { topic } = await ask(target, TopicService.method.describeTopic, { name })
   return present(topic)
+}
+
+export interface KnownOutbox {
+  readonly targets: readonly OutboxTarget[]
+  /** Why some may be missing. */
+  readonly problem?: string
+}
+
+/** What waits in the partitions that work. Nodes of versions without results have no outboxes. */
+export async function describeOutbox(target: ClusterTarget, { name, partitions }: Topic): Promise<KnownOutbox> {
+  const working = partitions.filter(({ leaderNode, haltReason }) => leaderNode !== 0 && !haltReason)
+  const parts = working.length === partitions.length ? [{}] : working.map(({ partition }) => ({ partition }))
+  const targets: OutboxTarget[] = []
+  try {
+    for (const part of parts)
+      targets.push(...(await ask(target, ResultService.method.describeOutbox, { topic: name, ...part })).targets)
+  } catch (error) {
+    if (!(error instanceof MillraceError)) throw error
+    // An older node has no such route, or passes the call on to one that has none.
+    if (error.code !== 'INVALID_ARGUMENT' && error.code !== 'UNSUPPORTED') return { targets, problem: error.message }
+  }
+  return { targets }
 }
 
 function present(topic: Topic | undefined): Topic {

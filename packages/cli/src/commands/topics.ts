@@ -2,6 +2,7 @@
 import { formatSize } from '@millrace/broker/text'
 import { type Topic, TopicService } from '@millrace/proto'
 import {
+  LIMITS,
   otherTopicSettings,
   plainFields,
   retentionLimits,
@@ -10,11 +11,12 @@ import {
   topicSettings,
 } from '@millrace/record'
 import { Command, Option } from 'commander'
-import { ask, change } from '../cluster/node-api.ts'
-import { alterTopic, createTopic, describeTopic } from '../cluster/topic-api.ts'
+import { ask, CHANGE_MS, change } from '../cluster/node-api.ts'
+import { alterTopic, createTopic, describeOutbox, describeTopic } from '../cluster/topic-api.ts'
 import { clusterCommand, clusterOf, type JsonFlags } from '../options/common-options.ts'
 import { addFieldOptions, namedFields } from '../options/field-options.ts'
 import { growthHints } from '../reports/growing-topics.ts'
+import { outboxLines } from '../reports/outbox-report.ts'
 import { formatBytes, formatCount, formatCounted, formatDuration, parseCount } from '../terminal/quantities.ts'
 import { left, right, tableLines } from '../terminal/table.ts'
 import type { Terminal } from '../terminal/terminal.ts'
@@ -45,16 +47,23 @@ export function topicsCommand(terminal: Terminal): Command {
     clusterCommand('describe', 'show a topic, its partitions and their leaders')
       .argument('<TOPIC>')
       .action(async (name: string, options: JsonFlags) => {
-        const topic = await describeTopic(clusterOf(options), name)
-        if (options.json === true) terminal.print(JSON.stringify(topicJson(topic)))
-        else printTopic(terminal, topic)
+        const cluster = clusterOf(options)
+        const topic = await describeTopic(cluster, name)
+        const { targets, problem } = await describeOutbox(cluster, topic)
+        if (options.json === true) {
+          terminal.print(JSON.stringify({ ...topicJson(topic), outbox: targets.map(target => plainFields(target)) }))
+        } else {
+          printTopic(terminal, topic)
+          for (const line of outboxLines(targets, Date.now())) terminal.print(line)
+        }
+        if (problem !== undefined) terminal.note(`not all of the outbox is known: ${problem}`)
       }),
   )
   topics.addCommand(
     clusterCommand('delete', 'delete a topic and all of its records')
       .argument('<TOPIC>')
       .action(async (name: string, options: JsonFlags) => {
-        await change(clusterOf(options), TopicService.method.deleteTopic, { name })
+        await change(clusterOf(options), TopicService.method.deleteTopic, { name }, LIMITS.outboxWaitMs + CHANGE_MS)
         if (options.json === true) terminal.print(JSON.stringify({ deleted: name }))
         else terminal.note(`topic ${name} is deleted`)
       }),

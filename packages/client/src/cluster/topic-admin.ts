@@ -12,6 +12,7 @@ import {
   checkOptions,
   definedOnly,
   type Fields,
+  LIMITS,
   MillraceError,
   otherTopicSettings,
   TOPIC_FIELDS,
@@ -138,10 +139,19 @@ export class TopicAdmin {
     return described(present(topic))
   }
 
-  /** Deletes the topic and its records. @throws UNKNOWN_TOPIC */
+  /**
+   * Deletes the topic and its records. Waits up to a minute for results of its jobs that have not reached their topics.
+   *
+   * @throws UNKNOWN_TOPIC
+   */
   async delete(name: string, options: CallOptions = {}): Promise<void> {
     checkOptions('topics.delete()', options, SIGNAL)
-    await this.#directory.callOnce(({ topics }, call) => topics.deleteTopic({ name }, call), options.signal)
+    const remove: AnyCall<unknown> = ({ topics }, call) =>
+      topics.deleteTopic(
+        { name },
+        { ...call, timeoutMs: LIMITS.outboxWaitMs + Math.max(call.timeoutMs, CREATE_TIMEOUT_MS) },
+      )
+    await this.#directory.callOnce(remove, options.signal)
     this.#directory.forget(name)
   }
 

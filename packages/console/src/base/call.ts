@@ -53,15 +53,26 @@ export function route<T>(method: string, path: string, body?: object, signal?: A
   return send(method, `v1/${path}`, body, signal) as Promise<T>
 }
 
+/** A route at which the node may wait on purpose, for up to `waitMs`. @throws CallError */
+export async function slowRoute(method: string, path: string, waitMs: number): Promise<void> {
+  await send(method, `v1/${path}`, undefined, undefined, waitMs + TIMEOUT_MS)
+}
+
 /** The path of a topic or group, from names that may hold anything. */
 export function pathOf(...names: readonly string[]): string {
   return names.map(encodeURIComponent).join('/')
 }
 
-async function send(method: string, path: string, body: object | undefined, signal?: AbortSignal): Promise<unknown> {
+async function send(
+  method: string,
+  path: string,
+  body: object | undefined,
+  signal?: AbortSignal,
+  timeoutMs = TIMEOUT_MS,
+): Promise<unknown> {
   return inTurn(async () => {
     signal?.throwIfAborted()
-    const limit = AbortSignal.timeout(TIMEOUT_MS)
+    const limit = AbortSignal.timeout(timeoutMs)
     const isRead = method === 'GET'
     try {
       const response = await fetch(path, {
@@ -82,7 +93,7 @@ async function send(method: string, path: string, body: object | undefined, sign
     } catch (error) {
       if (error instanceof CallError || signal?.aborted) throw error
       tell('unreached')
-      const why = limit.aborted ? `no answer within ${TIMEOUT_MS / 1_000} s` : 'the node does not answer'
+      const why = limit.aborted ? `no answer within ${timeoutMs / 1_000} s` : 'the node does not answer'
       throw new CallError('UNREACHABLE', why, !isRead)
     }
   })

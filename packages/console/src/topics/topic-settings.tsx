@@ -2,7 +2,7 @@
 
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
-import { pathOf, route } from '../base/call.ts'
+import { pathOf, route, slowRoute } from '../base/call.ts'
 import { editedNames } from '../base/edits.ts'
 import { go } from '../base/place.ts'
 import { durationWord } from '../base/quantities.ts'
@@ -11,6 +11,9 @@ import { Field } from '../parts/sheet.tsx'
 import { KeysField } from './keys-field.tsx'
 import { RetentionFields, retentionInput, retentionOf } from './retention.tsx'
 import type { TopicRow } from './topics-page.tsx'
+
+/** As `LIMITS.outboxWaitMs` of the nodes. */
+const OUTBOX_WAIT_MS = 60_000
 
 interface TopicSettingsProps {
   readonly topic: string
@@ -42,12 +45,13 @@ export function TopicSettingsDialog({ topic, config, missing, onClose }: TopicSe
         missing={missing}
         command={['topics', 'delete', topic]}
         onSubmit={async () => {
-          await route('DELETE', `topics/${pathOf(topic)}`)
+          await slowRoute('DELETE', `topics/${pathOf(topic)}`, OUTBOX_WAIT_MS)
           go('#/topics')
         }}
         onClose={onClose}
       >
         <p>All its records and consumer groups are gone for good, on all nodes.</p>
+        <p class="soft">It waits up to a minute for results of its jobs that have not reached their topics.</p>
       </FormDialog>
     )
   }

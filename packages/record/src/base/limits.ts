@@ -46,6 +46,8 @@ export const LIMITS = {
   resultPartitionsMax: 64,
   /** Their record sets together. */
   resultBytesMax: 2_097_152,
+  /** How long the deletion of a topic waits for results that its partitions have not delivered. */
+  outboxWaitMs: 60_000,
   /** Calls of `appendAll` that a client may begin in one partition while an earlier one is open. */
   openCallsMax: 4_096,
   /** What the last record of a flow waits for. */

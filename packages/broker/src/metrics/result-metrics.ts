@@ -1,0 +1,37 @@
+/** Metrics of outboxes and flows, for the partitions that this node leads. */
+import type { ResultProgress, Topics } from '@millrace/topics'
+import type { Registry } from 'prom-client'
+import { type LabelledMetric, renderLabelled } from './labelled-metrics.ts'
+import { addCounter } from './metric-values.ts'
+
+const METRICS: readonly LabelledMetric<ResultProgress>[] = [
+  {
+    name: 'millrace_outbox_records',
+    type: 'gauge',
+    help: 'Results that partitions of a topic have accepted, and that wait for their own partitions.',
+    read: ({ records }) => records,
+  },
+  {
+    name: 'millrace_outbox_oldest_seconds',
+    type: 'gauge',
+    help: 'How long the oldest of them has waited; 0: there is none.',
+    read: ({ oldestMs }) => oldestMs / 1_000,
+  },
+  {
+    name: 'millrace_flows_waiting',
+    type: 'gauge',
+    help: 'Flows of a topic whose last record waits for its jobs.',
+    read: ({ flows }) => flows,
+  },
+]
+
+export function addResultMetrics(registry: Registry, { results }: Pick<Topics, 'results'>): void {
+  const help = 'Results that this node has dropped, since the topic that they were meant for was deleted.'
+  addCounter(registry, 'millrace_outbox_dropped_records_total', help, () =>
+    [...results.dropped.values()].reduce((total, records) => total + records, 0),
+  )
+}
+
+export function renderResultMetrics({ results }: Pick<Topics, 'results'>): string {
+  return renderLabelled(METRICS, results.progress(), ({ topic }) => ({ topic }))
+}
