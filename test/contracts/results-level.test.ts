@@ -1,0 +1,56 @@
+/** A cluster with a node that knows only feature level 11 refuses results and flows, and stores nothing of them. */
+import { connect, type GroupDelivery, text } from '@millrace/client'
+import { firstValueFrom, mergeMap, take } from 'rxjs'
+import { expect, onTestFinished, test } from 'vitest'
+import { startMemoryNodes } from '../../packages/broker/src/testing/memory-nodes.ts'
+
+const REFUSAL = /needs? feature level 12, and the cluster is at 11/
+const flow = { topic: 'reports', id: 'import-7' }
+
+test('results, appendAll, partOf and flows are refused at level 11, by the SDK and over HTTP', async () => {
+  const nodes = await startMemoryNodes(2, {}, { knownLevel: () => 11 })
+  onTestFinished(async () => void (await Promise.all(nodes.map(node => node.close()))))
+  const { url, topics } = nodes[0]!
+  await expect.poll(() => nodes.map(node => node.topics.featureLevel)).toEqual([11, 11])
+  for (const name of ['rows', 'reports']) await topics.create({ name, config: { partitions: 1 }, ifNotExists: false })
+  await using client = connect(url)
+  const [rows, reports] = [client.topic('rows', { value: text }), client.topic('reports', { value: text })]
+  const post = (path: string, body: unknown) =>
+    fetch(`${url}/v1/${path}`, { method: 'POST', body: JSON.stringify(body) })
+  await rows.appendMany([{ value: 'for HTTP' }, { value: 'for the SDK' }])
+  const taken = await post('topics/rows/groups/import/take?max=1&waitMs=10000', undefined)
+  const { receipt } = ((await taken.json()) as { records: { receipt: string }[] }).records[0]!
+  const lastIndexes = () => topics.replicas().map(({ handle }) => handle.status().lastIndex)
+  const before = lastIndexes()
+
+  const calls = {
+    appendAll: () => client.appendAll([rows.record({ value: 'a' }), reports.record({ value: 'b' })]),
+    partOf: () => rows.append({ value: 'a', partOf: flow }),
+    schedule: () => reports.schedule({ id: flow.id, value: 'a', after: { group: 'import', done: 1 } }),
+    get: () => client.flows.get(flow),
+    cancel: () => client.flows.cancel(flow),
+    finish: () => client.flows.finish(flow),
+  }
+  const refused = { code: 'UNSUPPORTED', outcome: 'not_stored', message: expect.stringMatching(REFUSAL) }
+  for (const [name, call] of Object.entries(calls)) await expect(call(), name).rejects.toMatchObject(refused)
+  const result = { topic: 'reports', value: 'b' }
+  const requests = {
+    records: { records: [{ topic: 'rows', value: 'a' }, result] },
+    'topics/rows/records?partOf=reports/import-7': 'a',
+    'topics/reports/records?id=import-7&after=rows/import:1': 'a',
+    'topics/reports/flows/import-7/cancel': undefined,
+    'topics/rows/groups/import/settle': { ack: [{ receipt, append: [result] }] },
+  }
+  for (const [path, body] of Object.entries(requests))
+    expect(await (await post(path, body)).json(), path).toMatchObject({ error: refused })
+  expect(lastIndexes()).toEqual(before)
+
+  // The job is still open, and can be done without results.
+  const settled = await post('topics/rows/groups/import/settle', { ack: [receipt] })
+  expect(await settled.json()).toMatchObject({ settled: 1 })
+  const ack = mergeMap((delivery: GroupDelivery<string>) => delivery.ack({ append: [reports.record({ value: 'b' })] }))
+  await expect(firstValueFrom(rows.consume({ group: 'import' }).pipe(take(1), ack))).rejects.toMatchObject(refused)
+  expect(topics.partition('reports', 0)!.highWatermark).toBe(0)
+  expect(topics.results.progress()).toEqual([])
+  await client.topics.delete('rows')
+})
