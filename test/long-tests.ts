@@ -13,6 +13,7 @@ export const TURNS: readonly (readonly string[])[] = [
     'test/end-to-end/dev.test.ts',
     'test/end-to-end/results-under-kills.test.ts',
     'test/end-to-end/halted-upgrade.test.ts',
+    'test/console/flows.test.ts',
   ],
   [
     'test/end-to-end/production.test.ts',

@@ -4,8 +4,10 @@ import type {
   AccessService,
   ClusterService,
   ConsoleService,
+  FlowService,
   GroupService,
   LogService,
+  ResultService,
   StreamService,
 } from '@millrace/proto'
 
@@ -13,8 +15,10 @@ export interface Services {
   readonly AccessService: typeof AccessService
   readonly ClusterService: typeof ClusterService
   readonly ConsoleService: typeof ConsoleService
+  readonly FlowService: typeof FlowService
   readonly GroupService: typeof GroupService
   readonly LogService: typeof LogService
+  readonly ResultService: typeof ResultService
   readonly StreamService: typeof StreamService
 }
 

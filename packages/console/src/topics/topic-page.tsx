@@ -1,4 +1,4 @@
-/** One topic: its records, partitions, groups, what waits to come, and settings. */
+/** One topic: its records, partitions, groups, what waits to come, flows, and settings. */
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { call } from '../base/call.ts'
@@ -6,6 +6,7 @@ import { link } from '../base/link.ts'
 import type { Place } from '../base/place.ts'
 import { about, counted, size } from '../base/quantities.ts'
 import { usePoll } from '../base/use-poll.ts'
+import { FlowsView } from '../flows/flows-view.tsx'
 import { GroupList } from '../groups/groups-page.tsx'
 import { Button } from '../parts/button.tsx'
 import { useMissing } from '../parts/session.tsx'
@@ -14,12 +15,20 @@ import { AppendDialog } from '../records/append-dialog.tsx'
 import { RecordsView } from '../records/records-view.tsx'
 import { StreamsView } from '../streams/streams-view.tsx'
 import { LaterView } from './later-view.tsx'
+import { OutboxNotice } from './outbox-notice.tsx'
 import { PartitionsView } from './partitions-view.tsx'
 import { keptText } from './retention.tsx'
 import { TopicSettingsDialog } from './topic-settings.tsx'
 import { LostLink } from './topics-page.tsx'
 
-const VIEWS = { '': 'Records', streams: 'Streams', partitions: 'Partitions', groups: 'Groups', later: 'Later' } as const
+const VIEWS = {
+  '': 'Records',
+  streams: 'Streams',
+  partitions: 'Partitions',
+  groups: 'Groups',
+  later: 'Later',
+  flows: 'Flows',
+} as const
 
 export function TopicPage({ place }: { readonly place: Place }): VNode {
   const [, topic = '', view = ''] = place.path
@@ -54,6 +63,7 @@ export function TopicPage({ place }: { readonly place: Place }): VNode {
       {polled.data !== undefined && row === undefined && <p>There is no topic {topic}, or you may not see it.</p>}
       {row !== undefined && (
         <>
+          <OutboxNotice topic={topic} />
           <nav class="tabs" aria-label="Parts of the topic">
             {Object.entries(VIEWS)
               .filter(([name]) => name !== 'streams' || row.config!.keys)
@@ -90,6 +100,7 @@ export function TopicPage({ place }: { readonly place: Place }): VNode {
             </section>
           )}
           {view === 'later' && <LaterView topic={topic} missing={missing} />}
+          {view === 'flows' && <FlowsView topic={topic} place={place} missing={missing} />}
           {!(view in VIEWS) && <p>A topic has no page {view}.</p>}
         </>
       )}

@@ -1,0 +1,57 @@
+/** Ends a flow without waiting for its jobs. */
+import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
+import { oneLine } from '../base/bytes.ts'
+import { CallError, call } from '../base/call.ts'
+import type { Request } from '../base/wire.ts'
+import { FormDialog } from '../parts/dialog.tsx'
+import { STATES, stateText } from './flow-progress.ts'
+
+interface EndProps {
+  readonly topic: string
+  readonly id: string
+  readonly onClose: () => void
+}
+
+export function FinishDialog({ topic, id, onClose }: EndProps): VNode {
+  return (
+    <FormDialog
+      title={`Finish ${oneLine(id)}`}
+      action="Append it now"
+      isDangerous
+      command={['flows', 'finish', topic, id]}
+      onSubmit={() => end({ topic, id, finish: true })}
+      onClose={onClose}
+    >
+      <p>The last record is appended to {topic} now, although jobs are missing. Those jobs are still handled.</p>
+    </FormDialog>
+  )
+}
+
+export function CancelDialog({ topic, id, onClose }: EndProps): VNode {
+  const [cancelJobs, setCancelJobs] = useState(false)
+  return (
+    <FormDialog
+      title={`Cancel ${oneLine(id)}`}
+      action="Cancel the flow"
+      isDangerous
+      command={['flows', 'cancel', topic, id, ...(cancelJobs ? ['--jobs'] : [])]}
+      onSubmit={() => end({ topic, id, cancelJobs })}
+      onClose={onClose}
+    >
+      <p>The last record is never appended.</p>
+      <label class="check">
+        <input type="checkbox" checked={cancelJobs} onChange={event => setCancelJobs(event.currentTarget.checked)} />
+        Also cancel the jobs that have not ended
+      </label>
+    </FormDialog>
+  )
+}
+
+/** @throws CallError also where the flow has ended in the other way while the dialog was open */
+async function end(request: Request<'FlowService', 'endFlow'>): Promise<void> {
+  const { flow } = await call('FlowService', 'endFlow', request)
+  if (flow?.state === STATES[request.finish ? 'finished' : 'cancelled'].wire) return
+  const why = flow === undefined ? 'there is no such flow' : `the flow is ${stateText(flow).toLowerCase()}`
+  throw new CallError('', `Nothing was changed: ${why}.`)
+}

@@ -1,0 +1,149 @@
+/** One flow: how far it is, what is missing and where, and the two ways to end it early. */
+import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
+import { oneLine } from '../base/bytes.ts'
+import { call } from '../base/call.ts'
+import { link } from '../base/link.ts'
+import { count, counted } from '../base/quantities.ts'
+import { clock } from '../base/time.ts'
+import { usePoll } from '../base/use-poll.ts'
+import { Button } from '../parts/button.tsx'
+import { Heads } from '../parts/heads.tsx'
+import type { Missing } from '../parts/session.tsx'
+import { Freshness } from '../parts/sheet.tsx'
+import { CancelDialog, FinishDialog } from './end-dialogs.tsx'
+import {
+  type Flow,
+  goalOf,
+  groupText,
+  isOver,
+  jobsOf,
+  type Progress,
+  progressText,
+  STATES,
+  undoneText,
+} from './flow-progress.ts'
+
+const COLUMNS = [
+  { title: 'Jobs that have not ended' },
+  { title: 'To do', isNumber: true },
+  { title: 'Parked', isNumber: true },
+  { title: 'Ended', isNumber: true, isMinor: true },
+]
+
+interface FlowViewProps {
+  readonly topic: string
+  readonly id: string
+  readonly missing: Missing
+}
+
+export function FlowView({ topic, id, missing }: FlowViewProps): VNode {
+  const polled = usePoll(signal => call('FlowService', 'describeFlow', { topic, id }, signal), `${topic}/${id}`)
+  const [dialog, setDialog] = useState<'cancel' | 'finish'>()
+  const flow = polled.data?.flow
+  const close = (): void => {
+    setDialog(undefined)
+    polled.reload()
+  }
+  const needsRecord = flow?.state === STATES.unscheduled.wire ? 'its last record is not scheduled' : undefined
+  return (
+    <section class="sheet flow" aria-label="Flow">
+      <div class="head">
+        <h2 class="code">{oneLine(id)}</h2>
+        <a href={link(['topics', topic, 'flows'])}>All flows</a>
+        {flow !== undefined && !isOver(flow) && (
+          <div class="end">
+            <Button missing={missing('append') ?? needsRecord} onClick={() => setDialog('finish')}>
+              Finish now…
+            </Button>
+            <Button kind="danger" missing={missing('append')} onClick={() => setDialog('cancel')}>
+              Cancel…
+            </Button>
+          </div>
+        )}
+      </div>
+      <Freshness {...polled} />
+      {polled.data !== undefined && (
+        <p class="empty" role="status">
+          {flow === undefined ? 'There is no such flow. One that is over is remembered for a day.' : stateLine(flow)}
+        </p>
+      )}
+      {flow?.after.map(progress => (
+        <Condition key={groupText(progress)} progress={progress} isOver={isOver(flow)} />
+      ))}
+      {dialog === 'finish' && <FinishDialog topic={topic} id={id} onClose={close} />}
+      {dialog === 'cancel' && <CancelDialog topic={topic} id={id} onClose={close} />}
+    </section>
+  )
+}
+
+function stateLine({ state, topic, startTime, endTime }: Flow): string {
+  switch (state) {
+    case STATES.waiting.wire:
+      return `Its last record has waited since ${clock(startTime)}.`
+    case STATES.finished.wire:
+      return `Finished at ${clock(endTime)}: its last record was released to ${topic}.`
+    case STATES.cancelled.wire:
+      return `Cancelled at ${clock(endTime)}: its last record never comes.`
+    default:
+      return 'Jobs name this flow, and its last record is not scheduled yet.'
+  }
+}
+
+function Condition({ progress, isOver }: { readonly progress: Progress; readonly isOver: boolean }): VNode {
+  const { topic = '', group = '' } = progress.condition ?? {}
+  const { appended, ended } = jobsOf(progress.counts)
+  const goal = goalOf(progress)
+  const undone = undoneText(progress.counts)
+  const name = groupText(progress)
+  return (
+    <div class="condition">
+      <div class="head">
+        <strong>{progressText(progress)}</strong>
+        {topic === '' ? <span>{name}</span> : <a href={link(['groups', topic, group])}>{name}</a>}
+        {undone !== '' && <span class="warn">Counted without being done: {undone}</span>}
+        <progress max={goal} value={ended} aria-label={`Progress of ${name}`} />
+        {!isOver && appended < goal && (
+          <span class="warn">Not appended yet: {counted(goal - appended, 'job')} that the flow waits for.</span>
+        )}
+      </div>
+      {progress.open.length > 0 && (
+        <div class="scroll">
+          <table>
+            <Heads columns={COLUMNS} />
+            <tbody>
+              {progress.open.map(jobs => (
+                <OpenRow key={`${jobs.topic}/${jobs.partition}`} jobs={jobs} group={group} />
+              ))}
+            </tbody>
+          </table>
+        </div>
+      )}
+    </div>
+  )
+}
+
+function OpenRow({ jobs, group }: { readonly jobs: Progress['open'][number]; readonly group: string }): VNode {
+  const { open, parked, ended } = jobsOf(jobs.counts)
+  const href = link(['groups', jobs.topic, group])
+  return (
+    <tr>
+      <td>
+        <a href={href}>
+          {jobs.topic}, partition {jobs.partition}
+        </a>
+      </td>
+      <td class="n">{count(open)}</td>
+      <td class="n">
+        {parked === 0 ? (
+          0
+        ) : (
+          <a class="bad" href={href}>
+            {count(parked)} parked
+          </a>
+        )}
+      </td>
+      <td class="n minor">{count(ended)}</td>
+    </tr>
+  )
+}
