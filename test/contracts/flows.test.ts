@@ -110,8 +110,11 @@ test('a list has all pages in the order of the ids, by prefix and state', { tags
   const ids = Array.from({ length: 520 }, (_, i) => `a-${1_000 + i}`)
   await Promise.all([...ids, 'b'].map(id => schedule(1, id)))
   await client.flows.cancel({ ...FLOW, id: ids[3]! })
-  const list = async (options: ListFlowsOptions) =>
-    (await Array.fromAsync(client.flows.list('reports', options))).map(({ id }) => id)
+  const list = async (options: ListFlowsOptions) => {
+    const found: string[] = []
+    for await (const { id } of client.flows.list('reports', options)) found.push(id)
+    return found
+  }
   expect(await list({ prefix: 'a-' })).toEqual(ids)
   expect(await list({ state: ['cancelled', 'finished'] })).toEqual([ids[3]])
   expect(await list({ state: [] })).toEqual([])

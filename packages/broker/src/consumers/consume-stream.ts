@@ -296,25 +296,29 @@ class MemberStream {
     }
     if (this.#unsent > UNSENT_MAX) await this.#pause()
     if (request.urgent) for (const link of this.#links.values()) link.host.commitNow(group)
-    // Before the grant: a member with little room asks for it back in the same message if another node has records, too.
-    if (request.withdraw > 0) {
-      const given = Math.min(request.withdraw, this.credit.left)
-      this.credit.left -= given
-      this.#expected = Math.max(0, this.#expected - given)
-      this.#withdrawn.push(given)
-    }
-    if (request.grant > 0) {
-      this.credit.left += request.grant
-      this.credit.grants = (this.credit.grants ?? 0) + 1
-      this.#expected += request.grant
-      for (const link of this.#links.values()) link.host.wake(group)
-    }
+    this.#changeRoom(request)
     if (request.ping !== 0n) this.#pong = request.ping
     if (request.leave) {
       this.#hasLeft = true
       this.#isOver = true
     }
     this.#changed.notify()
+  }
+
+  #changeRoom({ withdraw, grant }: ConsumeRequest): void {
+    // Before the grant: a member with little room asks for it back in the same message if another node has records, too.
+    if (withdraw > 0) {
+      const given = Math.min(withdraw, this.credit.left)
+      this.credit.left -= given
+      this.#expected = Math.max(0, this.#expected - given)
+      this.#withdrawn.push(given)
+    }
+    if (grant > 0) {
+      this.credit.left += grant
+      this.credit.grants = (this.credit.grants ?? 0) + 1
+      this.#expected += grant
+      for (const link of this.#links.values()) link.host.wake(this.#group.id)
+    }
   }
 
   #settle(settled: SettledRecords, job: JobResults | undefined): void {
