@@ -11,6 +11,7 @@ import { countCarriedRecords } from '../access/named-topics.ts'
 import { needOf, targetOf } from '../access/needs.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { AnswerOf, HandledCall, NodeCall, PlacedCall, RequestOf } from '../cluster/node-call.ts'
+import type { PeerClients } from '../cluster/node-directory.ts'
 import { actOf } from '../console/activity.ts'
 import { consoleOf } from '../console/console.ts'
 import { CALLS } from './call-table.ts'
@@ -92,10 +93,13 @@ function placed<M extends DescMethodUnary>(
   return {
     ...call,
     pass: (node, request, options = {}) => {
-      const leftMs = Math.max(1, Math.floor(call.deadline - performance.now()))
-      const { signal = call.signal, timeoutMs = leftMs } = options
-      const limit = waits ? 'takesMax' : 'forwardsMax'
-      return forwarder.run(node, clients => clients.call(method, request, { signal, timeoutMs, waits }), limit)
+      const send = (clients: PeerClients) => {
+        const leftMs = Math.max(1, Math.floor(call.deadline - performance.now()))
+        const { signal = call.signal, timeoutMs = leftMs } = options
+        return clients.call(method, request, { signal, timeoutMs, waits })
+      }
+      if (options.isBackground === true) return forwarder.runInBackground(node, send)
+      return forwarder.run(node, send, waits ? 'takesMax' : 'forwardsMax')
     },
   }
 }

@@ -64,7 +64,7 @@ const PARTITIONS_AT_ONCE = 16
 /** Something in partitions, each on the node that leads it. Fails with the first partition that fails. */
 export function onPartitionLeaders<M extends DescMethodUnary>(
   method: M,
-  { split, handle, join, isRead }: PartitionMethod<M>,
+  { split, handle, join, isRead, isBackground = false }: PartitionMethod<M>,
 ): Row<M> {
   return onThisNode(method, async (context, request, call) => {
     const { topic, requests } = await split(context, request)
@@ -74,7 +74,7 @@ export function onPartitionLeaders<M extends DescMethodUnary>(
         if (local !== undefined && (isRead ? servesReads(local) : local.leading))
           return handle(context, local, own, call)
         const remote = { topic, partition, local, forwarded: call.forwarded }
-        return callLeader(context, remote, leader => call.pass(leader, own))
+        return callLeader(context, remote, leader => call.pass(leader, own, { isBackground }))
       }),
     )
     return join(answers)

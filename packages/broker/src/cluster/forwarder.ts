@@ -3,7 +3,7 @@
  * a limit of their own, so that they never keep others from appending. Callers must not forward a call that another node
  * has forwarded already.
  */
-import { MillraceError } from '@millrace/record'
+import { MillraceError, Semaphore } from '@millrace/record'
 import { toMillraceError } from '../support/connect-error.ts'
 import type { BrokerCounters } from '../support/counters.ts'
 import type { NodeDirectory, PeerClients } from './node-directory.ts'
@@ -13,11 +13,16 @@ export interface ForwardLimits {
   readonly takesMax: number
 }
 
+/** Background calls in flight to one node. They leave room on its connection for those of clients. */
+const BACKGROUND_MAX = 128
+
 export class Forwarder {
   readonly #directory: NodeDirectory
   readonly #limits: ForwardLimits
   readonly #counters: Pick<BrokerCounters, 'forwards' | 'forwardsFailed'>
   readonly #running: Record<keyof ForwardLimits, number> = { forwardsMax: 0, takesMax: 0 }
+  /** By node, so that one that is frozen does not hold up the calls to others. */
+  readonly #background = new Map<number, Semaphore>()
 
   constructor(
     directory: NodeDirectory,
@@ -56,6 +61,22 @@ export class Forwarder {
       throw toMillraceError(error)
     } finally {
       this.#running[limit]--
+    }
+  }
+
+  /**
+   * A call of this node's own, for which forwarded calls may be waiting. So it does not count towards their limits, and waits for
+   * its turn. The caller must bound the number of such calls.
+   *
+   * @throws MillraceError UNREACHABLE, and errors of the other node
+   */
+  async runInBackground<T>(node: number, call: (clients: PeerClients) => Promise<T>): Promise<T> {
+    const turns = this.#background.get(node) ?? new Semaphore(BACKGROUND_MAX)
+    this.#background.set(node, turns)
+    try {
+      return await turns.run(() => call(this.#directory.clients(node)))
+    } catch (error) {
+      throw toMillraceError(error)
     }
   }
 }

@@ -59,6 +59,8 @@ interface PassOptions {
   readonly signal?: AbortSignal
   /** Default: until the deadline of the call. */
   readonly timeoutMs?: number
+  /** @see Forwarder.runInBackground */
+  readonly isBackground?: boolean
 }
 
 /** Answers a call, wherever that is done. @throws MillraceError */
@@ -72,6 +74,8 @@ export type Run<M extends DescMethodUnary> = (
 export interface PartitionMethod<M extends DescMethodUnary> {
   /** It is also answered for a partition that has halted. Default: false. */
   readonly isRead?: boolean
+  /** Partitions call it, one call at a time for each other one: see `Forwarder.runInBackground`. Default: false. */
+  readonly isBackground?: boolean
   /** Checks the request, and divides it into one for each partition. */
   readonly split: (context: BrokerContext, request: RequestOf<M>) => Promise<PartitionRequests<M>>
   /** Answers the request for one partition, which this node leads. */

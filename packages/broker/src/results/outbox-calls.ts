@@ -22,6 +22,7 @@ export function connectResults(context: BrokerContext, results: Topics['results'
 }
 
 export const transfer: PartitionMethod<typeof ResultService.method.transfer> = {
+  isBackground: true,
   split: (context, request) => toPartition(context, request, request.topicId),
   handle: async (context, partition, request, call) => ({
     last: await inTime(context.topics.results.host(partition).receive(request), call),
@@ -30,6 +31,7 @@ export const transfer: PartitionMethod<typeof ResultService.method.transfer> = {
 }
 
 export const reportJobs: PartitionMethod<typeof FlowService.method.reportJobs> = {
+  isBackground: true,
   split: (context, request) => toPartition(context, request),
   handle: async (context, partition, request) => ({
     flows: context.topics.results.host(partition).flows.report(request),
