@@ -27,7 +27,8 @@ export const LIST_LIMITS: Readonly<Record<string, number | keyof typeof LIMITS>>
   'SettledRecords.results': 'resultPartitionsMax',
   'ReceiptSettlement.results': 'resultPartitionsMax',
   'StartFlowRequest.after': LIMITS.flowConditionsMax,
-  'EndFlowRequest.cancels': LIMITS.flowConditionsMax,
+  // A condition about any topic stands for several.
+  'EndFlowRequest.cancels': 4_096,
   'ListFlowsRequest.states': 4,
   'ReportJobsRequest.flows': 1_000,
   'JobsReport.groups': 10_000,

@@ -1,6 +1,14 @@
 /** Starts, shows and ends flows, on the leader of the partition where their last records wait. */
 import { create } from '@bufbuild/protobuf'
-import { type Flow, type FlowCondition, FlowConditionSchema, FlowService, FlowState, Permission } from '@millrace/proto'
+import {
+  type EndFlowRequest,
+  type Flow,
+  type FlowCondition,
+  FlowConditionSchema,
+  FlowService,
+  FlowState,
+  Permission,
+} from '@millrace/proto'
 import { checkRecordId, MillraceError, validateGroupName } from '@millrace/record'
 import { compareIds, type TopicInfo } from '@millrace/topics'
 import type { CallRights } from '../access/call-rights.ts'
@@ -8,7 +16,7 @@ import { alsoRequire } from '../access/named-topics.ts'
 import { levelHasRisen } from '../catalogue/level-rise.ts'
 import { findTopic } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
-import type { PartitionMethod, Run } from '../cluster/node-call.ts'
+import type { HandledCall, PartitionMethod, Run } from '../cluster/node-call.ts'
 import { assertResultsSupported, checkPlainBatch } from './check-results.ts'
 import { inTime } from './in-time.ts'
 import { forPartitions } from './outbox-calls.ts'
@@ -61,7 +69,7 @@ export const listFlows: PartitionMethod<Calls['listFlows']> = {
 export function asPage(run: Run<Calls['listFlows']>): Run<Calls['listFlows']> {
   return async (context, request, call) => {
     const { flows } = create(FlowService.method.listFlows.output, await run(context, request, call))
-    if (call.forwarded) return { flows }
+    if (call.forwarded) return { flows: flows.map(flow => shownTo(call.access, flow)) }
     const size = request.size || PAGE_DEFAULT
     const page = flows.sort((a, b) => compareIds(a.id, b.id)).slice(0, size)
     return { flows: page.map(flow => shownTo(call.access, flow)), more: flows.length > size }
@@ -80,13 +88,9 @@ export const endFlow: PartitionMethod<Calls['endFlow']> = {
 /** Finds out for which groups jobs are to be cancelled, on the node that knows who calls. */
 export function withCancels(run: Run<Calls['endFlow']>): Run<Calls['endFlow']> {
   return async (context, request, call) => {
-    const { topic, id, cancelJobs } = request
-    const { access, forwarded, signal, deadline } = call
-    if (forwarded) return run(context, request, call)
-    const { flow } = cancelJobs
-      ? await context.call(FlowService.method.describeFlow, { topic, id }, { signal, deadline })
-      : {}
-    const cancels = flow === undefined ? [] : cancelsOf(flow)
+    const { access, forwarded } = call
+    const cancels = forwarded ? request.cancels : await cancelsOf(context, request, call)
+    // Any caller can say that it passes a call on.
     if (access !== undefined) for (const one of cancels) alsoRequire(access, Permission.CONSUME, one.topic, one.group)
     return run(context, { ...request, cancels }, call)
   }
@@ -108,15 +112,32 @@ function shownTo(access: CallRights | undefined, flow: Flow): Flow {
   return { ...flow, after: after.map(one => ({ ...one, open: one.open.filter(({ topic }) => isKnown(topic)) })) }
 }
 
-/** A condition about any topic stands for the topics that have open jobs now. */
-function cancelsOf({ state, after, id }: Flow): FlowCondition[] {
-  if (state === FlowState.UNSPECIFIED) {
+/**
+ * A condition about any topic stands for the topics that are known to have open jobs, and for those where the caller may consume
+ * with its group: their reports may be on their way.
+ */
+async function cancelsOf(
+  context: BrokerContext,
+  { topic, id, cancelJobs }: EndFlowRequest,
+  { access, signal, deadline }: HandledCall,
+): Promise<FlowCondition[]> {
+  if (!cancelJobs) return []
+  const { flow } = await context.call(FlowService.method.describeFlow, { topic, id }, { signal, deadline })
+  if (flow === undefined) return []
+  if (flow.state === FlowState.UNSPECIFIED) {
     const message = `the jobs of flow ${id} cannot be cancelled: without its last record it is not known which consumer groups are meant`
     throw new MillraceError('INVALID_ARGUMENT', message)
   }
-  return after.flatMap(({ condition, open }) => {
+  const { topics: all } = context
+  const consumedBy = (group: string): string[] =>
+    all
+      .list()
+      .filter(({ id }) => all.consumers.find(id, group) !== undefined)
+      .map(({ name }) => name)
+      .filter(name => access?.may(Permission.CONSUME, name, group) !== false)
+  return flow.after.flatMap(({ condition, open }) => {
     const { topic, group } = condition!
-    const topics = topic === '' ? new Set(open.map(jobs => jobs.topic)) : [topic]
+    const topics = topic === '' ? new Set([...open.map(jobs => jobs.topic), ...consumedBy(group)]) : [topic]
     return Array.from(topics, name => create(FlowConditionSchema, { topic: name, group }))
   })
 }
@@ -143,5 +164,7 @@ async function toHome<R extends { readonly topic: string; readonly id: string }>
   await levelHasRisen(context, context.stopping)
   assertResultsSupported(context)
   const topic = await findTopic(context, request.topic, topicId)
-  return { topic, requests: new Map([[context.topics.results.homeOf(topic.name, request.id), request]]) }
+  // As it is stored. JSON can hold half of a character.
+  const id = request.id.toWellFormed()
+  return { topic, requests: new Map([[context.topics.results.homeOf(topic.name, id), { ...request, id }]]) }
 }

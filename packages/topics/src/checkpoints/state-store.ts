@@ -7,7 +7,7 @@
  */
 import type { AppliedPosition } from '@millrace/raft-node'
 
-/** Keys are 1 to 64 bytes. */
+/** Keys are 1 to 1,024 bytes. */
 export interface StateEntry {
   readonly key: Uint8Array
   readonly value: Uint8Array

@@ -465,7 +465,7 @@ export class PartitionReplica implements Partition {
   #propose(batch: AppendBatch, key: string, done: AppendDone, identified?: SentWithIds): void {
     try {
       // After the decision, so that a batch that is stored already gets its place.
-      const refusal = batch.hasFlows === true ? this.machine.results.jobsRefusal : undefined
+      const refusal = batch.hasFlows === true ? this.machine.results.jobsRefusal() : undefined
       if (refusal !== undefined) throw refusal
       batch.precede?.()
     } catch (error) {

@@ -83,7 +83,7 @@ export class FlowTable {
   #count(flow: FlowRow | undefined, sign: 1 | -1): void {
     if (flow?.state !== FlowState.WAITING) return
     this.waiting += sign
-    this.bytes += sign * (flow.recordSet.length + ROW_BYTES * flow.after.length)
+    this.bytes += sign * flowBytes(flow)
   }
 
   #forgetOld(timeMs: number): void {
@@ -93,6 +93,11 @@ export class FlowTable {
       this.table.delete(id)
     }
   }
+}
+
+/** What a flow that waits takes in memory. */
+export function flowBytes({ recordSet, after }: Pick<WaitingFlow, 'recordSet' | 'after'>): number {
+  return recordSet.length + ROW_BYTES * after.length
 }
 
 export function compareIds(a: string, b: string): number {

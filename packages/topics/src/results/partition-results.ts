@@ -65,11 +65,11 @@ export class PartitionResults {
   }
 
   /** Why the leader takes no jobs of flows now. */
-  get jobsRefusal(): MillraceError | undefined {
+  jobsRefusal(bytesMax: number = RESULT_LIMITS.flowBytes): MillraceError | undefined {
     const { isRestoring, jobs } = this.tables
     if (isRestoring)
       return new MillraceError('LEADER_STARTING', 'the partition is restoring its flows, after a loss of entries')
-    if (jobs.bytes < RESULT_LIMITS.flowBytes) return undefined
+    if (jobs.bytes < bytesMax) return undefined
     return new MillraceError('SCHEDULE_FULL', `the partition has jobs of ${jobs.size} open flows, and no room for more`)
   }
 

@@ -20,6 +20,8 @@ export const RESULT_LIMITS = {
   endedFlows: 100_000,
   /** Memory for the flows that wait in a partition, and for those of which it has jobs. */
   flowBytes: 67_108_864,
+  /** The same for jobs that come from outboxes. More, since open flows may need them to end, and others wait behind them. */
+  transferredJobBytes: 268_435_456,
   /** Jobs of a flow that nobody schedules are forgotten when nothing has happened to them for so long. */
   unscheduledFlowMs: 604_800_000,
   /** Flows in one report or entry. */

@@ -12,7 +12,7 @@ const JOBS_AT_ONCE = 4_096
  */
 export async function cancelJobs(term: ResultsTerm, flow: JobsOfFlow, groups: readonly string[]): Promise<boolean> {
   const { replica, options } = term
-  const topicId = options.machine.state.topic(replica.topic)?.info.id ?? 0
+  const topicId = term.topic?.info.id ?? 0
   const host = options.consumers.host(replica)
   let isComplete = true
   for (const name of groups) {

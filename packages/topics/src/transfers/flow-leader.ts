@@ -20,7 +20,7 @@ import {
   type WaitingFlow,
 } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
-import { compareIds } from '../results/flow-table.ts'
+import { compareIds, flowBytes } from '../results/flow-table.ts'
 import { RESULT_LIMITS } from '../results/result-limits.ts'
 import { partitionOfLastRecord } from './flow-home.ts'
 import { JobTotals } from './job-totals.ts'
@@ -59,7 +59,10 @@ export class FlowLeader {
     const { id, after, recordSet } = flow
     const known = this.#row(id)
     if (known !== undefined && known.state !== FlowState.WAITING) return this.#describe(id)!
-    if (known === undefined && term.tables.flows.bytes >= RESULT_LIMITS.flowBytes)
+    const { flows, outbox } = term.tables
+    // Last records go into the outbox also when it is full, and keep their room here while they wait there.
+    const bytes = flows.bytes + Math.max(0, outbox.bytes - RESULT_LIMITS.outboxBytes)
+    if (bytes >= RESULT_LIMITS.flowBytes && (known === undefined || flowBytes(flow) > flowBytes(known)))
       throw new MillraceError('SCHEDULE_FULL', `as many flows wait in ${term.name} as it has room for`)
     await term.propose({ case: 'startFlow', value: { id, after, recordSet } })
     this.#due.add(id)
@@ -106,7 +109,8 @@ export class FlowLeader {
   }
 
   /** Takes in how far jobs are in another partition. */
-  report({ fromTopic, fromPartition, flows }: ReportJobsRequest): JobsAnswer[] {
+  report(request: ReportJobsRequest): JobsAnswer[] {
+    const { fromTopic, flows } = request
     const nowMs = this.#term.options.clock.monotonicMs()
     this.#sweep()
     this.#term.wake()
@@ -118,7 +122,7 @@ export class FlowLeader {
       if (flow === undefined ? hasRoom : state === FlowState.WAITING) {
         const totals = this.#totals.get(id) ?? new JobTotals()
         this.#totals.set(id, totals)
-        totals.add(fromTopic, fromPartition, report)
+        totals.add(request, report)
         totals.heardMs = nowMs
         if (flow !== undefined) this.#due.add(id)
       }
@@ -171,10 +175,8 @@ export class FlowLeader {
     const counts = flow?.after.map(condition => totals.progressOf(condition).counts!) ?? []
     const end = { id, startIndex: flow?.index ?? 0n, counts }
     if (!isFinished) return create(FlowEndSchema, end)
-    const { replica, options } = this.#term
-    const entry = options.machine.state.topic(replica.topic)
-    if (entry?.info.partitions[replica.partition]?.group !== replica.group)
-      throw new MillraceError('UNKNOWN_TOPIC', `topic ${replica.topic} was deleted`)
+    const { replica, topic: entry } = this.#term
+    if (entry === undefined) throw new MillraceError('UNKNOWN_TOPIC', `topic ${replica.topic} was deleted`)
     const partition = partitionOfLastRecord(entry, flow!.recordSet, replica.partition)
     return create(FlowEndSchema, {
       ...end,

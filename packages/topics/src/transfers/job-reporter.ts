@@ -109,7 +109,11 @@ export class JobReporter {
       const { flows, reports } = jobsReports(term, due)
       if (flows.length === 0) break
       for (const flow of flows) due.delete(flow)
-      const from = { fromTopic: replica.topic, fromPartition: replica.partition }
+      const from = {
+        fromTopic: replica.topic,
+        fromTopicId: BigInt(term.topic?.info.id ?? 0),
+        fromPartition: replica.partition,
+      }
       const request = create(ReportJobsRequestSchema, { topic, partition, ...from, flows: reports })
       try {
         this.#answered(flows, (await options.peers().reportJobs(request)).flows)

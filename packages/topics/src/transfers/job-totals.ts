@@ -11,10 +11,12 @@ import {
   type JobCounts,
   JobCountsSchema,
   type JobsReport,
+  type ReportJobsRequest,
 } from '@millrace/proto'
 
 interface Source {
   readonly topic: string
+  readonly topicId: bigint
   readonly partition: number
   appended: bigint
   readonly groups: Map<string, JobCounts>
@@ -29,10 +31,9 @@ export class JobTotals {
   heardMs = 0
   readonly #sources = new Map<string, Source>()
 
-  add(topic: string, partition: number, { appended, groups }: JobsReport): void {
-    const key = `${topic}/${partition}`
-    const source = this.#sources.get(key) ?? { topic, partition, appended, groups: new Map<string, JobCounts>() }
-    this.#sources.set(key, source)
+  add(from: ReportJobsRequest, { appended, groups }: JobsReport): void {
+    const source = this.#sourceOf(from)
+    if (source === undefined) return
     if (appended > source.appended) source.appended = appended
     for (const { group, counts } of groups) {
       const known = source.groups.get(group)
@@ -67,6 +68,25 @@ export class JobTotals {
       const slash = name.indexOf('/')
       return create(FlowConditionSchema, { topic: name.slice(0, slash), group: name.slice(slash + 1) })
     })
+  }
+
+  /** A topic that was created again counts from 0. @returns undefined for the one that it has replaced */
+  #sourceOf({
+    fromTopic: topic,
+    fromTopicId: topicId,
+    fromPartition: partition,
+  }: ReportJobsRequest): Source | undefined {
+    const key = `${topic}/${partition}`
+    const known = this.#sources.get(key)
+    if (known?.topicId === topicId) return known
+    for (const [name, other] of this.#sources) {
+      if (other.topic !== topic) continue
+      if (other.topicId > topicId) return undefined
+      if (other.topicId < topicId) this.#sources.delete(name)
+    }
+    const source = { topic, topicId, partition, appended: 0n, groups: new Map<string, JobCounts>() }
+    this.#sources.set(key, source)
+    return source
   }
 
   #sourcesOf({ topic }: FlowCondition): readonly Source[] {

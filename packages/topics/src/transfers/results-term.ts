@@ -3,6 +3,7 @@ import type { MessageInitShape } from '@bufbuild/protobuf'
 import { encodeStoredCommand, type ResultsCommandSchema } from '@millrace/proto'
 import { FrameCodec, FrameKind, MillraceError, NO_PRODUCER } from '@millrace/record'
 import { droppedProposal, notLeading } from '../base/proposal-errors.ts'
+import type { CatalogueTopicEntry } from '../catalogue/catalogue-state.ts'
 import type { AppendBatch, Appended } from '../partition/partition.ts'
 import type { PartitionReplica } from '../partition/partition-replica.ts'
 import type { ResultTables } from '../results/result-tables.ts'
@@ -36,6 +37,13 @@ export class ResultsTerm {
 
   get isCurrent(): boolean {
     return this.isLeading && this.replica.machine.results.tables === this.tables
+  }
+
+  /** The topic of this partition in the catalogue; undefined: it was deleted. */
+  get topic(): CatalogueTopicEntry | undefined {
+    const { topic, partition, group } = this.replica
+    const entry = this.options.machine.state.topic(topic)
+    return entry?.info.partitions[partition]?.group === group ? entry : undefined
   }
 
   /** Why nothing can be done in this leadership any more. */

@@ -3,6 +3,7 @@ import { create } from '@bufbuild/protobuf'
 import { type LastTransfer, LastTransferSchema, type TransferRequest } from '@millrace/proto'
 import { crc32, recordSetIndex } from '@millrace/record'
 import { transferMark } from '../results/frame-marks.ts'
+import { RESULT_LIMITS } from '../results/result-limits.ts'
 import { OneAtATime } from './one-at-a-time.ts'
 import type { ResultsTerm } from './results-term.ts'
 
@@ -24,7 +25,9 @@ export class TransferReceiver {
       term.assertCurrent()
       const last = term.tables.sources.get(String(source)) ?? NONE
       if (last.number !== after) return last
-      const { count, codec } = recordSetIndex(recordSet)
+      const { count, codec, hasFlows } = recordSetIndex(recordSet)
+      const refusal = hasFlows ? term.replica.machine.results.jobsRefusal(RESULT_LIMITS.transferredJobBytes) : undefined
+      if (refusal !== undefined) throw refusal
       const mark = transferMark(Number(source), Number(number))
       const place = await term.append({ payload: recordSet, payloadCrc: crc32(recordSet), count, codec, mark })
       const endOffset = BigInt(place.baseOffset + count)

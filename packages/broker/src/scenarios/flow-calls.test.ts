@@ -1,0 +1,181 @@
+/** Flows and outboxes where calls pass between nodes, reports are late, topics are replaced, and room is short. */
+import { createClient } from '@connectrpc/connect'
+import { createConnectTransport } from '@connectrpc/connect-node'
+import { hashToken, newToken } from '@millrace/credentials'
+import {
+  AccessService,
+  FlowService,
+  FlowState,
+  GroupService,
+  Permission,
+  ResultService,
+  SettledAs,
+  TopicService,
+} from '@millrace/proto'
+import { encodeRecordSet, type FlowName, LIMITS, MillraceError } from '@millrace/record'
+import { RESULT_LIMITS } from '@millrace/topics/partitions'
+import { expect, onTestFinished, test } from 'vitest'
+import { FORWARDED_HEADER } from '../cluster/node-directory.ts'
+import { startBroker } from '../node/start-broker.ts'
+import { fromConnectError } from '../support/connect-error.ts'
+import { type MemoryNode, startMemoryNodes } from '../testing/memory-nodes.ts'
+
+const { appendAll, describeOutbox } = ResultService.method
+const { startFlow, describeFlow, endFlow } = FlowService.method
+const FLOW = { topic: 'reports', id: 'import' }
+const SOON = { timeout: 4_000 }
+
+const setOf = (count: number, partOf?: FlowName, value = 'x'): Uint8Array =>
+  encodeRecordSet(Array.from({ length: count }, () => ({ value, createTime: 1, partOf }))).bytes
+
+const transportTo = (baseUrl: string) => createConnectTransport({ baseUrl, httpVersion: '1.1' })
+
+async function start(count: number, flags?: Readonly<Record<string, unknown>>) {
+  const nodes = await startMemoryNodes(count, flags)
+  onTestFinished(async () => {
+    for (const node of nodes) await node.close()
+  })
+  const { call } = nodes[0]!.context
+  const groups = createClient(GroupService, transportTo(nodes[0]!.url))
+  const create = async (name: string, partitions = 1) => {
+    await call(TopicService.method.createTopic, { name, config: { partitions } })
+    await call(GroupService.method.createGroup, { topic: name, group: 'g' })
+  }
+  await create(FLOW.topic)
+  return {
+    nodes,
+    call,
+    create,
+    append: (topic: string, jobs: number, partOf = FLOW) => call(appendAll, { topic, recordSet: setOf(jobs, partOf) }),
+    schedule: (done: bigint, id = FLOW.id, recordSet = setOf(1)) =>
+      call(startFlow, { ...FLOW, id, after: [{ group: 'g', done }], recordSet }),
+    flow: async (id = FLOW.id) => (await call(describeFlow, { ...FLOW, id })).flow,
+    work: async (topic: string) => {
+      const { records } = await groups.takeRecords({ topic, group: 'g', recordsMax: 100, waitMs: 4_000 })
+      const settlements = records.map(({ receipt }) => ({ receipt, outcome: SettledAs.DONE }))
+      await groups.settleRecords({ topic, group: 'g', settlements })
+    },
+  }
+}
+
+function limit(limits: Partial<Record<keyof typeof RESULT_LIMITS, number>>): void {
+  const before = { ...RESULT_LIMITS }
+  Object.assign(RESULT_LIMITS, limits)
+  onTestFinished(() => void Object.assign(RESULT_LIMITS, before))
+}
+
+function cursorOf({ topics }: MemoryNode, name: string): number | undefined {
+  const group = topics.consumers.find(topics.describe(name).id, 'g')!
+  return topics.consumers.host(topics.partition(name, 0)!).state(group.id)?.cursor
+}
+
+test('calls that are passed on do not take the places of the transfers that they wait for', async () => {
+  const { nodes, create } = await start(2, { 'limits.forwardsMax': 1 })
+  await create('pair', 2)
+  const calls = nodes.map(({ context, topics }) => {
+    const own = [0, 1].find(partition => topics.partition('pair', partition)?.leading)!
+    const others = [{ topic: 'pair', partition: own, recordSet: setOf(1) }]
+    return context.call(appendAll, { topic: 'pair', partition: 1 - own, recordSet: setOf(1), others })
+  })
+  expect((await Promise.all(calls)).map(({ appended }) => appended.length)).toEqual([2, 2])
+})
+
+test('jobs are cancelled that the home of their flow has not heard of yet', async () => {
+  const { nodes, call, create, append, schedule } = await start(1)
+  const { results } = nodes[0]!.topics
+  const peers = results.peers!
+  await create('rows')
+  results.peers = { ...peers, reportJobs: () => Promise.reject(new MillraceError('NO_LEADER', 'not yet')) }
+  await append('rows', 3)
+  await schedule(3n)
+  await call(endFlow, { ...FLOW, cancelJobs: true })
+  results.peers = peers
+  await expect.poll(() => cursorOf(nodes[0]!, 'rows'), SOON).toBe(3)
+})
+
+test('a node that does not lead a flow cancels its jobs in more topics than a flow has conditions', async () => {
+  const { nodes, create, append, schedule, flow } = await start(2)
+  const names = Array.from({ length: LIMITS.flowConditionsMax + 1 }, (_, i) => `rows-${i}`)
+  await Promise.all(names.map(name => create(name).then(() => append(name, 1))))
+  await schedule(100n)
+  await expect.poll(async () => (await flow())?.after[0]?.open.length, SOON).toBe(names.length)
+  const { context } = nodes.find(({ topics }) => topics.partition(FLOW.topic, 0)?.leading !== true)!
+  expect(await context.call(endFlow, { ...FLOW, cancelJobs: true })).toMatchObject({ ended: true })
+  await expect.poll(() => names.map(name => cursorOf(nodes[0]!, name)), SOON).toEqual(names.map(() => 1))
+})
+
+test('what a deleted topic has reported does not stand for the jobs of the next one with its name', async () => {
+  const { call, create, append, schedule, flow, work } = await start(1)
+  const counts = async () => (await flow())?.after[0]?.counts
+  await create('rows')
+  await schedule(4n)
+  await append('rows', 3)
+  await work('rows')
+  await expect.poll(counts, SOON).toMatchObject({ appended: 3n, done: 3n })
+  await call(TopicService.method.deleteTopic, { name: 'rows' })
+  await create('rows')
+  await append('rows', 2)
+  await expect.poll(counts, SOON).toMatchObject({ appended: 2n, done: 0n })
+})
+
+test.for(['\uFEFFa', 'a\uD83D', 'x'.repeat(LIMITS.recordIdBytesMax)])(
+  'the flow with an unusual id ends: %#',
+  async id => {
+    const { nodes, create, append, schedule, flow, work } = await start(1)
+    await create('rows')
+    await schedule(1n, id)
+    await append('rows', 1, { ...FLOW, id })
+    await work('rows')
+    await expect.poll(() => nodes[0]!.topics.partition(FLOW.topic, 0)!.highWatermark, SOON).toBe(1)
+    expect((await flow(id))?.state).toBe(FlowState.FINISHED)
+  },
+)
+
+test('last records that are replaced by larger ones need room too', async () => {
+  limit({ flowBytes: 5_000 })
+  const { schedule } = await start(1)
+  const large = setOf(1, undefined, 'x'.repeat(5_000))
+  for (const id of ['a', 'b']) await schedule(1n, id)
+  await schedule(1n, 'a', large)
+  await expect(schedule(1n, 'b', large)).rejects.toMatchObject({ code: 'SCHEDULE_FULL' })
+  await schedule(2n, 'a', large)
+})
+
+test('no more flows begin while their last records cannot leave the outbox', async () => {
+  limit({ flowBytes: 5_000, outboxBytes: 1_000 })
+  const { nodes, schedule, flow } = await start(1)
+  const { results } = nodes[0]!.topics
+  results.peers = { ...results.peers!, transfer: () => Promise.reject(new MillraceError('NO_LEADER', 'down')) }
+  await schedule(0n, 'a', setOf(1, undefined, 'x'.repeat(6_000)))
+  await expect.poll(async () => (await flow('a'))?.state, SOON).toBe(FlowState.FINISHED)
+  await expect(schedule(0n, 'b')).rejects.toMatchObject({ code: 'SCHEDULE_FULL' })
+})
+
+test('jobs wait in the outbox while their partition has no room for flows', async () => {
+  limit({ transferredJobBytes: 1 })
+  const { call, create, append, schedule } = await start(1)
+  await create('rows')
+  await append('rows', 1)
+  const others = [{ topic: 'rows', recordSet: setOf(1, { ...FLOW, id: 'next' }) }]
+  const appended = call(appendAll, { topic: FLOW.topic, recordSet: setOf(1), others })
+  const outbox = async () => (await call(describeOutbox, { topic: FLOW.topic })).targets
+  await expect.poll(outbox, SOON).toMatchObject([{ error: expect.stringContaining('no room') }])
+  await schedule(0n)
+  expect((await appended).appended[1]).toMatchObject({ baseOffset: 1n })
+})
+
+test('a caller that poses as a node which passes a call on neither cancels nor sees more', async () => {
+  await using broker = await startBroker({ settings: { 'auth.enabled': true }, topics: { rows: {}, reports: {} } })
+  const transport = transportTo(broker.url)
+  const flows = createClient(FlowService, transport)
+  const token = newToken()
+  const admin = { headers: { authorization: `Bearer ${broker.adminToken}` } }
+  const poser = { headers: { authorization: `Bearer ${token}`, [FORWARDED_HEADER]: '2' } }
+  const identity = { name: 'poser', grants: [{ permission: Permission.APPEND, topics: FLOW.topic }] }
+  await createClient(AccessService, transport).createIdentity({ identity, tokenHash: hashToken(token) }, admin)
+  await createClient(ResultService, transport).appendAll({ topic: 'rows', recordSet: setOf(1, FLOW) }, admin)
+  await expect.poll(async () => (await flows.describeFlow(FLOW, admin)).flow?.after.length, SOON).toBe(1)
+  expect.soft((await flows.listFlows({ topic: FLOW.topic }, poser)).flows).toMatchObject([{ after: [] }])
+  const ended = flows.endFlow({ ...FLOW, cancels: [{ topic: 'rows', group: 'g' }] }, poser)
+  expect(await ended.catch(fromConnectError)).toMatchObject({ code: 'PERMISSION_DENIED' })
+})
