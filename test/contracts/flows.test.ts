@@ -106,6 +106,22 @@ test('finish brings the last record, cancel never does, and may take the jobs al
   await expect.poll(lastRecords, SOON).toEqual(['other'])
 })
 
+test('advanceTime keeps the jobs of a flow that is not scheduled yet, and frees its id a day after its end', async () => {
+  await rows.appendMany(jobs(2))
+  await using _ = rows.consume({ group: 'import' }).run(() => {})
+  await broker.idle('rows', 'import')
+  await broker.advanceTime(3_600_000)
+  expect(await Array.fromAsync(client.flows.list('reports'))).toMatchObject([{ state: 'unscheduled' }])
+  await schedule(2)
+  await broker.idle('rows', 'import')
+  expect(await lastRecords()).toEqual([FLOW.id])
+  await broker.advanceTime(86_400_000)
+  await schedule(2)
+  await rows.appendMany(jobs(1))
+  await broker.idle('rows', 'import')
+  expect(await client.flows.get(FLOW)).toMatchObject({ state: 'waiting', after: [{ appended: 1, done: 1 }] })
+})
+
 test('a list has all pages in the order of the ids, by prefix and state', { tags: ['slow'] }, async () => {
   const ids = Array.from({ length: 520 }, (_, i) => `a-${1_000 + i}`)
   await Promise.all([...ids, 'b'].map(id => schedule(1, id)))

@@ -217,8 +217,15 @@ function runAlone(
   })
 }
 
+/** Results whose partition has no room for them do not stop the clock. */
+const RESULTS_WAIT_MS = 5_000
+
 /** Stops at each time at which a record is due, so that repeated ones come as often as they would have. */
-async function advance({ topics }: BrokerContext, clock: MovableClock | undefined, ms: number): Promise<void> {
+async function advance(
+  { topics, stopping }: BrokerContext,
+  clock: MovableClock | undefined,
+  ms: number,
+): Promise<void> {
   if (clock === undefined)
     throw new MillraceError(
       'UNSUPPORTED',
@@ -228,9 +235,11 @@ async function advance({ topics }: BrokerContext, clock: MovableClock | undefine
   const step = (stepMs: number): void => {
     clock.advance(stepMs)
     for (const host of topics.consumers.hosts()) host.skip(stepMs)
+    topics.results.skip(stepMs)
   }
   // The wait of a record begins when its failure is committed.
   await Promise.all(topics.consumers.hosts().map(host => host.allCommitted()))
+  await topics.results.reportAll(AbortSignal.any([stopping, AbortSignal.timeout(RESULTS_WAIT_MS)]))
   for (;;) {
     await topics.schedules.allReleased()
     const stepMs = Math.max(0, topics.schedules.nextMs - clock.wallMs())

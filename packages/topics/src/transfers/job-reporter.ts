@@ -40,7 +40,13 @@ export class JobReporter {
       this.#due.add(flow)
       term.wake()
     }
-    for (const flow of term.tables.jobs.table.all.values()) this.#due.add(flow)
+    this.reportAll()
+  }
+
+  /** Reports each flow soon, whether it has changed or not. */
+  reportAll(): void {
+    for (const flow of this.#term.tables.jobs.table.all.values()) this.#due.add(flow)
+    this.#term.wake()
   }
 
   /** Whether every change was reported. */

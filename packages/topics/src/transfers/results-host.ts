@@ -83,6 +83,11 @@ export class ResultsHost {
     return await this.#mustLead().receiver.receive(request)
   }
 
+  /** @see JobReporter.reportAll */
+  reportAll(): void {
+    this.#follow()?.reporter.reportAll()
+  }
+
   /** What this replica has in its outbox, for each target. */
   describeOutbox(): OutboxTarget[] {
     const sender = this.#follow()?.sender

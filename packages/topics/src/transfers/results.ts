@@ -37,6 +37,7 @@ export class Results {
   readonly #hosts = new WeakMap<Partition, ResultsHost>()
   readonly #room: NodeRoom
   readonly #dropped = new Map<string, number>()
+  #skippedMs = 0
 
   constructor(options: NodeResultsOptions) {
     this.#options = options
@@ -65,8 +66,13 @@ export class Results {
     let host = this.#hosts.get(partition)
     if (host === undefined) {
       if (!(partition instanceof PartitionReplica)) throw new MillraceError('INTERNAL', 'not a partition of this node')
+      const { clock } = this.#options
       host = new ResultsHost(partition, {
         ...this.#options,
+        clock: {
+          setTimer: (ms, run) => clock.setTimer(ms, run),
+          monotonicMs: () => clock.monotonicMs() - this.#skippedMs,
+        },
         peers: () => this.#peers(),
         appended: (topic, batch) => this.onAppended?.(topic, batch),
         dropped: (topic, records) => this.#dropped.set(topic, (this.#dropped.get(topic) ?? 0) + records),
@@ -113,6 +119,21 @@ export class Results {
   async allSettled(signal?: AbortSignal): Promise<void> {
     while (!this.isSettled && signal?.aborted !== true)
       await new Promise<void>(resolve => void this.#options.clock.setTimer(IDLE_POLL_MS, resolve))
+  }
+
+  /**
+   * Before a test puts the clock forward. Partitions learn that flows are over while their homes still remember it; else the next
+   * flow with such an id would count the old jobs.
+   */
+  async reportAll(signal: AbortSignal): Promise<void> {
+    await this.allSettled(signal)
+    for (const replica of this.#options.replicas()) this.host(replica).reportAll()
+    await this.allSettled(signal)
+  }
+
+  /** The clock was put forward by a test. Nobody has been silent for that time. */
+  skip(ms: number): void {
+    this.#skippedMs += ms
   }
 
   #peers(): ResultPeers {
