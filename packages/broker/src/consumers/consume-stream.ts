@@ -46,6 +46,7 @@ import { giveWay } from '../support/give-way.ts'
 import { messageBytes } from '../support/message-bytes.ts'
 import { ensureGroup } from './group-admin.ts'
 import { handedOutParts } from './handed-out.ts'
+import { LaterRequests } from './later-requests.ts'
 import { joinedMember, type MemberCall, memberInfo } from './member-info.ts'
 import { keepReport } from './reports.ts'
 import { hasResults, jobResultsOf } from './settled-results.ts'
@@ -67,9 +68,11 @@ export async function* consumeStream(
   checkHello(first.hello)
   first.info = memberInfo(first.info, call)
   using _counted = countReads(context, 1)
+  const later = new LaterRequests(incoming)
   if (first.node !== 0 && first.node !== context.nodeId) {
     if (call.forwarded) throw new MillraceError('NOT_LEADER', `this is node ${context.nodeId}, not ${first.node}`)
-    yield* passOn(context, first, incoming, signal, call.access.held)
+    yield* passOn(context, first, later, signal, call.access.held)
+    later.throwIfDenied()
     return
   }
   const topic = await findTopic(context, first.topic, first.topicId)
@@ -82,7 +85,8 @@ export async function* consumeStream(
     signal,
     isPatient: true,
   })
-  yield* new MemberStream(context, topic, group, first, signal, room).run(first, incoming)
+  yield* new MemberStream(context, topic, group, first, signal, room).run(first, later)
+  later.throwIfDenied()
   if (context.stopping.aborted) throw new MillraceError('SHUTTING_DOWN', `node ${context.nodeId} is stopping`)
 }
 
