@@ -116,6 +116,7 @@ async function append(
   stop.signal.addEventListener('abort', () => input.destroy())
   // The SDK would wait for a cluster to come up; a person would rather know at once.
   const described = await describeTopic(cluster, name)
+  if (partOf !== undefined) await describeTopic(cluster, partOf.topic)
   const { bytes, connect } = await import('@millrace/client')
   await using client = connect(cluster.urls, cluster.clientOptions)
   using _notes = noteConnectionProblems(client.status$, line => terminal.note(line))

@@ -1,9 +1,10 @@
 /** `millrace flows`: last records that wait for their jobs. */
-import type { EndedFlow, Flow, FlowName, FlowState, Flows } from '@millrace/client'
+import type { Client, ConsumerGroup, EndedFlow, Flow, FlowName, FlowState } from '@millrace/client'
+import { MillraceError } from '@millrace/record'
 import { Command, Option } from 'commander'
 import { describeTopic } from '../cluster/topic-api.ts'
 import { clusterCommand, clusterOf, type JsonFlags } from '../options/common-options.ts'
-import { flowLines, flowListLines } from '../reports/flow-report.ts'
+import { flowLines, flowListLines, type GroupsByTopic } from '../reports/flow-report.ts'
 import { CliError } from '../terminal/cli-error.ts'
 import { printable } from '../terminal/printable.ts'
 import type { Terminal } from '../terminal/terminal.ts'
@@ -32,8 +33,12 @@ export function flowsCommand(terminal: Terminal): Command {
     .addCommand(
       flowCommand('describe', 'show how far a flow is, and what is missing').action(
         async (topic: string, id: string, flags: JsonFlags) => {
-          const flow = await onFlow(flags, { topic, id }, (flows, name) => flows.get(name))
-          for (const line of flags.json === true ? [JSON.stringify(flow)] : flowLines(flow)) terminal.print(line)
+          const lines = await onFlow(flags, { topic, id }, async (client, name) => {
+            const flow = await client.flows.get(name)
+            if (flow === undefined) return undefined
+            return flags.json === true ? [JSON.stringify(flow)] : flowLines(flow, await groupsOfOpenJobs(client, flow))
+          })
+          for (const line of lines) terminal.print(line)
         },
       ),
     )
@@ -42,7 +47,7 @@ export function flowsCommand(terminal: Terminal): Command {
         .option('--jobs', 'also cancel the jobs that have not ended')
         .action(async (topic: string, id: string, flags: CancelFlags) => {
           const { jobs = false } = flags
-          const flow = await onFlow(flags, { topic, id }, (flows, name) => flows.cancel(name, { jobs }))
+          const flow = await onFlow(flags, { topic, id }, ({ flows }, name) => flows.cancel(name, { jobs }))
           const effect = `its last record does not come, and its jobs ${jobs ? 'are cancelled within seconds' : 'go on'}`
           reportEnd(terminal, flags, flow, 'cancelled', effect)
         }),
@@ -50,7 +55,7 @@ export function flowsCommand(terminal: Terminal): Command {
     .addCommand(
       flowCommand('finish', 'let the last record come now, without waiting for the jobs').action(
         async (topic: string, id: string, flags: JsonFlags) => {
-          const flow = await onFlow(flags, { topic, id }, (flows, name) => flows.finish(name))
+          const flow = await onFlow(flags, { topic, id }, ({ flows }, name) => flows.finish(name))
           reportEnd(terminal, flags, flow, 'finished', 'its last record comes now')
         },
       ),
@@ -66,13 +71,26 @@ function flowCommand(name: string, description: string): Command {
 async function list(terminal: Terminal, topic: string, flags: ListFlags): Promise<void> {
   const { prefix, state } = flags
   const found: Flow[] = []
-  await withFlows(flags, topic, async flows => {
+  await withClient(flags, topic, async ({ flows }) => {
     for await (const flow of flows.list(topic, { prefix, state })) found.push(flow)
   })
   const isFiltered = prefix !== undefined || state !== undefined
   if (flags.json === true) terminal.print(JSON.stringify(found))
   else if (found.length === 0) terminal.note(`${topic} has no ${isFiltered ? 'such ' : ''}flow`)
   else for (const line of flowListLines(found)) terminal.print(line)
+}
+
+/** Without the topics that the caller may not know, or that were deleted a moment ago. */
+async function groupsOfOpenJobs({ groups }: Client, { after }: Flow): Promise<GroupsByTopic> {
+  const found = new Map<string, readonly ConsumerGroup[]>()
+  for (const topic of new Set(after.flatMap(({ open }) => open.map(jobs => jobs.topic)))) {
+    try {
+      found.set(topic, await groups.list(topic))
+    } catch (error) {
+      if (!(error instanceof MillraceError && ['PERMISSION_DENIED', 'UNKNOWN_TOPIC'].includes(error.code))) throw error
+    }
+  }
+  return found
 }
 
 /** @throws CliError if the flow had ended in the other way before */
@@ -90,18 +108,18 @@ function reportEnd(terminal: Terminal, { json }: JsonFlags, flow: EndedFlow, wan
 async function onFlow<T>(
   flags: JsonFlags,
   name: FlowName,
-  run: (flows: Flows, name: FlowName) => Promise<T | undefined>,
+  run: (client: Client, name: FlowName) => Promise<T | undefined>,
 ): Promise<T> {
-  const flow = await withFlows(flags, name.topic, flows => run(flows, name))
+  const flow = await withClient(flags, name.topic, client => run(client, name))
   if (flow !== undefined) return flow
   throw new CliError(`${name.topic} has no flow ${printable(name.id)}; one that is over is forgotten after a day`)
 }
 
-async function withFlows<T>(flags: JsonFlags, topic: string, run: (flows: Flows) => Promise<T>): Promise<T> {
+async function withClient<T>(flags: JsonFlags, topic: string, run: (client: Client) => Promise<T>): Promise<T> {
   const cluster = clusterOf(flags)
   // The SDK would wait for a cluster to come up; a person would rather know at once.
   await describeTopic(cluster, topic)
   const { connect } = await import('@millrace/client')
   await using client = connect(cluster.urls, cluster.clientOptions)
-  return await run(client.flows)
+  return await run(client)
 }

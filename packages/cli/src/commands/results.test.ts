@@ -240,6 +240,22 @@ describe('flows', () => {
     await eventually(() => valuesOf('reports')).toEqual(['imported'])
   })
 
+  test('jobs of a flow whose topic does not exist are refused', async () => {
+    const topic = await createTopic()
+    expect(await append('job', topic, '--part-of', 'typo/a')).toMatchObject(failure(1, 'there is no topic typo'))
+    expect(await read(topic)).toEqual([])
+  })
+
+  test('describe says when the group of the jobs is missing or paused', async () => {
+    const [jobs, last] = [await createTopic(), await createTopic()]
+    await run('groups', 'create', jobs, 'import')
+    await run('groups', 'pause', jobs, 'import')
+    await append('job', jobs, '--part-of', `${last}/a`)
+    await append('end', last, '--id', 'a', '--after', 'import:1', '--after', 'improt:1')
+    await eventually(() => describeFlow(last, 'a')).toContain(`${jobs} has no group improt; it has import`)
+    expect(await describeFlow(last, 'a')).toContain(`is paused: millrace groups resume ${jobs} import`)
+  })
+
   test('cancel and finish end a flow once, and say when it had ended otherwise', async () => {
     const [rows, topic] = [await createTopic(), await createTopic(3)]
     await run('groups', 'create', rows, 'g')

@@ -1,8 +1,11 @@
 /** Flows for people: how far they are, and what is missing. Pure. */
-import type { Flow, FlowProgress } from '@millrace/client'
+import type { ConsumerGroup, Flow, FlowProgress } from '@millrace/client'
 import { printable } from '../terminal/printable.ts'
 import { formatCount, formatCounted } from '../terminal/quantities.ts'
 import { left, right, tableLines } from '../terminal/table.ts'
+
+/** The consumer groups of topics. Of a topic that is absent, they are not known. */
+export type GroupsByTopic = ReadonlyMap<string, readonly ConsumerGroup[]>
 
 export function flowListLines(flows: readonly Flow[]): readonly string[] {
   const rows = flows.map(flow => [
@@ -16,7 +19,7 @@ export function flowListLines(flows: readonly Flow[]): readonly string[] {
 
 const COUNTS = ['appended', 'done', 'dropped', 'cancelled', 'removed', 'parked'] as const
 
-export function flowLines(flow: Flow): readonly string[] {
+export function flowLines(flow: Flow, known: GroupsByTopic): readonly string[] {
   const { topic, id, state, after, startTime, endTime } = flow
   const time = endTime ?? startTime
   const head = `flow ${printable(id)} of ${topic}: ${state}${time === undefined ? '' : ` since ${timeText(time)}`}`
@@ -35,18 +38,18 @@ export function flowLines(flow: Flow): readonly string[] {
     [head],
     groups.length === 0 ? [] : tableLines([...left('group', 'ended'), ...right(...COUNTS)], groups),
     open.length === 0 ? [] : tableLines([...left('group'), ...right('partition', 'not ended', 'parked')], open),
-    missingLines(flow),
+    missingLines(flow, known),
   ]
   return parts.filter(lines => lines.length > 0).flatMap((lines, at) => (at === 0 ? lines : ['', ...lines]))
 }
 
-function missingLines({ topic, id, state, after }: Flow): readonly string[] {
+function missingLines({ topic, id, state, after }: Flow, known: GroupsByTopic): readonly string[] {
   if (state === 'unscheduled')
     return [`Missing: the last record. millrace append ${topic} --id ${shellWord(id)} --after GROUP:JOBS schedules it`]
-  return state === 'waiting' ? after.flatMap(missingJobs) : []
+  return state === 'waiting' ? after.flatMap(progress => missingJobs(progress, known)) : []
 }
 
-function missingJobs(progress: FlowProgress): readonly string[] {
+function missingJobs(progress: FlowProgress, known: GroupsByTopic): readonly string[] {
   const { group, needed, appended, ended, parked, open } = progress
   if (ended >= needed) return []
   const parkedIn = new Set(open.filter(jobs => jobs.parked > 0).map(({ topic }) => topic))
@@ -59,7 +62,18 @@ function missingJobs(progress: FlowProgress): readonly string[] {
   return [
     `Missing: ${formatCounted(needed - ended, 'job')} of ${groupText(progress)}`,
     ...reasons.filter(([jobs]) => jobs > 0).map(([jobs, text]) => `  ${formatCount(jobs)} ${text}`),
+    ...[...new Set(open.map(({ topic }) => topic))].flatMap(topic => idleGroupLines(topic, group, known.get(topic))),
   ]
+}
+
+/** Why nobody can work on the jobs in a topic. A flow may name a group before it exists, so a wrong name is no error. */
+function idleGroupLines(topic: string, name: string, groups: readonly ConsumerGroup[] | undefined): readonly string[] {
+  if (groups === undefined) return []
+  const group = groups.find(each => each.group === name)
+  if (group !== undefined)
+    return group.paused ? [`  the group is paused: millrace groups resume ${topic} ${shellWord(name)}`] : []
+  const others = groups.length === 0 ? '' : `; it has ${groups.map(each => each.group).join(', ')}`
+  return [`  ${topic} has no group ${name}${others}`]
 }
 
 /** `31,204 of 50,000, 3 parked`. Without a last record, the goal is the jobs that there are. */
