@@ -1,6 +1,15 @@
 /** Results that count with their job, and appends that count together, against a broker in memory. */
 import { type Broker, startBroker } from '@millrace/broker'
-import { AppendManyError, bytes, type Client, connect, type GroupDelivery, type Topic, text } from '@millrace/client'
+import {
+  AppendManyError,
+  bytes,
+  type Client,
+  connect,
+  type GroupDelivery,
+  processEach,
+  type Topic,
+  text,
+} from '@millrace/client'
 import { firstValueFrom, lastValueFrom, mergeMap, take } from 'rxjs'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 
@@ -67,8 +76,12 @@ describe('ack({ append })', () => {
     const pass = (delivery: GroupDelivery<string>) =>
       delivery.ack({ append: [mails.record({ value: delivery.record.value })] })
     await lastValueFrom(jobs.consume({ group: 'observable' }).pipe(take(1), mergeMap(pass)))
+    const each = processEach<string, string>(({ value }, _signal, delivery) =>
+      delivery.ack({ append: [mails.record({ value: `each ${value}` })] }),
+    )
+    await firstValueFrom(jobs.consume({ group: 'each' }).pipe(each))
     await using _ = client.consume([jobs, paid], { group: 'several' }).run((_, delivery) => pass(delivery))
-    await expect.poll(async () => (await valuesOf(mails)).sort()).toEqual(['job', 'job', 'payment'])
+    await expect.poll(async () => (await valuesOf(mails)).sort()).toEqual(['each job', 'job', 'job', 'payment'])
     const observed = await firstValueFrom(jobs.observe({ from: 'earliest' }))
     expect(() => Reflect.apply(observed.ack, observed, [{ append: [] }])).toThrow('needs a consumer group')
   })

@@ -1,12 +1,13 @@
 /** One record on its way through a pipeline, settled exactly once by the operator that finishes it. */
 import { MillraceError } from '@millrace/record'
+import type { AckOptions } from '../consumer/group-delivery.ts'
 import type { ReceivedRecord } from '../reader/received-record.ts'
 
 /** What an operator needs of a delivery to process it. */
 export interface Processable<T, K> {
   readonly record: ReceivedRecord<T, K>
   readonly signal: AbortSignal
-  ack(): unknown
+  ack(options?: AckOptions): unknown
   nack(): unknown
   /** Takes the error of a handler, so that the pipeline goes on. Absent: it ends with the error. */
   fail?(error: unknown): void

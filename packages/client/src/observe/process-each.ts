@@ -19,9 +19,14 @@ export interface ProcessEachOptions<T = unknown, K = unknown> {
 
 /**
  * What a handler gets. `signal` fires when its result is not wanted any more: the subscriber has left, another handler has
- * failed, or the client is closed. The end of the source is none of these: handlers finish.
+ * failed, or the client is closed. The end of the source is none of these: handlers finish. `delivery` is for
+ * `ack({ append })` in a consumer group.
  */
-export type RecordHandler<T, K> = (record: ReceivedRecord<T, K>, signal: AbortSignal) => unknown
+export type RecordHandler<T, K> = (
+  record: ReceivedRecord<T, K>,
+  signal: AbortSignal,
+  delivery: Pick<Processable<T, K>, 'ack'>,
+) => unknown
 
 /**
  * Each delivery goes to `handler` and is settled when that is done; then its record is emitted. At most `concurrency`
@@ -77,7 +82,7 @@ export function processEach<T, K>(
         try {
           const { record } = delivery
           const error = undecodable === undefined ? undefined : decodingError(record)
-          if (error === undefined) await handler(record, signalOf(delivery))
+          if (error === undefined) await handler(record, signalOf(delivery), delivery)
           else await undecodable?.(record, error)
           delivery.ack()
           if (error === undefined) subscriber.next(record)
