@@ -39,6 +39,7 @@ export const TURNS: readonly (readonly string[])[] = [
     'test/end-to-end/disaster.test.ts',
     'test/console/streams.test.ts',
     'test/end-to-end/example-chat.test.ts',
+    'test/contracts/results-cluster.test.ts',
     'packages/broker/src/backup/backup.test.ts',
   ],
   [
