@@ -284,11 +284,7 @@ class MemberStream {
       await this.#join(partition, [...new Set(fences.map(Number))])
     }
     for (const link of this.#links.values()) link.host.noteActivity(group, this.member)
-    for (const { partition, fence, offset, report } of request.reports) {
-      const link = this.#links.get(partition)
-      const record = { member: this.member, fence: Number(fence), offset: Number(offset) }
-      if (link !== undefined) keepReport(link.host, group, record, report)
-    }
+    this.#keepReports(request)
     const isLarge = workOf(request.begun) + workOf(request.settlements) > WORK_AT_ONCE
     for (const { partition, fence, offsets } of request.begun) {
       if (isLarge) await this.#pause()
@@ -307,6 +303,14 @@ class MemberStream {
       this.#isOver = true
     }
     this.#changed.notify()
+  }
+
+  #keepReports({ reports }: ConsumeRequest): void {
+    for (const { partition, fence, offset, report } of reports) {
+      const link = this.#links.get(partition)
+      const record = { member: this.member, fence: Number(fence), offset: Number(offset) }
+      if (link !== undefined) keepReport(link.host, this.#group.id, record, report)
+    }
   }
 
   #changeRoom({ withdraw, grant }: ConsumeRequest): void {
