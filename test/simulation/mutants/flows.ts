@@ -38,6 +38,7 @@ const COUNTING: readonly Mutant[] = [
     name: 'dropped-jobs-do-not-count',
     description: 'a flow waits for parked jobs that an operator has dropped',
     simulation,
+    seeds: 2_000,
     edits: [{ file: JOBS, from: 'of change.releases ?? [])', to: 'of [])' }],
   },
   {

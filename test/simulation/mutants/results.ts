@@ -59,7 +59,17 @@ const ACKNOWLEDGEMENTS: readonly Mutant[] = [
     name: 'new-leader-calls-unknown-results-taken',
     description: 'a leader that has started from a checkpoint denies an acknowledgement from before it',
     simulation,
+    seeds: 2_000,
     edits: [{ file: STATE, from: 'new CountedJobs(groups.lastFence)', to: 'new CountedJobs(0)' }],
+  },
+  {
+    name: 'deposed-leader-calls-results-lost',
+    description: 'a leader that was deposed denies an acknowledgement of a hand-out that it does not know',
+    simulation,
+    seeds: 3_000,
+    edits: [
+      { file: 'topics/delivery/consumer-host.ts', from: "jobs.some(job => outcomeOf(job) !== 'settled')", to: 'false' },
+    ],
   },
   {
     name: 'results-of-another-attempt-are-confirmed',

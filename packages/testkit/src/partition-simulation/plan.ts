@@ -286,10 +286,14 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
     const others = some(random, ['stall', 'throttle', 'lost range', 'removed records', 'wrong clock'])
     const faults = [...MEMBER_FAULTS, 'broken connection', 'seek', 'taken back'] as const
     const failures = ['failed', 'parked', 'returned'] as const
+    const partitions = random.between(1, 2)
+    const added = growths(random, random.int(2))
+    // Runs with more partitions are about keys that move, which waiting results would make rarer.
+    const hasResults = added.length === 0
     return {
-      partitions: random.between(1, 2),
-      growths: growths(random, random.int(2)),
-      otherPartitions: 1,
+      partitions,
+      growths: added,
+      otherPartitions: hasResults ? 1 : 0,
       retentionBytes: random.pick([0, 1, 5_000]),
       limits: random.chance(0.5) ? [[CONSUMER_LIMITS, { openMax: 10, offsetsAheadMax: 40 }]] : [],
       faults: [...LEADER_FAULTS, ...others],
@@ -298,17 +302,15 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
       workloads: cluster => {
         const log = new ResultLog(cluster)
         const results = new Acknowledgements(cluster, log, new Outputs(cluster, 1, 0), 0.3)
-        const members = { members: 2, faults, faultPauseMs: 3_000, failures, results }
-        const workers = new Workers(cluster, { ...members, hasSlowHandlers: false, isOrderly: false })
-        const positions = new KafkaPositions(cluster)
-        return [
+        const programs = [
           new Appends(cluster, { programs: 2, pauseMs: 500, hasRightClocks: !others.includes('wrong clock') }),
           new Reminders(cluster, { programs: 2, repeating: 1 }),
-          workers,
-          positions,
-          new Flows(cluster, log, [workers.group, positions.group], { flows: 2, spanMs: 6_000, abandons: false }),
-          log,
         ]
+        const members = { members: 2, faults, faultPauseMs: 3_000, failures, ...(hasResults && { results }) }
+        const workers = new Workers(cluster, { ...members, hasSlowHandlers: false, isOrderly: false })
+        const positions = new KafkaPositions(cluster)
+        const flows = { flows: hasResults ? 2 : 0, spanMs: 6_000, abandons: false }
+        return [...programs, workers, positions, new Flows(cluster, log, [workers.group, positions.group], flows), log]
       },
     }
   },

@@ -194,6 +194,8 @@ export class ConsumerHost {
       return held.has(one) && group.leader?.hasCounted(one) === true ? 'settled' : 'taken'
     }
     const { taken: lost = [], inDoubt = [] } = Object.groupBy(taken, one => outcomeOf(one) ?? 'taken')
+    // A leader that was deposed knows neither the hand-outs of its successor nor the results that have counted there.
+    if (jobs.some(job => outcomeOf(job) !== 'settled')) await this.#replica.handle.readIndex().catch(rejectAsUnknown)
     return { lost, inDoubt }
   }
 
