@@ -142,6 +142,20 @@ describe('overlap', () => {
     expect(places.map(place => place === home)).toEqual(Array(3).fill(partitions === 2))
   })
 
+  test.each([2, 7])(
+    'skips no time for an acknowledgement that is not committed yet (%i partitions)',
+    { tags: ['slow'] },
+    async partitions => {
+      await jobs.schedule({ ...hourly, key: 'c-1', everyMs: 1_000, times: 4, overlap: { group: 'reports' } })
+      await client.topics.alter('jobs', { partitions })
+      const times: number[] = []
+      await jobs.consume({ group: 'reports' }).run(({ scheduledFor }) => void times.push(scheduledFor!)).ready
+      // The leader would keep the acknowledgement beyond the next time. A slow machine may miss a time, but not each of them.
+      await expect.poll(() => times.length, { timeout: 20_000 }).toBe(4)
+      expect(times.slice(1).map((time, at) => time - times[at]!)).toContain(1_000)
+    },
+  )
+
   test('waits for a group that does not exist yet', async () => {
     await jobs.schedule({ ...hourly, overlap: { group: 'reports' } })
     await broker.advanceTime(3 * HOUR_MS)

@@ -251,6 +251,7 @@ class Host implements TopicHost {
       time,
       machine,
       level: this.level,
+      consumers,
       hasSpace,
       replicas,
       recordsMax: options.scheduledRecordsMax ?? TOPIC_LIMITS.scheduledRecordsMax,

@@ -15,6 +15,8 @@ export interface UnfinishedQuestion {
 export interface OverlapOptions {
   /** Undefined: the topic has no consumer group of this name, as far as this node knows. */
   readonly groupOf: (replica: PartitionReplica, name: string) => ConsumerGroupInfo | undefined
+  /** Resolves when what members of the group have settled is committed. */
+  readonly commitSettled: (replica: PartitionReplica, group: ConsumerGroupInfo) => Promise<void>
   /** Asks the leader of another partition of the topic. */
   readonly askUnfinished: (replica: PartitionReplica, question: UnfinishedQuestion) => Promise<readonly number[]>
   readonly log: (event: NodeEvent) => void
@@ -33,7 +35,7 @@ export function mayOverlap({ schedule, ruleState }: WaitingContent): boolean {
 export async function findOverlaps(
   replica: PartitionReplica,
   records: readonly WaitingContent[],
-  { groupOf, askUnfinished, log }: OverlapOptions,
+  { groupOf, commitSettled, askUnfinished, log }: OverlapOptions,
 ): Promise<ReadonlySet<number>> {
   const overlaps = new Set<number>()
   for (const [group, own] of Map.groupBy(records, ({ schedule }) => schedule.rules!.overlapGroup)) {
@@ -42,7 +44,7 @@ export async function findOverlaps(
     const offsets = own.map(({ ruleState }) => ruleState!.last!.offset)
     const unfinished = new Set(
       partition === undefined
-        ? unfinishedIn(replica, info, offsets)
+        ? await findUnfinished(replica, info, offsets, commitSettled)
         : await askUnfinished(replica, { group, partition, offsets }),
     )
     const skipped = own.filter((_, i) => unfinished.has(offsets[i]!))
@@ -56,12 +58,31 @@ export async function findOverlaps(
 }
 
 /**
+ * As {@link unfinishedIn}, on the leader. An acknowledgement that nobody waits for is committed up to a second later, which
+ * would cost a record that is done its next time.
+ *
+ * @throws what `commitSettled` does
+ */
+export async function findUnfinished(
+  replica: PartitionReplica,
+  group: ConsumerGroupInfo | undefined,
+  offsets: readonly number[],
+  commitSettled: OverlapOptions['commitSettled'],
+): Promise<readonly number[]> {
+  const unfinished = unfinishedIn(replica, group, offsets)
+  if (unfinished.length === 0 || group === undefined) return unfinished
+  if (!replica.machine.consumers.get(group.id)?.handOuts.size) return unfinished
+  await commitSettled(replica, group)
+  return unfinishedIn(replica, group, unfinished)
+}
+
+/**
  * Those of the offsets that are neither done, parked nor removed. A parked record is finished, because nobody handles it,
  * and one failure would otherwise stop the repetition until an operator comes.
  *
  * @param group undefined: it does not exist yet, and so has done nothing
  */
-export function unfinishedIn(
+function unfinishedIn(
   replica: PartitionReplica,
   group: ConsumerGroupInfo | undefined,
   offsets: readonly number[],

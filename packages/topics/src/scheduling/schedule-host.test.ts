@@ -105,6 +105,7 @@ beforeEach(async () => {
     released: () => undefined,
     movedTo: () => undefined,
     groupOf: () => undefined,
+    commitSettled: () => Promise.reject(new Error('no consumer group')),
     askUnfinished: () => Promise.reject(new Error('no other partition')),
     appendTo: () => Promise.reject(new Error('no other partition')),
     log: event => expect(event).toBeUndefined(),

@@ -8,13 +8,14 @@ import type { CatalogueMachine } from '../catalogue/catalogue-machine.ts'
 import { MOVED_IDS_LEVEL } from '../catalogue/feature-levels.ts'
 import { KeyPlaces } from '../consumers/leader/key-places.ts'
 import type { ConsumerGroupInfo } from '../consumers/state/consumer-group-info.ts'
+import type { ConsumerGroups } from '../delivery/consumer-groups.ts'
 import type { OtherPartitions } from '../partition/identified-appends.ts'
 import type { AppendBatch, Appended, Partition } from '../partition/partition.ts'
 import { PartitionReplica } from '../partition/partition-replica.ts'
 import type { PartitionSchedules } from '../schedules/partition-schedules.ts'
 import type { ClusterTime } from '../time/cluster-time.ts'
 import { NodeRoom } from './node-room.ts'
-import { type UnfinishedQuestion, unfinishedIn } from './overlaps.ts'
+import { findUnfinished, type UnfinishedQuestion } from './overlaps.ts'
 import { ScheduleHost } from './schedule-host.ts'
 
 export interface SchedulesOptions {
@@ -22,6 +23,7 @@ export interface SchedulesOptions {
   readonly time: Pick<ClusterTime, 'dueMs' | 'isKnown' | 'wallMs'>
   readonly machine: Pick<CatalogueMachine, 'state'>
   readonly level: ClusterLevel
+  readonly consumers: Pick<ConsumerGroups, 'host'>
   readonly hasSpace: () => boolean
   readonly replicas: () => Iterable<PartitionReplica>
   /** Waiting records that this node may hold, in all replicas. */
@@ -111,7 +113,8 @@ export class Schedules {
     if (!(partition instanceof PartitionReplica)) throw new MillraceError('INTERNAL', 'not a partition of this node')
     // A leader that was deposed unawares would not know that the group is done.
     await partition.handle.readIndex()
-    return unfinishedIn(partition, this.#groupOf(partition.topic, question.group), question.offsets)
+    const group = this.#groupOf(partition.topic, question.group)
+    return await findUnfinished(partition, group, question.offsets, this.#commitSettled.bind(this))
   }
 
   /** @throws MillraceError THROTTLED while this node cannot remember the ids of so many more records */
@@ -168,9 +171,16 @@ export class Schedules {
       hasRoom: records => this.#room.take(records),
       movedTo: ({ topic, partition }, key) => this.#movedTo(topic, partition, key),
       groupOf: ({ topic }, name) => this.#groupOf(topic, name),
+      commitSettled: this.#commitSettled.bind(this),
       askUnfinished: ({ topic }, question) => this.askUnfinished!(topic, question),
       appendTo: ({ topic }, partition, batch) => this.appendTo!(topic, partition, batch),
     })
+  }
+
+  #commitSettled(replica: PartitionReplica, group: ConsumerGroupInfo): Promise<void> {
+    const host = this.#options.consumers.host(replica)
+    host.commitNow(group.id)
+    return host.committed(group)
   }
 
   #groupOf(topic: string, name: string): ConsumerGroupInfo | undefined {

@@ -121,10 +121,6 @@ export class SimProcess {
       hasSpace: () => this.hasSpace,
       replicas: () => this.#replicas,
     }
-    this.schedules = new Schedules({ ...common, time, recordsMax: TOPIC_LIMITS.scheduledRecordsMax })
-    this.schedules.appendTo = (_, partition, batch) => peers.callLeader(partition, to => appendTo(to.replica, batch))
-    this.schedules.askUnfinished = (_, question) =>
-      peers.callLeader(question.partition, to => to.process.schedules.findUnfinished(to.replica, question))
     // Nothing is proposed to the catalogue here.
     this.consumers = new ConsumerGroups({
       ...common,
@@ -134,6 +130,15 @@ export class SimProcess {
     })
     this.consumers.openKeys = (group, question) =>
       peers.callLeader(question.partition, to => to.consumers.openKeys(group, question))
+    this.schedules = new Schedules({
+      ...common,
+      time,
+      consumers: this.consumers,
+      recordsMax: TOPIC_LIMITS.scheduledRecordsMax,
+    })
+    this.schedules.appendTo = (_, partition, batch) => peers.callLeader(partition, to => appendTo(to.replica, batch))
+    this.schedules.askUnfinished = (_, question) =>
+      peers.callLeader(question.partition, to => to.process.schedules.findUnfinished(to.replica, question))
     this.results = new Results({ ...common, timeMs: () => time.wallMs(), consumers: this.consumers })
     this.results.peers = {
       transfer: async request => {
