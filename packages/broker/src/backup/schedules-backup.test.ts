@@ -16,8 +16,8 @@ test('what was due meanwhile comes after a restore, and the rest goes on waiting
     expect(response.ok, await response.text()).toBe(true)
   }
   await post('id=soon&delayMs=3000', 'soon')
-  await post('id=later&delayMs=3600000', 'later')
-  await post('id=nightly&cron=0+3+*+*+*', 'nightly')
+  await post('id=later&delayMs=3600000&atLatest=2h', 'later')
+  await post('id=nightly&cron=0+3+*+*+*&times=9&overlap=g', 'nightly')
   await post('id=paid&idWindowMs=600000', 'paid')
   const waiting = async (from: string): Promise<readonly string[]> => {
     const { schedules } = (await (await fetch(`${from}/v1/topics/mails/schedules`)).json()) as {
@@ -35,6 +35,9 @@ test('what was due meanwhile comes after a restore, and the rest goes on waiting
   const [restored] = await startAll(configs)
   await expectHashes(restored!, { groups: manifest.groups.filter(({ group }) => group === 0) })
   await expect.poll(() => waiting(restored!.url), { timeout: 20_000 }).toEqual(['later', 'nightly'])
+  expect(await (await fetch(`${restored!.url}/v1/topics/mails/schedules`)).json()).toMatchObject({
+    schedules: [{ latestDue: expect.any(Number) }, { times: 9, overlap: { group: 'g' } }],
+  })
   const again = await fetch(`${restored!.url}/v1/topics/mails/records?id=paid`, { method: 'POST', body: 'again' })
   expect(await again.json()).toMatchObject({ records: [{ offset: 0, duplicate: true }] })
   const records = await fetch(`${restored!.url}/v1/topics/mails/records?from=earliest&max=10`)

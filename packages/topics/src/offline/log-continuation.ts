@@ -51,10 +51,7 @@ export class LogContinuation {
   partitionCommand(command: NewPartitionCommand): this {
     return this.#seal(
       FrameKind.command,
-      encodeStoredCommand(
-        command,
-        storedLevel(PartitionCommandSchema.field[command.case === 'results' ? 'results' : 'schedule']),
-      ),
+      encodeStoredCommand(command, storedLevel(PartitionCommandSchema.field[command.case ?? 'schedule'])),
     )
   }
 

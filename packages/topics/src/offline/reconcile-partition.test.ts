@@ -45,6 +45,19 @@ test('no record gets a number under which another copy holds one', () => {
   expect([lastNumber([1]), lastNumber([99, 1])]).toEqual([2, 99])
 })
 
+test('repeated records with rules count what another copy holds, and their new numbers are not given again', () => {
+  const fill = (log: LogContinuation): void => {
+    const ids = ['a', 'b', 'c']
+    const recordSet = encodeRecordSet(ids.map(id => ({ key: null, value: id, createTime: 5 }))).bytes
+    const schedules = ids.map(id => ({ id, everyMs: 1_000n, rules: { times: 5 } }))
+    log.partitionCommand({ case: 'scheduleWithRules', value: { recordSet, schedules } })
+  }
+  const { waiting } = restored(fill, { moved: [1, 2, 3, 4] }).schedules
+  expect(waiting.rows.lastNumber).toBe(6)
+  expect([4, 5, 6].map(number => waiting.get(number).ruleState?.came)).toEqual([1, 1, 1])
+  expect(restored(fill, { moved: [1, 2, 3, 7] }).schedules.waiting.rows.lastNumber).toBe(7)
+})
+
 test('a consumer group that the copied catalogue does not know leaves nothing to the next one with its id', () => {
   const fill = (log: LogContinuation): void => {
     log.consumers([4, 5, 6].map(group => ({ group, epoch: 1, open: 40 })))

@@ -69,6 +69,9 @@ export function reconcilePartition(
     entries.partitionCommand({ case: 'left', value: { numbers: [...here, ...underWay] } })
   // These were scheduled after the copy. The other partition would take the next record with such a number for a repeat.
   const lastNumber = moved.reduce((last, number) => Math.max(last, number))
-  if (lastNumber > waiting.rows.lastNumber)
-    entries.partitionCommand({ case: 'pages', value: { lastNumber: BigInt(lastNumber) } })
+  if (lastNumber <= waiting.rows.lastNumber) return
+  // A record with rules may have got a new number when it left just now, and numbers must not fall.
+  const renumbered = [...here, ...underWay].filter(number => waiting.get(Number(number)).ruleState !== undefined)
+  const value = { lastNumber: BigInt(Math.max(lastNumber, waiting.rows.lastNumber + renumbered.length)) }
+  entries.partitionCommand({ case: 'pages', value })
 }
