@@ -90,6 +90,24 @@ test('records behind one that waits are not due when the worker has gone', async
   await expect(whatIsOpen()).rejects.toThrow('2 records are due, and no worker is connected')
 })
 
+test('records are not due that wait behind an attempt in the earlier partition of their key', async () => {
+  const ofKeys = (value: string) => Array.from('abcdefgh', key => ({ key, value }))
+  await rows.appendMany(ofKeys('failed'))
+  await client.topics.alter('rows', { partitions: 7 })
+  await using later = connect(broker)
+  await later.topic('rows', { value: text }).appendMany(ofKeys('behind'))
+  const done: string[] = []
+  rows.consume({ group: 'import' }).run(({ value }, delivery) => {
+    if (value === 'failed' && delivery.attempt === 1) delivery.nack({ delayMs: HOUR_MS })
+    else done.push(value)
+  })
+  await idle()
+  expect(done).toEqual([])
+  await broker.advanceTime(HOUR_MS)
+  await idle()
+  expect(done).toHaveLength(16)
+})
+
 test('advanceTime takes nothing from a worker that is connected, and ends a lease', async () => {
   await rows.append({ value: 'x' })
   const take = async () => {

@@ -1,7 +1,7 @@
 /** `broker.idle()`: waits until a consumer group of a single node has nothing to do. For tests. */
 import { checkNumber, checkOptions, ERRORS, MillraceError, validateGroupName } from '@millrace/record'
 import { performance, sleep } from '@millrace/record/real-timers'
-import type { OpenWork, TopicInfo } from '@millrace/topics'
+import { type OpenWork, openWorks, type TopicInfo, type WorkSource } from '@millrace/topics'
 import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
 import { findTopic } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
@@ -95,7 +95,7 @@ async function lookAt(context: BrokerContext, topicName: string, groupName: stri
     throw error
   }
   // All in one turn: a handler may append to a partition that was counted before its own.
-  const works = (await counters).map(count => count())
+  const works = openWorks((await counters).map(source => source()))
   return { open: openIn(works, group), over: sum(works, 'over'), appended: sum(works, 'highWatermark') }
 }
 
@@ -103,7 +103,7 @@ function countersOf(
   { topics }: BrokerContext,
   { name, partitions }: TopicInfo,
   group: ConsumerGroupInfo,
-): Promise<readonly (() => OpenWork)[]> {
+): Promise<readonly (() => WorkSource)[]> {
   return Promise.all(
     partitions.map(async ({ partition: number }) => {
       const partition = topics.partition(name, number)

@@ -31,7 +31,7 @@ import type { ActiveGroup, MemberChannel } from './active-group.ts'
 import { ActiveGroups, type ActiveGroupsOptions } from './active-groups.ts'
 import { EntryPlanner, type EntryPlannerOptions } from './entry-planner.ts'
 import { KeyAnswers } from './key-answers.ts'
-import { type OpenWork, openWork } from './open-work.ts'
+import type { WorkSource } from './open-work.ts'
 import type { RecordReport, ReportedRecord } from './record-reports.ts'
 
 export type ConsumerHostOptions = ActiveGroupsOptions &
@@ -312,16 +312,16 @@ export class ConsumerHost {
   /**
    * Commits what members have settled.
    *
-   * @returns what counts the work that is left, so that a caller can count several partitions in one turn
+   * @returns what gives the work that is left, so that a caller can count several partitions in one turn
    * @throws MillraceError as {@link committed}
    */
-  async workCounter(info: ConsumerGroupInfo): Promise<() => OpenWork> {
+  async workCounter(info: ConsumerGroupInfo): Promise<() => WorkSource> {
     let leader: GroupLeader
     await this.#change(info, current => {
       leader = current
       current.commitNow()
     })
-    return () => openWork(leader, this.#replica.highWatermark, this.#options.timeMs())
+    return () => ({ leader, highWatermark: this.#replica.highWatermark, timeMs: this.#options.timeMs() })
   }
 
   /** Resolves when what has happened to the groups is committed, or they have ended. */

@@ -13,14 +13,24 @@ export interface OpenWork {
   readonly hasMembers: boolean
 }
 
-/**
- * @param leader has looked for records to hand out; it may have ended since
- * @param timeMs time of day, as entries are stamped
- */
-export function openWork(leader: GroupLeader, highWatermark: number, timeMs: number): OpenWork {
-  const { state, dispatcher } = leader
+export interface WorkSource {
+  /** Has looked for records to hand out; it may have ended since. */
+  readonly leader: GroupLeader
+  readonly highWatermark: number
+  /** Time of day, as entries are stamped. */
+  readonly timeMs: number
+}
+
+/** @param partitions all of the topic: after it has got more, a record may wait behind an attempt in another one */
+export function openWorks(partitions: readonly WorkSource[]): readonly OpenWork[] {
+  const retrying = partitions.flatMap(({ leader }) => leader.dispatcher.retryingLocks())
+  return partitions.map(partition => openWork(partition, retrying))
+}
+
+function openWork({ leader, highWatermark, timeMs }: WorkSource, retrying: readonly number[]): OpenWork {
+  const { state, dispatcher, moved } = leader
   const handedOut = [...state.handOuts.values()].flatMap(({ records }) => records.offsets())
-  let resting = dispatcher.countBehindRetries()
+  let resting = dispatcher.countBehindRetries(moved?.isWaiting ? retrying.filter(key => moved.waits(key)) : [])
   for (const { dueMs } of state.listed.values()) if (dueMs === undefined || dueMs > timeMs) resting++
   const unsettled = state.unsettledBelow(highWatermark)
   return {

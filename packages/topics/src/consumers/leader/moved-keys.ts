@@ -109,6 +109,11 @@ export class MovedKeys {
     return this.#waiting.size + this.#untold.size > 0
   }
 
+  /** Whether the next record of the key waits for another partition. */
+  waits(key: number): boolean {
+    return this.#waiting.has(key)
+  }
+
   /** Offsets of the records that are asked about next. */
   get next(): readonly number[] {
     return Array.from(firstOf(this.#waiting, KEYS_PER_ROUND), ([, { offset }]) => offset)
