@@ -64,6 +64,14 @@ test('a record is found, and cancelled, wherever it is', async () => {
   await expect(cancel(99)).rejects.toMatchObject({ code: 'OFFSET_OUT_OF_RANGE' })
 })
 
+test('a record from before the start of a group is ahead again after a seek', async () => {
+  await jobs.appendMany([{ value: 'first' }, { value: 'second' }])
+  await client.groups.ensure('jobs', 'g', { start: 'latest' })
+  expect(await find(1)).toEqual({ state: 'removed' })
+  await client.groups.seek('jobs', 'g', 'earliest')
+  expect(await find(1)).toEqual({ state: 'ahead', before: 1 })
+})
+
 test('a record that a handler gives back comes later, counts no attempt, and its key waits with it', async () => {
   await jobs.appendMany([
     { key: 'a', value: 'first' },

@@ -81,7 +81,12 @@ function placeOf(
   group: ConsumerGroupInfo,
   state: ConsumerGroupState | undefined,
 ): RecordPlace {
-  if (offset < startOf(group, partition)) return RecordPlace.REMOVED
+  // A seek may have moved the group to before its start.
+  const first = Math.min(
+    startOf(group, partition),
+    Math.max(state?.cursor ?? Number.POSITIVE_INFINITY, partition.logStartOffset),
+  )
+  if (offset < first) return RecordPlace.REMOVED
   return state === undefined || state.isFree(offset) ? RecordPlace.AHEAD : RecordPlace.DONE
 }
 
