@@ -1,4 +1,4 @@
-/** A cluster with a node that knows only feature level 11 refuses results and flows, and stores nothing of them. */
+/** A cluster with a node that knows only feature level 11 refuses what came with level 12, and stores nothing of them. */
 import { connect, type GroupDelivery, text } from '@millrace/client'
 import { firstValueFrom, mergeMap, take } from 'rxjs'
 import { expect, onTestFinished, test } from 'vitest'
@@ -7,7 +7,7 @@ import { startMemoryNodes } from '../../packages/broker/src/testing/memory-nodes
 const REFUSAL = /needs? feature level 12, and the cluster is at 11/
 const flow = { topic: 'reports', id: 'import-7' }
 
-test('results, appendAll, partOf and flows are refused at level 11, by the SDK and over HTTP', async () => {
+test('results, appendAll, partOf, flows and rules of schedules are refused at level 11, by the SDK and over HTTP', async () => {
   const nodes = await startMemoryNodes(2, {}, { knownLevel: () => 11 })
   onTestFinished(async () => void (await Promise.all(nodes.map(node => node.close()))))
   const { url, topics } = nodes[0]!
@@ -30,6 +30,8 @@ test('results, appendAll, partOf and flows are refused at level 11, by the SDK a
     get: () => client.flows.get(flow),
     cancel: () => client.flows.cancel(flow),
     finish: () => client.flows.finish(flow),
+    times: () => reports.schedule({ value: 'a', everyMs: 60_000, times: 1 }),
+    cancelAll: () => reports.schedules.cancelAll({ prefix: 'a' }),
   }
   const refused = { code: 'UNSUPPORTED', outcome: 'not_stored', message: expect.stringMatching(REFUSAL) }
   for (const [name, call] of Object.entries(calls)) await expect(call(), name).rejects.toMatchObject(refused)
@@ -38,6 +40,7 @@ test('results, appendAll, partOf and flows are refused at level 11, by the SDK a
     records: { records: [{ topic: 'rows', value: 'a' }, result] },
     'topics/rows/records?partOf=reports/import-7': 'a',
     'topics/reports/records?id=import-7&after=rows/import:1': 'a',
+    'topics/reports/records?everyMs=1h&times=1': 'a',
     'topics/reports/flows/import-7/cancel': undefined,
     'topics/rows/groups/import/settle': { ack: [{ receipt, append: [result] }] },
   }

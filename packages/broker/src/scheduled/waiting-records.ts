@@ -26,10 +26,14 @@ export const cancelScheduled: PartitionMethod<typeof LogService.method.cancelSch
   join: ([answer]) => answer!,
 }
 
+/** Below it an older node may lead one of the partitions, and the others would be cancelled before that shows. */
+const PREFIX_LEVEL = 12
+
 /** @throws MillraceError as {@link cancelScheduled}; UNKNOWN_PARTITION */
 export const cancelScheduledByPrefix: PartitionMethod<typeof LogService.method.cancelScheduledByPrefix> = {
   split: async (context, request) => {
     checkIdPrefix(request.prefix)
+    context.topics.level.assertReached(PREFIX_LEVEL, 'cancellations by a prefix')
     return inPartition(context, request)
   },
   handle: async ({ topics }, partition, { prefix, after }) => {

@@ -100,6 +100,16 @@ export class ClusterLevel {
     const refusal = this.refusal(part)
     if (refusal !== undefined) throw refusal
   }
+
+  /**
+   * For a call that stores nothing new, and that every node has to know.
+   *
+   * @param what in the plural
+   * @throws MillraceError as {@link assert}
+   */
+  assertReached(needed: number, what: string): void {
+    if (this.current < needed) throw tooEarly({ what, needed }, this.current, this.#nodes())
+  }
 }
 
 function tooEarly(
