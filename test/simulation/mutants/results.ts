@@ -263,7 +263,7 @@ const OUTBOX: readonly Mutant[] = [
     name: 'decision-survives-a-lost-range',
     description: 'a decision whose records were given up counts with the records of another call',
     simulation,
-    seeds: 3_000,
+    seeds: 1_000,
     edits: [{ file: STATE, from: 'this.tables.staged = undefined\n    const rows', to: 'const rows' }],
   },
   {

@@ -22,8 +22,11 @@ export function resultsPlan(random: RandomStream): FocusPlan {
   const kind = random.pick(['jobs', 'calls', 'both'])
   const keys = [['a', 'a', 'b', 'c', null]]
   const workers = workersPlan(random, ['seek', 'taken back', 'taken back', 'broken connection', 'removed open records'])
+  const common = clusterPlan(random)
+  // So that the entries of several calls are given up together.
+  const crowd = kind === 'calls' && common.faults.includes('lost range') ? 10 : 0
   return {
-    ...clusterPlan(random),
+    ...common,
     otherPartitions,
     hasKeys: random.chance(0.2),
     diskMs: random.pick([0, 3]),
@@ -33,7 +36,7 @@ export function resultsPlan(random: RandomStream): FocusPlan {
       const log = new ResultLog(cluster)
       const outputs = new Outputs(cluster, otherPartitions, kind === 'calls' ? 1 : 0.2)
       const results = new Acknowledgements(cluster, log, outputs, 0.8)
-      const programs = { programs: forgetsCallers ? 4 : random.between(2, 3), pauseMs: 300, forgetsCallers }
+      const programs = { programs: crowd + (forgetsCallers ? 4 : random.between(2, 3)), pauseMs: 300, forgetsCallers }
       const jobs = () => [
         new KeyedRecords(cluster, { records: 20, keys, pauseMs: 150, isInTime: true }),
         new Workers(cluster, { ...workers, results }),

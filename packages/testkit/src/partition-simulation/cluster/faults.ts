@@ -117,6 +117,8 @@ async function loseRange(cluster: SimCluster, partition: SimPartition): Promise<
   const stallMs = world.random.int(600)
   partition.stalledUntilMs = world.nowMs + stallMs
   await world.sleep(stallMs)
+  // Its topic may have been deleted meanwhile.
+  if (!cluster.allPartitions.includes(partition)) return
   await crash(cluster, nodes.find(({ process }) => process === partition.leader.process)!, partition)
   if (world.random.chance(0.5)) await removeRecords(cluster, partition)
   else await partition.leader.process.retention.look()
