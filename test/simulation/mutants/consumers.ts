@@ -5,6 +5,7 @@ import type { Mutant } from './mutant.ts'
 
 const STATE = 'topics/consumers/state/consumer-group-state.ts'
 const DISPATCHER = 'topics/consumers/leader/dispatcher.ts'
+const HOLDERS = 'topics/consumers/leader/holders.ts'
 const LEADER = 'topics/consumers/leader/group-leader.ts'
 const MEMBERS = 'topics/consumers/leader/member-table.ts'
 const SETTLEMENTS = 'topics/consumers/leader/settlements.ts'
@@ -191,7 +192,7 @@ export const CONSUMERS: readonly Mutant[] = [
     description: 'a member with idle handlers gets records that wait for another one of their key',
     simulation: 'consumers',
     edits: [
-      { file: DISPATCHER, from: 'return room > (handlers ??', to: 'return room > 0 || room > (handlers ??' },
+      { file: HOLDERS, from: 'return room > (handlers ??', to: 'return room > 0 || room > (handlers ??' },
       { file: ROOM, from: 'return handlers - running > granted', to: 'return handlers < 0' },
     ],
   },

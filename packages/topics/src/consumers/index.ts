@@ -1,4 +1,5 @@
 export * from './leader/group-leader.ts'
+export { DEATHS_MAX_DEFAULT, type GroupSettings, type PartitionSettings } from './leader/group-settings.ts'
 export type { JobResults } from './leader/job-results.ts'
 export { type Growth, KeyPlaces } from './leader/key-places.ts'
 export { CLOSED_MS, type Credit, type MemberInfo, type MemberMessage, SILENT_MS } from './leader/member-table.ts'

@@ -14,17 +14,16 @@
  *
  * A record is sent only when the entry that hands it out is committed, so a leader that was deposed hands out nothing.
  */
-import type { GroupChange, GroupCommit, HandOutEnd, HandOutStart, Release } from '../state/consumer-change.ts'
-import type { ConsumerOrder } from '../state/consumer-group-info.ts'
+import type { GroupChange, HandOutEnd, HandOutStart, Release } from '../state/consumer-change.ts'
 import {
   type ChangeEffect,
   type ConsumerGroupState,
   type HandOut,
-  isOlder,
-  type OpenRecord,
 } from '../state/consumer-group-state.ts'
 import { NO_LOCK } from '../state/consumer-limits.ts'
-import { Dispatcher, type KeyLimits } from './dispatcher.ts'
+import { Dispatcher } from './dispatcher.ts'
+import { answerRequests, type Cancellation, type Commit, type ExclusiveChange, ExclusiveRequests } from './exclusive-requests.ts'
+import { endOf, type PartitionSettings } from './group-settings.ts'
 import { HandOutRate } from './hand-out-rate.ts'
 import { endWithResults, type GroupOutbox, type JobResults, NO_OUTBOX, QueuedResults } from './job-results.ts'
 import { KeyRates } from './key-rates.ts'
@@ -38,30 +37,7 @@ import {
   MemberTable,
 } from './member-table.ts'
 import type { MovedKeys } from './moved-keys.ts'
-import { type RecordEnd, type Settlement, Settlements } from './settlements.ts'
-
-export interface GroupSettings extends KeyLimits {
-  /** Failures after which a record is parked. */
-  readonly attemptsMax: number
-  readonly backoffMinMs: number
-  readonly backoffMaxMs: number
-  /** Members that may be lost while they hold a record, until it is parked: it may be what ends them. */
-  readonly deathsMax: number
-  /** Whether no more records are handed out. */
-  readonly isPaused: boolean
-  /** Records handed out in a second, of all partitions. Absent or 0: any number. */
-  readonly ratePerSecond?: number
-}
-
-/** The settings as they count in one partition: `ratePerSecond` is its share. */
-export interface PartitionSettings extends GroupSettings {
-  /** Default `key`. */
-  readonly order?: ConsumerOrder
-  /** Whether logs may hold records that wait although they have not failed. */
-  readonly mayPostpone?: boolean
-}
-
-export const DEATHS_MAX_DEFAULT = 3
+import { type Settlement, Settlements } from './settlements.ts'
 
 /** What a caller without a stream says about a record that it has taken. */
 export interface TakenResult extends Partial<Pick<Settlement, 'outcome' | 'delayMs' | 'error'>> {
@@ -86,12 +62,8 @@ interface Proposed {
   readonly control?: readonly number[]
   /** It hands out nothing, because the search for records has stopped at so many control records. */
   readonly interruptsSearch?: boolean
-  /** Whether nothing else may be proposed until it is applied. */
-  readonly isAlone?: boolean
-  readonly seek?: number | undefined
-  readonly cancels?: readonly Cancellation[]
-  readonly commits?: readonly Commit[]
-  readonly isClose?: boolean
+  /** Nothing else may be proposed until it is applied. */
+  readonly exclusive?: ExclusiveChange
 }
 
 /** Records that members have and others are to get. */
@@ -102,20 +74,6 @@ export interface TakeBack {
   readonly offsets?: ReadonlySet<number> | undefined
   /** Set when it is applied: how many were taken. */
   taken: number
-}
-
-/** A record that is to be over, whatever it waits for. */
-export interface Cancellation {
-  readonly offset: number
-  /** Set when it is applied: whether the record was not over before. */
-  isCancelled: boolean
-}
-
-/** A position that a member of a Kafka group commits. */
-export interface Commit {
-  readonly position: GroupCommit
-  /** Set when it is applied: whether it was not refused for a later generation of members. */
-  isCounted: boolean
 }
 
 /** How long a settlement that nobody waits for may wait for an entry that leaves anyway. */
@@ -154,10 +112,7 @@ export class GroupLeader {
   #dispatcher: Dispatcher
   #releases: Release[] = []
   #takeBacks: TakeBack[] = []
-  #seek: number | undefined
-  #cancels: Cancellation[] = []
-  #commits: Commit[] = []
-  #isToClose = false
+  readonly #exclusive = new ExclusiveRequests()
   /** Changes that are neither applied nor refused, the oldest first. */
   readonly #underWay: Proposed[] = []
   /** When settlements and control records have to be proposed. */
@@ -353,25 +308,25 @@ export class GroupLeader {
   }
 
   cancel(cancellation: Cancellation): void {
-    this.#cancels.push(cancellation)
+    this.#exclusive.cancel(cancellation)
   }
 
   commit(commit: Commit): void {
-    this.#commits.push(commit)
+    this.#exclusive.commit(commit)
   }
 
   seek(offset: number): void {
-    this.#seek = offset
+    this.#exclusive.seek(offset)
   }
 
   /** Ends the state of the group in this partition, after all that waits. This leader is of no use afterwards. */
   close(): void {
-    this.#isToClose = true
+    this.#exclusive.close()
   }
 
   /** Whether something was left out of the change that was planned last, because it has to be alone. */
   get hasMore(): boolean {
-    return this.#seek !== undefined || this.#cancels.length + this.#commits.length > 0 || this.#isToClose
+    return !this.#exclusive.isEmpty
   }
 
   /** Whether records that members wait for may lie behind the control records of the change that was planned last. */
@@ -400,11 +355,12 @@ export class GroupLeader {
   nextChange(mayHandOut = true): GroupChange | undefined {
     const head = { group: this.#group, epoch: this.state.epoch }
     const isFirst = this.#underWay.length === 0
-    const isAlone = this.hasMore || this.#underWay[0]?.isAlone === true
+    const isAlone = this.hasMore || this.#underWay[0]?.exclusive !== undefined
     if (isAlone) return isFirst ? this.#nextAlone() : undefined
-    const { isPaused, deathsMax, ratePerSecond = 0 } = this.#settings()
+    const settings = this.#settings()
+    const { isPaused, deathsMax, ratePerSecond = 0 } = settings
     const lost = this.#lostMembers()
-    const settled = this.#settlements.ends(this.state, (settlement, record) => this.#endOf(settlement, record))
+    const settled = this.#settlements.ends(this.state, (one, record) => endOf(one, record, settings, this.#random))
     const ends = [...settled, ...lostEnds(lost, this.state, this.#dispatcher, deathsMax), ...this.#takenEnds()]
     const releases = this.#releases
     const takeBacks = this.#takeBacks
@@ -454,8 +410,9 @@ export class GroupLeader {
   }
 
   /** The oldest change that is under way is committed and applied to the state. */
-  applied(change: GroupChange, { ended, started, cancelled, commit }: ChangeEffect): void {
-    const { starts = [], takeBacks = [], lost, cancels = [], commits = [], results = [] } = this.#underWay.shift() ?? {}
+  applied(change: GroupChange, effect: ChangeEffect): void {
+    const { ended, started, cancelled, commit } = effect
+    const { starts = [], takeBacks = [], lost, exclusive, results = [] } = this.#underWay.shift() ?? {}
     this.results.applied(results)
     if (change.seek === undefined && commit !== 'back') this.#dispatcher.ended(ended)
     else this.#dispatcher = new Dispatcher(this.state, this.#members.nowMs, 0, this.moved, this.#keyRates)
@@ -464,9 +421,7 @@ export class GroupLeader {
       else this.#dispatcher.released(offsets)
     }
     this.#dispatcher.cancelled(cancelled)
-    const isCancelled = new Set(cancels.length === 0 ? [] : cancelled)
-    for (const cancellation of cancels) cancellation.isCancelled = isCancelled.has(cancellation.offset)
-    for (const each of commits) each.isCounted = commit !== 'old' && !isOlder(each.position, change.commit!)
+    if (exclusive !== undefined) answerRequests(exclusive, effect)
     for (const { fence, member, offsets, outcome } of ended) {
       // A member that was given up did not return them, and may have said meanwhile that they are done.
       const wasTaken =
@@ -483,10 +438,7 @@ export class GroupLeader {
   refused(): void {
     const proposed = this.#underWay.pop()
     if (proposed === undefined) return
-    this.#seek ??= proposed.seek
-    this.#isToClose ||= proposed.isClose === true
-    this.#cancels.unshift(...(proposed.cancels ?? []))
-    this.#commits.unshift(...(proposed.commits ?? []))
+    if (proposed.exclusive !== undefined) this.#exclusive.putBack(proposed.exclusive)
     this.#releases.unshift(...proposed.releases)
     this.#takeBacks.unshift(...(proposed.takeBacks ?? []))
     this.#settlements.addAll(proposed.settlements)
@@ -508,32 +460,10 @@ export class GroupLeader {
     return listed !== undefined && listed.dueMs === undefined
   }
 
-  /** What changes records that a hand-out may already be planned for. */
   #nextAlone(): GroupChange {
-    const commit = newest(this.#commits)
-    const seek = this.#seek ?? (commit !== undefined && this.state.needsSeekFor(commit) ? commit.offset : undefined)
-    const cancels = seek === undefined ? this.#cancels.splice(0) : []
-    const commits = seek === undefined ? this.#commits.splice(0) : []
-    const isClose = seek === undefined && cancels.length + commits.length === 0
-    if (isClose) this.#isToClose = false
-    this.#seek = undefined
-    this.#underWay.push({
-      settlements: new Settlements(),
-      releases: [],
-      starts: [],
-      lost: new Map(),
-      failing: new Set(),
-      isAlone: true,
-      seek,
-      cancels,
-      commits,
-      isClose,
-    })
-    const head = { group: this.#group, epoch: this.state.epoch }
-    if (seek !== undefined) return { ...head, seek }
-    if (isClose) return { ...head, close: true }
-    const offsets = [...new Set(cancels.map(({ offset }) => offset))].sort((a, b) => a - b)
-    return { ...head, ...(offsets.length > 0 && { cancels: offsets }), commit }
+    const exclusive = this.#exclusive.take(this.state)
+    this.#underWay.push({ settlements: new Settlements(), releases: [], starts: [], lost: new Map(), failing: new Set(), exclusive })
+    return { group: this.#group, epoch: this.state.epoch, ...exclusive.change }
   }
 
   /** Records that were planned for members and did not get there. */
@@ -556,21 +486,6 @@ export class GroupLeader {
 
   #allFailing(own: ReadonlySet<number>): ReadonlySet<number> {
     return this.#underWay.reduce((all, { failing }) => (failing.size === 0 ? all : all.union(failing)), own)
-  }
-
-  #endOf({ fence, outcome, delayMs, error }: Settlement, { attempts }: OpenRecord): RecordEnd {
-    if (outcome === 'returned' && delayMs !== undefined && delayMs > 0 && this.#settings().mayPostpone === true)
-      return { fence, outcome: 'postponed', waitMs: Math.round(delayMs) }
-    if (outcome !== 'failed') return { fence, outcome, ...(error !== undefined && { error }) }
-    const why = error ?? 'the handler failed'
-    if (attempts + 1 >= this.#settings().attemptsMax) return { fence, outcome: 'parked', error: why }
-    return { fence, outcome: 'retry', waitMs: Math.round(delayMs ?? this.#backoffMs(attempts)), error: why }
-  }
-
-  /** Doubles with each attempt; between half of it and all, so that records that failed together come back apart. */
-  #backoffMs(attempts: number): number {
-    const { backoffMinMs, backoffMaxMs } = this.#settings()
-    return Math.min(backoffMaxMs, backoffMinMs * 2 ** attempts) * (0.5 + this.#random() / 2)
   }
 
   /** Members whose records have to be taken back, and are not by a change that is under way. */
@@ -606,13 +521,6 @@ export class GroupLeader {
     this.#members.noteServed(member)
     return true
   }
-}
-
-/** Of several positions the last one counts, unless it is of an older generation. */
-function newest(commits: readonly Commit[]): GroupCommit | undefined {
-  let found: GroupCommit | undefined
-  for (const { position } of commits) if (found === undefined || !isOlder(position, found)) found = position
-  return found
 }
 
 const ENDED_AS = {

@@ -2,7 +2,8 @@
 import { describe, expect, test } from 'vitest'
 import { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { CONSUMER_LIMITS, NO_LOCK } from '../state/consumer-limits.ts'
-import { GroupLeader, type PartitionSettings } from './group-leader.ts'
+import { GroupLeader } from './group-leader.ts'
+import type { PartitionSettings } from './group-settings.ts'
 import { NO_KEY } from './key-queues.ts'
 import type { Settlement } from './settlements.ts'
 

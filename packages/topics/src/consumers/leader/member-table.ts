@@ -7,7 +7,8 @@
 import type { MillraceError } from '@millrace/record'
 import type { HandOutEnd } from '../state/consumer-change.ts'
 import type { ConsumerGroupState, HandOut, OpenRecord } from '../state/consumer-group-state.ts'
-import type { Dispatcher, MemberRoom } from './dispatcher.ts'
+import type { Dispatcher } from './dispatcher.ts'
+import type { MemberRoom } from './holders.ts'
 
 /** Who a member is, for people. */
 export interface MemberInfo {
