@@ -3,7 +3,6 @@ import { type FlowCondition, FlowState, type LastTransfer } from '@millrace/prot
 import { type FlowName, type Frame, FrameKind, framePayload } from '@millrace/record'
 import type { StateEntry } from '../checkpoints/state-store.ts'
 import { commandIn } from '../partition/entry-content.ts'
-import { recordCountOf } from '../results/outbox.ts'
 import { isResultsEntry } from '../results/partition-results.ts'
 import { ResultTables } from '../results/result-tables.ts'
 
@@ -38,11 +37,10 @@ export function copiedResults(stored: readonly StateEntry[]): CopiedResults | un
   const { outbox, sources, flows } = new ResultTables(
     entries.map(({ key, value }) => [Buffer.from(key.subarray(1)).toString(), value]),
   )
-  const waiting = Array.from(outbox.queues, ([key, { items }]) => {
-    let records = 0
-    for (let at = 0; at < items.length; at++) records += recordCountOf(items.at(at)!)
-    return [key, { firstNumber: items.first!.number, records }] as const
-  })
+  const waiting = Array.from(
+    outbox.queues,
+    ([key, { items, records }]) => [key, { firstNumber: items.first!.number, records }] as const,
+  )
   const known = Array.from(
     flows.table.all,
     ([id, { state, startTime, after }]) =>

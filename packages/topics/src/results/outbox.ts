@@ -12,7 +12,7 @@ import {
   LastTransferSchema,
   OutboxRowSchema,
 } from '@millrace/proto'
-import { Fifo, recordSetIndex } from '@millrace/record'
+import { Fifo, MillraceError, recordSetIndex } from '@millrace/record'
 import { ROW_BYTES } from './result-limits.ts'
 import { messageCodec, type Row, type RowCodec, RowTable } from './row-table.ts'
 
@@ -26,6 +26,8 @@ export interface CallPart {
 export interface OutboxItem {
   readonly number: number
   readonly records: AddressedRecords
+  /** How many they are. */
+  readonly count: number
   /** Somebody wants to know where the records are stored. */
   readonly of: CallPart | undefined
 }
@@ -35,6 +37,9 @@ export type Target = Pick<AddressedRecords, 'topicId' | 'partition'>
 /** The items for one partition, in the order of their numbers. Never empty. */
 export interface TargetQueue {
   readonly items: Fifo<OutboxItem>
+  /** Kept as a sum: metrics ask for it most when outboxes are full. */
+  records: number
+  /** In memory. */
   bytes: number
 }
 
@@ -49,13 +54,24 @@ export function itemTimeMs({ number }: OutboxItem): number {
   return Math.floor(number / NUMBERS_PER_MS)
 }
 
-export function recordCountOf({ records }: OutboxItem): number {
-  return recordSetIndex(records.recordSet).count
+/** Nodes refuse bytes that are no record set. If an entry has some all the same, applying it must not throw. */
+function countOf({ recordSet }: AddressedRecords): number {
+  try {
+    return recordSetIndex(recordSet).count
+  } catch (error) {
+    if (error instanceof MillraceError) return 0
+    throw error
+  }
 }
 
 /** What records take in memory. */
 export function bytesOf({ recordSet }: AddressedRecords): number {
   return recordSet.length + ROW_BYTES
+}
+
+/** The size of its record sets. */
+export function encodedBytesOf({ items, bytes }: TargetQueue): number {
+  return bytes - items.length * ROW_BYTES
 }
 
 export class Outbox {
@@ -89,7 +105,7 @@ export class Outbox {
     this.lastNumber = Math.max(this.lastNumber + 1, NUMBERS_PER_MS * timeMs)
     // A view would keep the whole entry.
     const records = create(AddressedRecordsSchema, { topic, topicId, partition, recordSet: new Uint8Array(recordSet) })
-    const item = { number: this.lastNumber, records, of }
+    const item = { number: this.lastNumber, records, count: countOf(records), of }
     this.items.set(String(item.number), item)
     this.#enqueue(item)
   }
@@ -108,6 +124,7 @@ export class Outbox {
     while (queue?.items.first !== undefined && queue.items.first.number <= upTo) {
       const item = queue.items.shift()!
       this.items.delete(String(item.number))
+      queue.records -= item.count
       queue.bytes -= bytesOf(item.records)
       this.bytes -= bytesOf(item.records)
       removed.push(item)
@@ -120,9 +137,10 @@ export class Outbox {
 
   #enqueue(item: OutboxItem): void {
     const key = targetKey(item.records)
-    const queue = this.#queues.get(key) ?? { items: new Fifo<OutboxItem>(), bytes: 0 }
+    const queue = this.#queues.get(key) ?? { items: new Fifo<OutboxItem>(), records: 0, bytes: 0 }
     this.#queues.set(key, queue)
     queue.items.push(item)
+    queue.records += item.count
     queue.bytes += bytesOf(item.records)
     this.bytes += bytesOf(item.records)
   }
@@ -136,6 +154,6 @@ const ITEM_CODEC: RowCodec<OutboxItem> = {
   decode: (bytes, key) => {
     const { records, caller, call, part } = ROW.decode(bytes, key)
     const of = caller.length === 0 ? undefined : { caller, call: Number(call), part }
-    return { number: Number(key), records: records!, of }
+    return { number: Number(key), records: records!, count: countOf(records!), of }
   },
 }

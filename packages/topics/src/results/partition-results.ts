@@ -22,7 +22,7 @@ import { DROPPED } from './callers.ts'
 import { CountedJobs } from './counted-jobs.ts'
 import type { JobEnd } from './flow-jobs.ts'
 import { isMarked, readMark } from './frame-marks.ts'
-import { recordCountOf, targetKey } from './outbox.ts'
+import { targetKey } from './outbox.ts'
 import { RESULT_LIMITS } from './result-limits.ts'
 import { ResultTables } from './result-tables.ts'
 import type { Row } from './row-table.ts'
@@ -196,7 +196,7 @@ export class PartitionResults {
     if (first < 0) return
     let offset = Number(last?.endOffset ?? 0)
     for (const item of items.slice(first).reverse()) {
-      offset -= recordCountOf(item)
+      offset -= item.count
       const place =
         last === undefined ? { offset: DROPPED, timestamp: 0 } : { offset, timestamp: Number(last.timestamp) }
       if (item.of !== undefined) callers.place(item.of, place)

@@ -12,7 +12,7 @@ const set = (...records: Partial<RecordInput>[]) =>
 function transfersOf(...sets: Uint8Array[]) {
   const items = new Fifo<OutboxItem>()
   for (const [i, recordSet] of sets.entries())
-    items.push({ number: i + 1, records: create(AddressedRecordsSchema, { recordSet }), of: undefined })
+    items.push({ number: i + 1, records: create(AddressedRecordsSchema, { recordSet }), count: 1, of: undefined })
   const all = []
   for (let next = nextTransfer(items, 0); next !== undefined; next = nextTransfer(items, next.number)) all.push(next)
   return all

@@ -8,7 +8,7 @@
 import { create } from '@bufbuild/protobuf'
 import { type AddressedRecords, type LastTransfer, TransferRequestSchema } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
-import { recordCountOf, type TargetQueue, targetKey } from '../results/outbox.ts'
+import { type TargetQueue, targetKey } from '../results/outbox.ts'
 import { RESULT_LIMITS } from '../results/result-limits.ts'
 import { nextTransfer, positionAfter } from './next-transfer.ts'
 import type { ResultsTerm } from './results-term.ts'
@@ -175,9 +175,7 @@ export class OutboxSender {
     this.#term.assertCurrent()
     // What has arrived keeps its place in the answers to calls.
     if (lane.unrecorded !== undefined) await this.#record([lane])
-    const items = tables.outbox.queues.get(lane.key)?.items
-    let records = 0
-    for (let at = 0; at < (items?.length ?? 0); at++) records += recordCountOf(items!.at(at)!)
+    const records = tables.outbox.queues.get(lane.key)?.records ?? 0
     await this.#term.propose({ case: 'delivered', value: { targets: [{ topicId, partition }] } })
     options.dropped(replica.topic, records)
     const message = `${name} has dropped ${records} records for ${topic}/${partition}, because that topic was deleted`

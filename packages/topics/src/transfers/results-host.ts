@@ -16,7 +16,7 @@ import { notLeading } from '../base/proposal-errors.ts'
 import { WorkSchedule } from '../delivery/work-schedule.ts'
 import type { Appended } from '../partition/partition.ts'
 import type { PartitionReplica } from '../partition/partition-replica.ts'
-import { itemTimeMs, recordCountOf, targetKey } from '../results/outbox.ts'
+import { encodedBytesOf, itemTimeMs, targetKey } from '../results/outbox.ts'
 import { type AppendAllCall, CallDecider } from './call-decider.ts'
 import { FlowLeader } from './flow-leader.ts'
 import { JobReporter } from './job-reporter.ts'
@@ -91,12 +91,9 @@ export class ResultsHost {
   /** What this replica has in its outbox, for each target. */
   describeOutbox(): OutboxTarget[] {
     const sender = this.#follow()?.sender
-    return Array.from(this.#replica.machine.results.tables.outbox.queues, ([key, { items }]) => {
-      let [records, bytes] = [0, 0]
-      for (let at = 0; at < items.length; at++) {
-        records += recordCountOf(items.at(at)!)
-        bytes += items.at(at)!.records.recordSet.length
-      }
+    return Array.from(this.#replica.machine.results.tables.outbox.queues, ([key, queue]) => {
+      const { items, records } = queue
+      const bytes = encodedBytesOf(queue)
       const { topic, partition } = items.first!.records
       const sizes = { records: BigInt(records), bytes: BigInt(bytes), oldestTime: BigInt(itemTimeMs(items.first!)) }
       const error = sender?.failureOf(key)?.reason ?? ''
