@@ -15,14 +15,16 @@
  * A record is sent only when the entry that hands it out is committed, so a leader that was deposed hands out nothing.
  */
 import type { GroupChange, HandOutEnd, HandOutStart, Release } from '../state/consumer-change.ts'
-import {
-  type ChangeEffect,
-  type ConsumerGroupState,
-  type HandOut,
-} from '../state/consumer-group-state.ts'
+import type { ChangeEffect, ConsumerGroupState, HandOut } from '../state/consumer-group-state.ts'
 import { NO_LOCK } from '../state/consumer-limits.ts'
 import { Dispatcher } from './dispatcher.ts'
-import { answerRequests, type Cancellation, type Commit, type ExclusiveChange, ExclusiveRequests } from './exclusive-requests.ts'
+import {
+  answerRequests,
+  type Cancellation,
+  type Commit,
+  type ExclusiveChange,
+  ExclusiveRequests,
+} from './exclusive-requests.ts'
 import { endOf, type PartitionSettings } from './group-settings.ts'
 import { HandOutRate } from './hand-out-rate.ts'
 import { endWithResults, type GroupOutbox, type JobResults, NO_OUTBOX, QueuedResults } from './job-results.ts'
@@ -462,7 +464,14 @@ export class GroupLeader {
 
   #nextAlone(): GroupChange {
     const exclusive = this.#exclusive.take(this.state)
-    this.#underWay.push({ settlements: new Settlements(), releases: [], starts: [], lost: new Map(), failing: new Set(), exclusive })
+    this.#underWay.push({
+      settlements: new Settlements(),
+      releases: [],
+      starts: [],
+      lost: new Map(),
+      failing: new Set(),
+      exclusive,
+    })
     return { group: this.#group, epoch: this.state.epoch, ...exclusive.change }
   }
 

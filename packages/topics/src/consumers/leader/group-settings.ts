@@ -1,6 +1,7 @@
 /** The settings of a consumer group, and what they make of a record that a member has not done. */
-import type { OpenRecord } from '../state/consumer-group-state.ts'
+
 import type { ConsumerOrder } from '../state/consumer-group-info.ts'
+import type { OpenRecord } from '../state/consumer-group-state.ts'
 import type { RecordEnd, Settlement } from './settlements.ts'
 
 /** Limits for each key. Absent or 0: none. */

@@ -152,6 +152,20 @@ describe('keyConcurrency', () => {
     expect(group.take()).toEqual([1])
   })
 
+  test('a record that comes back before a new leader has found it in the log keeps the wait of a later failure', () => {
+    const group = new Group({ keyConcurrency: 1 }, [...times(600, A), NO_KEY])
+    expect(group.take()).toEqual([0, 600])
+    group.settle([0])
+    group.take(0)
+    group.elect()
+    group.settle([600], 'returned')
+    group.take(0)
+    expect(group.take(2)).toEqual([1, 600])
+    group.settle([600], 'failed')
+    group.take(0)
+    expect([group.take(), group.take(100, 1_000)]).toEqual([[], [600]])
+  })
+
   test('other keys are found as far as the group looks ahead', () => {
     const { offsetsAheadMax } = CONSUMER_LIMITS
     const group = new Group({ keyConcurrency: 1 }, [...times(offsetsAheadMax - 1, A), B, C])
