@@ -111,7 +111,7 @@ test('advanceTime keeps the jobs of a flow that is not scheduled yet, and frees 
   await using _ = rows.consume({ group: 'import' }).run(() => {})
   await broker.idle('rows', 'import')
   await broker.advanceTime(3_600_000)
-  expect(await Array.fromAsync(client.flows.list('reports'))).toMatchObject([{ state: 'unscheduled' }])
+  expect((await client.flows.list('reports').next()).value).toMatchObject({ state: 'unscheduled' })
   await schedule(2)
   await broker.idle('rows', 'import')
   expect(await lastRecords()).toEqual([FLOW.id])

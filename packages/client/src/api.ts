@@ -40,7 +40,7 @@ export type {
 export type { PartitionDescription, TopicConfig, TopicDescription } from './cluster/topic-admin.ts'
 export type { Confirmation } from './consumer/confirmation.ts'
 export type { Consumption } from './consumer/consumption.ts'
-export type { AckOptions, GroupDelivery, LaterOptions, NackOptions } from './consumer/group-delivery.ts'
+export type { GroupDelivery, LaterOptions, NackOptions } from './consumer/group-delivery.ts'
 export type { GroupHandler, GroupWorker, RunOptions } from './consumer/group-worker.ts'
 export type { ConsumeOptions, ConsumeTopicsOptions } from './consumer/join-topic.ts'
 export type { Report } from './member/report-queue.ts'
@@ -74,7 +74,7 @@ export type {
   PartitionJobs,
 } from './results/flow.ts'
 export type { CancelFlowOptions, EndedFlow, Flows, ListFlowsOptions } from './results/flows.ts'
-export type { OutgoingInput, OutgoingRecord } from './results/outgoing-record.ts'
+export type { AckOptions, OutgoingInput, OutgoingRecord } from './results/outgoing-record.ts'
 export type { Stream } from './streams/stream.ts'
 export type { StreamItem } from './streams/stream-items.ts'
 export type { ListStreamsOptions } from './streams/stream-list.ts'

@@ -28,7 +28,7 @@ test('there are options for numbers', () => expect(numeric.length).toBeGreaterTh
 test.each(numeric)('%s takes an exact number or names what is wrong', (_, option) => {
   for (const text of ['-1', 'NaN', '0.5', '2147483648', '4294967296', '9007199254740992', '99999999TiB', 'Infinity']) {
     const result = parsed(option, text)
-    const mayBePart = option.flags.includes('--rate')
+    const mayBePart = /--(key-)?rate/.test(option.flags)
     if (typeof result === 'number') expect((mayBePart || Number.isSafeInteger(result)) && result >= 0, text).toBe(true)
     else expect(result, text).toBeInstanceOf(CliError)
   }

@@ -55,6 +55,11 @@ export class OutgoingRecord {
   }
 }
 
+export interface AckOptions {
+  /** Results of the job, made by `topic.record()`. They are appended once, and exactly if this acknowledgement counts. */
+  readonly append?: readonly OutgoingRecord[] | undefined
+}
+
 /** @throws INVALID_ARGUMENT, INVALID_NAME, RECORD_TOO_LARGE */
 export function routedRecord<T, K>(target: AppendTarget<T, K>, input: OutgoingInput<T, K>): RoutedRecord {
   if (typeof input !== 'object' || input === null)

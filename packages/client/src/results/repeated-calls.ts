@@ -3,8 +3,8 @@ import { checkNumber, MillraceError } from '@millrace/record'
 import { type BackoffConfig, backoffMs } from '../base/backoff.ts'
 import { abortWith, cancelled, sleep } from '../base/cancellation.ts'
 import { elapsedMs, timeLimit, within } from '../base/running-clock.ts'
+import { withOutcome } from '../base/with-outcome.ts'
 import type { StatusBoard } from '../cluster/client-status.ts'
-import { withOutcome } from '../streams/stream-calls.ts'
 import { isTransient, rpcError } from '../transport/rpc-error.ts'
 
 export interface RepeatedCall {

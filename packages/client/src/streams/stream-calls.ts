@@ -2,10 +2,12 @@
  * Calls about streams: chooses their node, and repeats them until they are answered. Any node takes them, so none waits for a
  * look-up, which a token for streams alone could not make. Answers say when it is worth looking for the leader.
  */
+
 import { ERRORS, MillraceError, type Outcome } from '@millrace/record'
 import { type BackoffConfig, backoffMs } from '../base/backoff.ts'
 import { abortWith, cancelled, sleep } from '../base/cancellation.ts'
 import { timeLimit } from '../base/running-clock.ts'
+import { withOutcome } from '../base/with-outcome.ts'
 import { CallQueues } from '../cluster/call-queues.ts'
 import { defaultPartitioner } from '../producer/route.ts'
 import type { ReaderContext } from '../reader/reader-context.ts'
@@ -167,10 +169,4 @@ export function unansweredError(context: ReaderContext, last: MillraceError | un
   return isFromBroker(last.cause)
     ? last
     : new MillraceError(error.code, `${error.message} (${last.message})`, { cause: last })
-}
-
-export function withOutcome(error: MillraceError, outcome: Outcome): MillraceError {
-  if (error.outcome === outcome) return error
-  const { code, message, details, retryable } = error
-  return new MillraceError(code, message, { outcome, details, retryable, cause: error })
 }

@@ -8,14 +8,16 @@
  *
  * No holes: when an append or a creation fails, all appends that wait behind it fail too.
  */
+
 import { MillraceError } from '@millrace/record'
 import { toCaller } from '../base/caller-error.ts'
 import { cancelled } from '../base/cancellation.ts'
 import { runningMs } from '../base/running-clock.ts'
+import { withOutcome } from '../base/with-outcome.ts'
 import { RECORD_OVERHEAD_BYTES } from '../producer/append-batch.ts'
 import type { AppendBuffer } from '../producer/append-buffer.ts'
 import { rpcError } from '../transport/rpc-error.ts'
-import { described, type StreamCall, type StreamCalls, type StreamName, withOutcome } from './stream-calls.ts'
+import { described, type StreamCall, type StreamCalls, type StreamName } from './stream-calls.ts'
 import { type AppendChange, type StreamChange, sharedCount } from './stream-change.ts'
 import { bodyOf } from './stream-values.ts'
 

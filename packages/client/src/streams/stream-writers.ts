@@ -1,9 +1,11 @@
 /** The writers of a client: one for each stream that has changes under way. Together they are one idempotent producer. */
+
 import { checkNumber, MillraceError } from '@millrace/record'
 import { cancelled } from '../base/cancellation.ts'
 import { within } from '../base/running-clock.ts'
+import { withOutcome } from '../base/with-outcome.ts'
 import type { AppendBuffer } from '../producer/append-buffer.ts'
-import { type StreamName, withOutcome } from './stream-calls.ts'
+import type { StreamName } from './stream-calls.ts'
 import type { StreamChange } from './stream-change.ts'
 import { StreamWriter, type WriterContext } from './stream-writer.ts'
 
