@@ -920,3 +920,11 @@ test('the position of a Kafka client stays before control records', async () => 
   await pass(2_000)
   expect(host.position(GROUP.id)).toEqual({ offset: 1, metadata: 'mine' })
 })
+
+test('a leader that steps down does not call results lost, although its successor gives it a read index', async () => {
+  vi.spyOn(at.group, 'readIndex').mockImplementation(async () => at.group.term++)
+  const answer = host.settleTaken(GROUP, [{ fence: 99, offset: 0, outcome: 'done', results: [] }])
+  const refused = expect(answer).rejects.toMatchObject({ code: 'LEADERSHIP_LOST', outcome: 'unknown' })
+  await settle()
+  await refused
+})

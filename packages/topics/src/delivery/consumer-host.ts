@@ -181,6 +181,7 @@ export class ConsumerHost {
    */
   async settleTaken<T extends TakenResult>(info: ConsumerGroupInfo, taken: readonly T[]): Promise<Unsettled<T>> {
     const group = this.#activate(info)
+    const term = this.#term
     const jobs = taken.filter(({ results }) => results !== undefined)
     const refusal = this.#replica.level.refusal(HandOutEndSchema.field.results) ?? group.leader?.results.refusal
     if (jobs.length > 0 && refusal !== undefined) throw refusal
@@ -195,7 +196,7 @@ export class ConsumerHost {
     }
     const { taken: lost = [], inDoubt = [] } = Object.groupBy(taken, one => outcomeOf(one) ?? 'taken')
     // A leader that was deposed knows neither the hand-outs of its successor nor the results that have counted there.
-    if (jobs.some(job => outcomeOf(job) !== 'settled')) await this.#replica.handle.readIndex().catch(rejectAsUnknown)
+    if (jobs.some(job => outcomeOf(job) !== 'settled')) await this.#confirmLeadership(term).catch(rejectAsUnknown)
     return { lost, inDoubt }
   }
 
@@ -344,6 +345,13 @@ export class ConsumerHost {
     const committed = group.change(make)
     this.#planner.wake(group)
     await committed
+  }
+
+  /** A replica that has stepped down gets the read index from its successor, so that alone proves nothing. */
+  async #confirmLeadership(term: number): Promise<void> {
+    const { handle } = this.#replica
+    await handle.readIndex()
+    if (handle.term !== term) throw notLeading(handle, this.#name)
   }
 
   #activate(info: ConsumerGroupInfo): ActiveGroup {

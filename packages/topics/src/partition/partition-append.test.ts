@@ -157,6 +157,15 @@ describe('idempotence', () => {
     expect(await answered(at.append(idempotent('c', 2)))).toEqual(['NOT_LEADER'])
   })
 
+  test('a leader that steps down in the same turn reports no gap, although its successor gives it a read index', async () => {
+    at.append(idempotent('a', 0))
+    at.group.commit()
+    const answers = at.append(idempotent('c', 2))
+    at.group.term++
+    at.group.stepDown('open')
+    expect(await answered(answers)).toEqual(['NOT_LEADER'])
+  })
+
   test('an unknown producer with a sequence above 0 is never accepted', async () => {
     expect(await answered(at.append(idempotent('a', 1)))).toEqual(['PRODUCER_UNKNOWN'])
   })

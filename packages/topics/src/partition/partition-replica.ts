@@ -424,7 +424,11 @@ export class PartitionReplica implements Partition {
       done.failed(error)
     } else {
       const lost = (reason: unknown): void => done.failed(notLeading(this.handle, this.#name, String(reason)))
-      this.handle.readIndex().then(() => done.failed(error), lost)
+      const { term } = this
+      // A replica that steps down within this turn gets the read index from its successor.
+      this.handle
+        .readIndex()
+        .then(() => (this.term === term ? done.failed(error) : lost('there was an election')), lost)
     }
   }
 
