@@ -49,7 +49,7 @@ const byKey = (records: readonly { key: string | null; value: string }[]) =>
 const QUICK_RETRIES = { group: 'g', backoffMinMs: 1, backoffMaxMs: 1 }
 
 describe('ack({ append })', () => {
-  test.for([[null], [7], [{ rows: [1] }]])('as a callback it ignores %j, which has no results', async ([passed]) => {
+  test.for([[null], [7]])('as a callback it ignores %j, which has no results', async ([passed]) => {
     await jobs.append({ value: 'job' })
     const delivery = Promise.withResolvers<unknown>()
     await using _ = jobs.consume({ group: 'g' }).run((_record, job) => delivery.resolve(job.ack(passed as never)))

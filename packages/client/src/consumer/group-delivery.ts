@@ -9,7 +9,7 @@ import { isUndecodable } from '../observe/undecodable.ts'
 import { refusalOf } from '../producer/append-call.ts'
 import type { ReceivedRecord } from '../reader/received-record.ts'
 import { JobResults } from '../results/job-results.ts'
-import { type AckOptions, OutgoingRecord } from '../results/outgoing-record.ts'
+import type { AckOptions } from '../results/outgoing-record.ts'
 import type { ResultsContext } from '../results/results-context.ts'
 import { Confirmation } from './confirmation.ts'
 import { failureReason } from './failure-reason.ts'
@@ -92,7 +92,8 @@ export class GroupDelivery<T, K = string> implements Processable<T, K> {
    *   its time limit; also `park`, and `nack` where the record was taken away
    */
   ack(options?: AckOptions): Confirmation {
-    if (!meansResults(options) || this.#held.isOverdue) return this.#end('done')
+    // As a callback it may get `null` or a number.
+    if (typeof options !== 'object' || options === null || this.#held.isOverdue) return this.#end('done')
     const held = this.#held
     const holder = this.#holder
     let results: JobResults
@@ -198,15 +199,6 @@ export class GroupDelivery<T, K = string> implements Processable<T, K> {
 function settledBefore(topic: string): MillraceError {
   const message = `ack({ append }) for a record of ${topic} that was settled before, by a call or by the end of its handler`
   return new MillraceError('INVALID_ARGUMENT', `${message}: these results are not appended`)
-}
-
-/**
- * `ack` may be a callback, which gets whatever its caller passes: that is ignored. But records in a wrong place, or under a wrong
- * name, must not be lost silently.
- */
-function meansResults(options: unknown): options is AckOptions {
-  if (typeof options !== 'object' || options === null || ArrayBuffer.isView(options)) return false
-  return 'append' in options || [options, ...Object.values(options).flat()].some(one => one instanceof OutgoingRecord)
 }
 
 function delayError(delayMs: unknown): MillraceError | undefined {
