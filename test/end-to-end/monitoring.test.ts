@@ -26,6 +26,8 @@ it.runIf(hasProgram('prometheus'))(
     const worker = jobs.consume({ group: 'billing' }).run(() => undefined)
     await client.groups.ensure('jobs', 'resting')
     await client.groups.alter('jobs', 'resting', { paused: true })
+    // Only topics that use results or flows have their metrics.
+    await jobs.schedule({ id: 'last', value: 0, after: { group: 'billing', done: 1 } })
     const load = setInterval(() => void jobs.append({ value: 1 }).catch(() => undefined), 50)
 
     using folder = temporaryFolder('prometheus')
