@@ -73,7 +73,7 @@ const ACKNOWLEDGEMENTS: readonly Mutant[] = [
   },
   {
     name: 'results-of-another-attempt-are-confirmed',
-    description: 'an acknowledgement is confirmed because its job is done, whoever has done it',
+    description: 'an acknowledgement is confirmed because its job is done, even by another attempt',
     simulation,
     edits: [{ file: QUEUED, from: 'if (hasCounted === true)', to: 'if (this.#state.isSettled(offset))' }],
   },

@@ -107,7 +107,7 @@ export function shown<M extends Calls['startFlow' | 'describeFlow' | 'endFlow']>
 
 function shownTo(access: CallRights | undefined, flow: Flow): Flow {
   const isKnown = (topic = ''): boolean => topic === '' || access?.may(Permission.KNOW_TOPIC, topic) !== false
-  // Whoever has scheduled a flow has chosen what it shows. Before that, its conditions only say where its jobs are.
+  // The caller that scheduled a flow has chosen what it shows. Before that, its conditions only say where its jobs are.
   const after = flow.after.filter(({ condition }) => flow.state !== FlowState.UNSPECIFIED || isKnown(condition?.topic))
   return { ...flow, after: after.map(one => ({ ...one, open: one.open.filter(({ topic }) => isKnown(topic)) })) }
 }

@@ -4,9 +4,9 @@
  *
  * Invariant: `reopen` shows exactly what was acknowledged, so that tests can restart a node.
  */
-import { type Frame, nextOffsetAfter } from '@millrace/record'
+import { type Frame, firstWhere, nextOffsetAfter } from '@millrace/record'
 import { setImmediate } from '@millrace/record/real-timers'
-import { assertJoined, fillsHole, firstWhere, positionAfter } from '../contract/frame-sequence.ts'
+import { assertJoined, fillsHole, positionAfter } from '../contract/frame-sequence.ts'
 import { LogDamaged, LogError } from '../contract/log-error.ts'
 import type {
   BaseRecord,

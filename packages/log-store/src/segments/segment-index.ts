@@ -4,8 +4,7 @@
  *
  * The file is never synced, and never trusted: every frame that it leads to is verified.
  */
-import { type Frame, FrameKind } from '@millrace/record'
-import { firstWhere } from '../contract/frame-sequence.ts'
+import { type Frame, FrameKind, firstWhere } from '@millrace/record'
 import { type Disk, readWhole, removeIfThere } from '../disk/disk.ts'
 import { getU64, isSealed, Magic, openStructure, sealStructure, setU64, startStructure } from '../files/format.ts'
 import { indexFileName, type SegmentName } from '../files/segment-header.ts'

@@ -1,4 +1,5 @@
 /** Searches one key table. Its fences and its filter are in memory; pages are read when needed, and checked each time. */
+import { firstWhere } from '@millrace/record'
 import { HashFilter } from './hash-filter.ts'
 import type { KeyStore } from './key-store.ts'
 import {
@@ -121,15 +122,15 @@ export class KeyTable implements TableRange {
     const isBefore = (words: Uint32Array, at: number): boolean =>
       words[at * 2]! < hash || (words[at * 2] === hash && words[at * 2 + 1]! < offset)
     // The page before the first fence with the hash may hold the hash as well.
-    let low = Math.max(0, countWhile(this.#fences.length, page => this.#fences[page]! < hash) - 1)
-    let high = countWhile(this.#fences.length, page => this.#fences[page]! <= hash)
+    let low = Math.max(0, firstWhere(0, this.#fences.length, page => this.#fences[page]! >= hash) - 1)
+    let high = firstWhere(0, this.#fences.length, page => this.#fences[page]! > hash)
     while (high - low > 1) {
       const middle = (low + high) >>> 1
       if (isBefore(await this.#pages(middle, 1), 0)) low = middle
       else high = middle
     }
     const words = await this.#pages(low, 1)
-    return { page: low, words, at: countWhile(entriesIn(words), at => isBefore(words, at)) }
+    return { page: low, words, at: firstWhere(0, entriesIn(words), at => !isBefore(words, at)) }
   }
 
   /** @throws DamagedTable */
@@ -158,16 +159,4 @@ async function readWords(file: TableFile, at: number, count: number): Promise<Ui
 
 function damaged(range: TableRange, what: string): DamagedTable {
   return new DamagedTable(`table ${tableName(range)} ${what}`)
-}
-
-/** For how many numbers from 0 on a condition holds that stays false once it is. */
-function countWhile(length: number, holds: (at: number) => boolean): number {
-  let low = 0
-  let high = length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (holds(middle)) low = middle + 1
-    else high = middle
-  }
-  return low
 }

@@ -1,4 +1,5 @@
 /** Finds the flow of an offset. Derived from the flows, and never stored. */
+import { firstWhere } from '@millrace/record'
 
 interface Range<F> {
   readonly first: number
@@ -60,12 +61,6 @@ export class JobIndex<F> {
   }
 
   #firstEndingAbove(offset: number): number {
-    let from = 0
-    for (let to = this.#ranges.length; from < to; ) {
-      const middle = (from + to) >>> 1
-      if (this.#ranges[middle]!.end <= offset) from = middle + 1
-      else to = middle
-    }
-    return from
+    return firstWhere(0, this.#ranges.length, at => this.#ranges[at]!.end > offset)
   }
 }

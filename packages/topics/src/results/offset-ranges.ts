@@ -1,3 +1,5 @@
+import { firstWhere } from '@millrace/record'
+
 /** A set of offsets as ranges. Small where offsets follow each other, and quick where they are added near the end. */
 export class OffsetRanges {
   /** The first offset and the end of each range, rising. Ranges do not touch. */
@@ -57,12 +59,6 @@ export class OffsetRanges {
 
   /** How many bounds are at most `offset`. */
   #boundsUpTo(offset: number): number {
-    let from = 0
-    for (let to = this.#bounds.length; from < to; ) {
-      const middle = (from + to) >>> 1
-      if (this.#bounds[middle]! <= offset) from = middle + 1
-      else to = middle
-    }
-    return from
+    return firstWhere(0, this.#bounds.length, at => this.#bounds[at]! > offset)
   }
 }

@@ -1,5 +1,13 @@
 /** Chooses the items of an outbox that travel together, and makes one record set of them. Pure. */
-import { type Fifo, FrameCodec, MillraceError, RecordSetBuilder, recordInputs, recordSetIndex } from '@millrace/record'
+import {
+  type Fifo,
+  FrameCodec,
+  firstWhere,
+  MillraceError,
+  RecordSetBuilder,
+  recordInputs,
+  recordSetIndex,
+} from '@millrace/record'
 import type { OutboxItem } from '../results/outbox.ts'
 import { RESULT_LIMITS } from '../results/result-limits.ts'
 
@@ -33,13 +41,7 @@ export function nextTransfer(items: Fifo<OutboxItem>, after: number): NextTransf
 
 /** How many items have numbers up to `number`. */
 export function positionAfter(items: Fifo<OutboxItem>, number: number): number {
-  let from = 0
-  for (let to = items.length; from < to; ) {
-    const middle = (from + to) >>> 1
-    if (items.at(middle)!.number <= number) from = middle + 1
-    else to = middle
-  }
-  return from
+  return firstWhere(0, items.length, at => items.at(at)!.number > number)
 }
 
 /** As many items as go into one set, from the first one on. @returns undefined: fewer than two */
