@@ -166,6 +166,15 @@ describe('idempotence', () => {
     expect(await answered(answers)).toEqual(['NOT_LEADER'])
   })
 
+  test('a leader that is elected again before it has the read index reports no gap either', async () => {
+    at.append(idempotent('a', 0))
+    at.group.commit()
+    const answers = at.append(idempotent('c', 2))
+    at.group.stepDown('open')
+    at.group.lead()
+    expect(await answered(answers)).toEqual(['NO_LEADER'])
+  })
+
   test('an unknown producer with a sequence above 0 is never accepted', async () => {
     expect(await answered(at.append(idempotent('a', 1)))).toEqual(['PRODUCER_UNKNOWN'])
   })

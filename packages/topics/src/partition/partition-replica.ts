@@ -426,9 +426,11 @@ export class PartitionReplica implements Partition {
       const lost = (reason: unknown): void => done.failed(notLeading(this.handle, this.#name, String(reason)))
       const { term } = this
       // A replica that steps down within this turn gets the read index from its successor.
-      this.handle
-        .readIndex()
-        .then(() => (this.term === term ? done.failed(error) : lost('there was an election')), lost)
+      this.handle.readIndex().then(() => {
+        if (this.term === term) done.failed(error)
+        else if (this.leading) done.failed(new MillraceError('NO_LEADER', `${this.#name} had an election meanwhile`))
+        else lost('there was an election')
+      }, lost)
     }
   }
 
