@@ -15,7 +15,6 @@ test('passes are more frequent while there is no space for appends', async () =>
     const timer = setTimeout(run, ms)
     return { cancel: () => clearTimeout(timer) }
   }
-  const look = vi.spyOn(Retention.prototype, 'look').mockResolvedValue()
   const clock = { wallMs: () => 0, monotonicMs: () => 0, uptimeMs: () => 0, setTimer }
   const log = () => undefined
   const retention = new Retention({
@@ -33,6 +32,7 @@ test('passes are more frequent while there is no space for appends', async () =>
     hasSpace: () => hasSpace,
     log,
   })
+  const look = vi.spyOn(retention, 'look').mockResolvedValue()
   retention.start()
   await vi.advanceTimersByTimeAsync(29_000)
   expect(look).toHaveBeenCalledTimes(0)
