@@ -455,6 +455,9 @@ importers:
       '@millrace/certificates':
         specifier: workspace:*
         version: link:../certificates
+      '@millrace/test-provider':
+        specifier: workspace:*
+        version: link:../test-provider
       '@types/node':
         specifier: 'catalog:'
         version: 24.19.2
@@ -535,6 +538,9 @@ importers:
         specifier: 'catalog:'
         version: 7.8.2
     devDependencies:
+      '@millrace/test-provider':
+        specifier: workspace:*
+        version: link:../test-provider
       '@types/node':
         specifier: 'catalog:'
         version: 24.19.2
@@ -575,6 +581,9 @@ importers:
       '@millrace/certificates':
         specifier: workspace:*
         version: link:../certificates
+      '@millrace/test-provider':
+        specifier: workspace:*
+        version: link:../test-provider
       '@opentelemetry/api':
         specifier: 'catalog:'
         version: 1.9.1
@@ -751,6 +760,15 @@ importers:
         specifier: 'catalog:'
         version: 5.1.0(@opentelemetry/api@1.9.1)(@types/node@24.19.2)(@vitest/coverage-v8@5.1.0)(vite@8.3.8(@types/node@24.19.2)(jiti@2.7.0)(yaml@2.9.1))
 
+  packages/test-provider:
+    devDependencies:
+      '@types/node':
+        specifier: 'catalog:'
+        version: 24.19.2
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.0(@opentelemetry/api@1.9.1)(@types/node@24.19.2)(@vitest/coverage-v8@5.1.0)(vite@8.3.8(@types/node@24.19.2)(jiti@2.7.0)(yaml@2.9.1))
+
   packages/testkit:
     dependencies:
       '@millrace/certificates':
@@ -778,6 +796,9 @@ importers:
         specifier: workspace:*
         version: link:../topics
     devDependencies:
+      '@millrace/test-provider':
+        specifier: workspace:*
+        version: link:../test-provider
       '@types/node':
         specifier: 'catalog:'
         version: 24.19.2
@@ -860,6 +881,9 @@ importers:
       '@millrace/record':
         specifier: workspace:*
         version: link:../packages/record
+      '@millrace/test-provider':
+        specifier: workspace:*
+        version: link:../packages/test-provider
       '@opentelemetry/api':
         specifier: 'catalog:'
         version: 1.9.1

@@ -33,7 +33,8 @@ const BELOW: Readonly<Record<string, readonly string[]>> = {
   ],
   client: ['record', 'credentials', 'proto', 'connect-stream'],
   cli: ['record', 'credentials', 'certificates', 'proto', 'log-store', 'topics', 'broker', 'client'],
-  // For tests only: no published package imports it.
+  // For tests only: no published package imports them.
+  'test-provider': [],
   testkit: [
     'record',
     'credentials',
@@ -53,8 +54,10 @@ const BELOW: Readonly<Record<string, readonly string[]>> = {
 const FOR_TESTS: Readonly<Record<string, readonly string[]>> = {
   record: ['proto'],
   'raft-node': ['certificates'],
-  broker: ['certificates'],
-  client: ['broker', 'certificates', 'testkit'],
+  broker: ['certificates', 'test-provider'],
+  client: ['broker', 'certificates', 'test-provider', 'testkit'],
+  cli: ['test-provider'],
+  testkit: ['test-provider'],
 }
 
 /**
