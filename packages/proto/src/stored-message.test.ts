@@ -12,6 +12,7 @@ const STORED = [
   generated.CatalogueGroupSchema,
   generated.CatalogueIdentitySchema,
   generated.CatalogueMemberSchema,
+  generated.CatalogueRevocationSchema,
   generated.CatalogueStateSchema,
   generated.CatalogueTopicSchema,
   generated.CheckpointMetaSchema,

@@ -74,7 +74,7 @@ export interface TopicsOptions {
   readonly nodes: readonly NodeInfo[]
   /** Called with the nodes in the catalogue, at the start and when they change. */
   readonly onNodes: (nodes: readonly NodeInfo[]) => void
-  /** Called at the start, and when an identity was created or revoked. */
+  /** Called at the start, and when an identity was created or revoked, or an account was revoked or readmitted. */
   readonly onIdentities: () => void
   /** The feature level that another node supports; undefined: not known yet. */
   readonly levelOf: (node: number) => KnownLevel | undefined

@@ -32,6 +32,11 @@ function controlOf(
     identities: {
       create: vi.fn(),
       revoke: vi.fn(),
+      revokeAccount: vi.fn(),
+      readmitAccount: vi.fn(),
+      revokedAccount: () => undefined,
+      revokedAccounts: () => [],
+      assertAccountsSupported: vi.fn(),
       assertSupported: vi.fn(),
       assertUsesSupported: vi.fn(),
       noteUses: vi.fn(),

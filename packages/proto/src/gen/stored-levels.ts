@@ -52,6 +52,8 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     create_identity: 4,
     revoke_identity: 4,
     note_uses: 5,
+    revoke_account: 13,
+    readmit_account: 13,
   },
   'millrace.v1alpha1.CatalogueConsumerGroup': {
     id: 2,
@@ -84,6 +86,11 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     replica: 1,
     node: 1,
   },
+  'millrace.v1alpha1.CatalogueRevocation': {
+    id: 13,
+    name: 13,
+    revoke_time: 13,
+  },
   'millrace.v1alpha1.CatalogueState': {
     next_group: 1,
     next_topic_id: 1,
@@ -91,6 +98,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     next_consumer_group: 2,
     next_identity: 4,
     uses_since_time: 5,
+    next_revocation: 13,
   },
   'millrace.v1alpha1.CatalogueTopic': {
     id: 1,
@@ -464,6 +472,9 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
   'millrace.v1alpha1.RaiseFeatureLevelCommand': {
     level: 2,
   },
+  'millrace.v1alpha1.ReadmitAccountCommand': {
+    name: 13,
+  },
   'millrace.v1alpha1.RecordSet': {
     count: 1,
     codec: 1,
@@ -531,6 +542,9 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     forgotten_time: 12,
     is_restoring: 12,
     staged: 12,
+  },
+  'millrace.v1alpha1.RevokeAccountCommand': {
+    name: 13,
   },
   'millrace.v1alpha1.RevokeIdentityCommand': {
     name: 4,

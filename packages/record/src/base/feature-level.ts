@@ -11,9 +11,9 @@
  * compression with which a batch of a Kafka client came, consumer groups without a position, and waits for another
  * attempt that are ended early. 10: the settings `keys` and `cleanupPolicy` of topics, and calls by key. 11: streams, and
  * identities that may use them or sign tokens for them. 12: results that count with their job, appends to several
- * partitions, and flows.
+ * partitions, and flows. 13: revoked accounts of OpenID providers.
  */
-export const FEATURE_LEVEL = 12
+export const FEATURE_LEVEL = 13
 
 /** The level of the first release: every version reads what it allows. */
 export const FIRST_FEATURE_LEVEL = 1

@@ -1,4 +1,4 @@
-/** A backup of the catalogue keeps the identities, also when it is restored onto other nodes. */
+/** A backup of the catalogue keeps the identities and revoked accounts, also when it is restored onto other nodes. */
 import { FEATURE_LEVEL, FrameKind } from '@millrace/record'
 import { expect, test } from 'vitest'
 import { type CatalogueCommand, encodeCommand } from '../catalogue/catalogue-command.ts'
@@ -11,6 +11,7 @@ import { identityNamed } from '../testing/identity-fixture.ts'
 import { openGroupBackup } from './group-backup.ts'
 
 const HASH = 'ab'.repeat(32)
+const ACCOUNT = 'https://login.example.com#ann'
 const SIGNER = identityNamed('chat', {
   signerKey: 'ef'.repeat(32),
   grants: [{ permission: 'stream', topics: 'chats/a/*' }],
@@ -31,6 +32,7 @@ test('identities are in the state and in the frames of a backup, and work after 
     { type: 'createIdentity', identity: identityNamed('billing'), tokenHash: HASH, onlyFirst: false },
     { type: 'createIdentity', identity: SIGNER, tokenHash: '', onlyFirst: false },
     { type: 'revokeIdentity', name: 'old' },
+    { type: 'revokeAccount', name: ACCOUNT },
   ]
   machine.apply(
     commands.map(one => group.append({ kind: FrameKind.command, payload: encodeCommand(one, FEATURE_LEVEL) })),
@@ -42,6 +44,7 @@ test('identities are in the state and in the frames of a backup, and work after 
   expect(catalogueOf(stored)).toMatchObject({
     identities: [{ info: billing, tokenHash: HASH }, { info: SIGNER }],
     nextIdentity: 4,
+    revocations: [{ account: { name: ACCOUNT } }],
   })
   const replay = new GroupReplay(0, backup.base)
   for await (const frames of backup.frames(1)) replay.apply(frames)
@@ -57,4 +60,5 @@ test('identities are in the state and in the frames of a backup, and work after 
   expect(restored.state.nodes()).toEqual([])
   expect(restored.state.identities.withTokenHash(HASH)).toEqual(billing)
   expect(restored.state.identities.list()).toMatchObject([billing, SIGNER])
+  expect(restored.state.identities.revokedAccounts()).toMatchObject([{ name: ACCOUNT }])
 })

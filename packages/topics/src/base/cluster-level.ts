@@ -25,6 +25,8 @@ const USER_NAMES: Readonly<Record<string, string>> = {
   'CatalogueCommand.drain_node': 'drained nodes',
   'CatalogueCommand.move_replicas': 'moves of replicas',
   'CatalogueCommand.note_uses': 'uses of identities',
+  'CatalogueCommand.readmit_account': 'revocations of accounts',
+  'CatalogueCommand.revoke_account': 'revocations of accounts',
   'CatalogueCommand.revoke_identity': 'identities',
   'CatalogueCommand.update_node': 'changes of nodes',
   'ConsumerGroupChange.cancelled': 'cancelling records of a group',

@@ -25,6 +25,8 @@ export const TOPIC_LIMITS = {
   /** Replicated. */
   identitiesMax: 10_000,
   grantsPerIdentityMax: 1_000,
+  /** Accounts of OpenID providers that are revoked at the same time. Replicated. */
+  revokedAccountsMax: 10_000,
   /** Nodes the catalogue knows. Replicated. */
   nodesMax: 1_024,
   /**

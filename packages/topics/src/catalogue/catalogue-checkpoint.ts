@@ -1,6 +1,6 @@
 /**
  * Converts the catalogue's state to checkpoint entries and back: one for the counters, one for the members of the
- * catalogue's group, and one per topic, consumer group, identity, node, member and deleted topic. Pure.
+ * catalogue's group, and one per topic, consumer group, identity, revoked account, node, member and deleted topic. Pure.
  */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
 import type { CataloguePartition, CatalogueTopic } from '@millrace/proto'
@@ -9,6 +9,7 @@ import {
   CatalogueGroupSchema,
   CatalogueIdentitySchema,
   CatalogueMemberSchema,
+  CatalogueRevocationSchema,
   CatalogueStateSchema,
   CatalogueTopicSchema,
   DeletedTopicSchema,
@@ -29,7 +30,7 @@ import {
   groupOf,
 } from './catalogue-command.ts'
 import type { ConsumersContents } from './catalogue-consumers.ts'
-import type { CatalogueIdentityEntry, IdentitiesContents } from './catalogue-identities.ts'
+import type { CatalogueIdentityEntry, CatalogueRevocationEntry, IdentitiesContents } from './catalogue-identities.ts'
 import type { CatalogueMember } from './catalogue-members.ts'
 import type {
   CatalogueContents,
@@ -53,11 +54,12 @@ const KINDS = {
   catalogue: 0x47,
   consumerGroup: 0x51,
   identity: 0x49,
+  revocation: 0x52,
 } as const
 
 type StoredCounters = CatalogueCounters &
   Pick<ConsumersContents, 'nextConsumerGroup'> &
-  Pick<IdentitiesContents, 'nextIdentity' | 'usesSinceMs'>
+  Pick<IdentitiesContents, 'nextIdentity' | 'nextRevocation' | 'usesSinceMs'>
 
 /** The checkpoint key: the kind of the entry and its number. */
 export function entryKey(key: CatalogueKey): Uint8Array {
@@ -85,6 +87,7 @@ export function encodeAll(state: CatalogueState): readonly StateEntry[] {
   for (const { id } of state.deleted()) keys.push({ type: 'deleted', id })
   for (const { id } of state.consumers.list()) keys.push({ type: 'consumerGroup', id })
   for (const { info } of state.identities.entries()) keys.push({ type: 'identity', id: info.id })
+  for (const { id } of state.identities.revocations()) keys.push({ type: 'revocation', id })
   for (const { node } of state.members.list()) keys.push({ type: 'member', node })
   if (state.members.catalogue !== undefined) keys.push({ type: 'catalogue' })
   return keys.map(key => encodeEntry(state, key)!)
@@ -99,6 +102,7 @@ export function decodeCatalogue(entries: readonly StateEntry[]): CatalogueConten
   const members: CatalogueMember[] = []
   const consumerGroups: ConsumerGroupInfo[] = []
   const identities: CatalogueIdentityEntry[] = []
+  const revocations: CatalogueRevocationEntry[] = []
   let catalogue: DesiredMembers | undefined
   for (const { key, value } of entries) {
     if (key[0] === KINDS.topic) topics.push(decodeTopic(value))
@@ -107,12 +111,13 @@ export function decodeCatalogue(entries: readonly StateEntry[]): CatalogueConten
     else if (key[0] === KINDS.member) members.push(decodeMember(value))
     else if (key[0] === KINDS.consumerGroup) consumerGroups.push(decodeConsumerGroup(value))
     else if (key[0] === KINDS.identity) identities.push(decodeIdentity(value))
+    else if (key[0] === KINDS.revocation) revocations.push(decodeRevocation(value))
     else if (key[0] === KINDS.catalogue) catalogue = groupOf(fromBinary(CatalogueGroupSchema, value))
     else if (key[0] === KINDS.counters) counters = decodeCounters(value)
     else throw new InvariantError(`checkpoint of the catalogue with an entry of kind ${key[0]}`)
   }
   if (counters === undefined) throw new InvariantError('checkpoint of the catalogue without its counters')
-  return { ...counters, topics, nodes, deleted, members, catalogue, consumerGroups, identities }
+  return { ...counters, topics, nodes, deleted, members, catalogue, consumerGroups, identities, revocations }
 }
 
 function encodeValue(state: CatalogueState, key: CatalogueKey): Uint8Array | undefined {
@@ -127,6 +132,7 @@ function encodeValue(state: CatalogueState, key: CatalogueKey): Uint8Array | und
         ...(state.consumers.nextId > 1 && { nextConsumerGroup: BigInt(state.consumers.nextId) }),
         ...(state.identities.nextId > 1 && { nextIdentity: BigInt(state.identities.nextId) }),
         ...(state.identities.usesSinceMs !== undefined && { usesSinceTime: BigInt(state.identities.usesSinceMs) }),
+        ...(state.identities.nextRevocation > 1 && { nextRevocation: BigInt(state.identities.nextRevocation) }),
       })
       return toBinary(CatalogueStateSchema, counters)
     }
@@ -149,6 +155,10 @@ function encodeValue(state: CatalogueState, key: CatalogueKey): Uint8Array | und
     case 'identity': {
       const identity = state.identities.get(key.id)
       return identity && encodeIdentity(identity)
+    }
+    case 'revocation': {
+      const revocation = state.identities.revocation(key.id)
+      return revocation && encodeRevocation(revocation)
     }
     case 'member': {
       const member = state.members.get(key.node)
@@ -267,6 +277,16 @@ function decodeIdentity(value: Uint8Array): CatalogueIdentityEntry {
   return { info: { ...identity, id: Number(id), createTimeMs, ...used }, tokenHash }
 }
 
+function encodeRevocation({ id, account }: CatalogueRevocationEntry): Uint8Array {
+  const message = { id: BigInt(id), name: account.name, revokeTime: BigInt(account.revokeTimeMs) }
+  return toBinary(CatalogueRevocationSchema, create(CatalogueRevocationSchema, message))
+}
+
+function decodeRevocation(value: Uint8Array): CatalogueRevocationEntry {
+  const { id, name, revokeTime } = fromBinary(CatalogueRevocationSchema, value)
+  return { id: Number(id), account: { name, revokeTimeMs: Number(revokeTime) } }
+}
+
 function encodeNode({ isChosen, ...node }: NodeInfo): Uint8Array {
   return toBinary(RegisterNodeCommandSchema, create(RegisterNodeCommandSchema, { ...node, chosen: isChosen === true }))
 }
@@ -284,6 +304,7 @@ function decodeCounters(value: Uint8Array): StoredCounters {
     featureLevel = 1,
     nextConsumerGroup = 1n,
     nextIdentity = 1n,
+    nextRevocation = 1n,
     usesSinceTime,
   } = counters
   return {
@@ -292,6 +313,7 @@ function decodeCounters(value: Uint8Array): StoredCounters {
     featureLevel: checkFeatureLevel(featureLevel),
     nextConsumerGroup: Number(nextConsumerGroup),
     nextIdentity: Number(nextIdentity),
+    nextRevocation: Number(nextRevocation),
     ...(usesSinceTime !== undefined && { usesSinceMs: Number(usesSinceTime) }),
   }
 }

@@ -99,6 +99,7 @@ export type CatalogueCommand =
       readonly onlyFirst: boolean
     }
   | { readonly type: 'revokeIdentity'; readonly name: string }
+  | { readonly type: 'revokeAccount' | 'readmitAccount'; readonly name: string }
   /** Identities that nodes accepted on a day, in days since 1970 (UTC). */
   | { readonly type: 'noteUses'; readonly day: number; readonly identities: readonly number[] }
 
@@ -195,7 +196,9 @@ function messageOf(command: CatalogueCommand): CommandMessage {
       return { case: 'createIdentity', value }
     }
     case 'revokeIdentity':
-      return { case: 'revokeIdentity', value: { name: command.name } }
+    case 'revokeAccount':
+    case 'readmitAccount':
+      return { case: command.type, value: { name: command.name } }
     case 'noteUses':
       return { case: 'noteUses', value: { day: command.day, identities: command.identities.map(BigInt) } }
   }
@@ -257,7 +260,9 @@ export function decodeCommand(bytes: Uint8Array): CatalogueCommand {
     case 'createIdentity':
       return { type: 'createIdentity', ...createIdentityOf(command.value) }
     case 'revokeIdentity':
-      return { type: 'revokeIdentity', name: command.value.name }
+    case 'revokeAccount':
+    case 'readmitAccount':
+      return { type: command.case, name: command.value.name }
     case 'noteUses':
       return { type: 'noteUses', day: command.value.day, identities: command.value.identities.map(Number) }
     case 'alterTopic': {

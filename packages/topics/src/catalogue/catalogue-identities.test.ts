@@ -18,6 +18,8 @@ type Create = CatalogueCommand & { type: 'createIdentity' }
 
 const HASH = 'ab'.repeat(32)
 const OTHER_HASH = 'cd'.repeat(32)
+const ANN = 'https://login.example.com#ann'
+const BOB = 'https://login.example.com#bob'
 
 let group: FakeGroup
 let stateStore: MemoryStateStore
@@ -90,7 +92,8 @@ describe('create', () => {
       const info = { ...identityNamed(`i${i}`, { usesCertificate: true }), id: i + 1, createTimeMs: 0 }
       return { info, tokenHash: '' }
     })
-    const full = new CatalogueIdentities({ identities, nextIdentity: identities.length + 1 }, () => undefined)
+    const contents = { identities, nextIdentity: identities.length + 1, revocations: [], nextRevocation: 1 }
+    const full = new CatalogueIdentities(contents, () => undefined)
     expect(full.create(byCertificate('more'), 0)).toMatchObject({
       error: { code: 'INVALID_ARGUMENT', message: expect.stringMatching(/has 10000 identities.*identitiesMax/) },
     })
@@ -113,6 +116,42 @@ test('revoke removes the identity and its token, and refuses an unknown name', (
   expect(run(creating('billing', HASH))).toMatchObject({ identity: { id: 2 } })
 })
 
+describe('an account', () => {
+  test('is revoked from the time of the first entry on, until it is readmitted', () => {
+    const { identities } = machine.state
+    run({ type: 'revokeAccount', name: BOB })
+    const bob = { name: BOB, revokeTimeMs: group.now }
+    expect([identities.revokedAccount(BOB), identities.revokedAccount(ANN)]).toEqual([bob, undefined])
+    expect(run({ type: 'revokeAccount', name: BOB })).toEqual({ type: 'noted' })
+    run({ type: 'revokeAccount', name: ANN })
+    const ann = { name: ANN, revokeTimeMs: group.now }
+    expect(identities.revokedAccounts()).toEqual([ann, bob])
+
+    expect(run({ type: 'readmitAccount', name: BOB })).toEqual({ type: 'deleted' })
+    expect([identities.revokedAccount(BOB), identities.revokedAccounts()]).toEqual([undefined, [ann]])
+    const error = { code: 'INVALID_ARGUMENT', message: expect.stringContaining(`account ${BOB} is not revoked`) }
+    expect(run({ type: 'readmitAccount', name: BOB })).toMatchObject({ type: 'refused', error })
+  })
+
+  test('that is revoked does not count as the first identity', () => {
+    run({ type: 'revokeAccount', name: ANN })
+    expect(machine.state.identities.isEmpty).toBe(true)
+    expect(run(creating('init', HASH, { onlyFirst: true }))).toMatchObject({ identity: { id: 1 } })
+  })
+
+  test('is not revoked above the limit, unless it is revoked already', () => {
+    const { identities } = machine.state
+    for (let i = 0; i < TOPIC_LIMITS.revokedAccountsMax; i++) identities.revokeAccount(`${BOB}${i}`, 0)
+    expect(identities.revokeAccount(ANN, 0)).toMatchObject({
+      error: { code: 'INVALID_ARGUMENT', message: expect.stringMatching(/10000 revoked accounts.*revokedAccountsMax/) },
+    })
+    expect(identities.revokedAccount(ANN)).toBeUndefined()
+    expect(identities.revokeAccount(`${BOB}7`, 0)).toEqual({ type: 'noted' })
+    identities.readmitAccount(`${BOB}7`)
+    expect(identities.revokeAccount(ANN, 0)).toEqual({ type: 'noted' })
+  })
+})
+
 test('every change is counted, a refusal is not', () => {
   const { identities } = machine.state
   const steps = [
@@ -122,12 +161,17 @@ test('every change is counted, a refusal is not', () => {
     { type: 'revokeIdentity', name: 'a' },
     { type: 'revokeIdentity', name: 'a' },
     creating('a', HASH),
+    { type: 'revokeAccount', name: ANN },
+    { type: 'revokeAccount', name: ANN },
+    { type: 'readmitAccount', name: ANN },
+    { type: 'readmitAccount', name: ANN },
+    { type: 'revokeAccount', name: ANN },
   ] as const
   const counts = steps.map(step => {
     run(step)
     return identities.changes
   })
-  expect(counts).toEqual([1, 1, 2, 3, 3, 4])
+  expect(counts).toEqual([1, 1, 2, 3, 3, 4, 5, 5, 6, 6, 7])
 })
 
 describe('commands', () => {
@@ -202,6 +246,7 @@ test('a snapshot replaces the identities', async () => {
   run(creating('a', HASH))
   run(creating('b', OTHER_HASH))
   run({ type: 'revokeIdentity', name: 'a' })
+  run({ type: 'revokeAccount', name: ANN })
   const view = machine.snapshots!.view()
   let told = 0
   const other = machineOn(new MemoryStateStore(), () => {
@@ -211,7 +256,8 @@ test('a snapshot replaces the identities', async () => {
   const at = { index, term: 1, chain: 0, timestamp: 0, nextOffset: 0, configurationIndex: 1 }
   const info = { ...at, configuration: new Uint8Array(0), contentBytes: 1, contentChecksum: 0 }
   await other.snapshots!.restore(info, view.content())
-  expect(told).toBe(3)
+  expect(told).toBe(4)
+  expect(other.state.identities.revokedAccount(ANN)).toEqual({ name: ANN, revokeTimeMs: group.now })
   expect(other.state.identities.list()).toEqual(machine.state.identities.list())
   expect(other.stateHash()).toBe(machine.stateHash())
 })

@@ -1,9 +1,10 @@
 /**
- * The identities of the cluster, as the catalogue has them. Changed by committed commands only.
+ * The identities of the cluster and its revoked accounts, as the catalogue has them. Changed by committed commands only.
  *
- * Invariant: ids only increase, so the next one tells whether there has ever been an identity.
+ * Invariant: ids only increase, so the next one tells how many identities, or revocations, there have ever been.
  */
 import { MillraceError } from '@millrace/record'
+import type { RevokedAccount } from '../base/account-name.ts'
 import type { IdentityInfo } from '../base/identity-info.ts'
 import { TOPIC_LIMITS } from '../base/topic-limits.ts'
 import type { CatalogueCommand } from './catalogue-command.ts'
@@ -15,40 +16,57 @@ export interface CatalogueIdentityEntry {
   readonly tokenHash: string
 }
 
+export interface CatalogueRevocationEntry {
+  /** Never used again. */
+  readonly id: number
+  readonly account: RevokedAccount
+}
+
 export interface IdentitiesContents {
   readonly identities: readonly CatalogueIdentityEntry[]
   readonly nextIdentity: number
   /** From when on uses are noted, in milliseconds since 1970. Absent: they are not. */
   readonly usesSinceMs?: number | undefined
+  readonly revocations: readonly CatalogueRevocationEntry[]
+  readonly nextRevocation: number
 }
 
 export class CatalogueIdentities {
   #nextId: number
+  #nextRevocation: number
   #usesSinceMs: number | undefined
   readonly #byId = new Map<number, CatalogueIdentityEntry>()
   readonly #byName = new Map<string, IdentityInfo>()
   readonly #byTokenHash = new Map<string, IdentityInfo>()
+  readonly #revocationsById = new Map<number, CatalogueRevocationEntry>()
+  readonly #revocationsByName = new Map<string, CatalogueRevocationEntry>()
   readonly #onChange: (key: CatalogueKey) => void
 
   constructor(contents: IdentitiesContents | undefined, onChange: (key: CatalogueKey) => void) {
     this.#nextId = contents?.nextIdentity ?? 1
+    this.#nextRevocation = contents?.nextRevocation ?? 1
     this.#usesSinceMs = contents?.usesSinceMs
     this.#onChange = onChange
     for (const entry of contents?.identities ?? []) this.#add(entry)
+    for (const entry of contents?.revocations ?? []) this.#addRevocation(entry)
   }
 
   get nextId(): number {
     return this.#nextId
   }
 
+  get nextRevocation(): number {
+    return this.#nextRevocation
+  }
+
   get usesSinceMs(): number | undefined {
     return this.#usesSinceMs
   }
 
-  /** How many identities were ever created, plus how many were revoked: rises with every change. */
+  /** How many identities and revocations were ever added, plus how many were removed: rises with every change. */
   get changes(): number {
-    const created = this.#nextId - 1
-    return created + (created - this.#byId.size)
+    const added = this.#nextId - 1 + (this.#nextRevocation - 1)
+    return added + (added - this.#byId.size - this.#revocationsById.size)
   }
 
   get isEmpty(): boolean {
@@ -73,7 +91,24 @@ export class CatalogueIdentities {
 
   /** Sorted by name. */
   list(): readonly IdentityInfo[] {
-    return [...this.#byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1))
+    return [...this.#byName.values()].sort(byName)
+  }
+
+  revocation(id: number): CatalogueRevocationEntry | undefined {
+    return this.#revocationsById.get(id)
+  }
+
+  revocations(): IterableIterator<CatalogueRevocationEntry> {
+    return this.#revocationsById.values()
+  }
+
+  revokedAccount(name: string): RevokedAccount | undefined {
+    return this.#revocationsByName.get(name)?.account
+  }
+
+  /** Sorted by name. */
+  revokedAccounts(): readonly RevokedAccount[] {
+    return Array.from(this.revocations(), ({ account }) => account).sort(byName)
   }
 
   /** @param createTimeMs timestamp of the entry with the command */
@@ -106,6 +141,30 @@ export class CatalogueIdentities {
     return { type: 'deleted' }
   }
 
+  /** @param revokeTimeMs timestamp of the entry with the command; an account that is revoked already keeps its time */
+  revokeAccount(name: string, revokeTimeMs: number): CatalogueResult {
+    if (this.#revocationsByName.has(name)) return { type: 'noted' }
+    const { size } = this.#revocationsById
+    if (size >= TOPIC_LIMITS.revokedAccountsMax) {
+      const limit = `the cluster has ${size} revoked accounts, the limit (revokedAccountsMax)`
+      return refused(`account ${name} is not revoked: ${limit}: first readmit one that its provider has disabled`)
+    }
+    const id = this.#nextRevocation++
+    this.#addRevocation({ id, account: { name, revokeTimeMs } })
+    this.#onChange({ type: 'counters' })
+    this.#onChange({ type: 'revocation', id })
+    return { type: 'noted' }
+  }
+
+  readmitAccount(name: string): CatalogueResult {
+    const entry = this.#revocationsByName.get(name)
+    if (entry === undefined) return refused(`account ${name} is not revoked: millrace tokens list shows those that are`)
+    this.#revocationsByName.delete(name)
+    this.#revocationsById.delete(entry.id)
+    this.#onChange({ type: 'revocation', id: entry.id })
+    return { type: 'deleted' }
+  }
+
   /** Those of the identities that exist, and of which no use is known on this day or later. */
   unusedOn(day: number, ids: readonly number[]): readonly number[] {
     return ids.filter(id => {
@@ -134,6 +193,15 @@ export class CatalogueIdentities {
     this.#byName.set(info.name, info)
     if (tokenHash !== '') this.#byTokenHash.set(tokenHash, info)
   }
+
+  #addRevocation(entry: CatalogueRevocationEntry): void {
+    this.#revocationsById.set(entry.id, entry)
+    this.#revocationsByName.set(entry.account.name, entry)
+  }
+}
+
+function byName(a: { readonly name: string }, b: { readonly name: string }): number {
+  return a.name < b.name ? -1 : 1
 }
 
 function refused(message: string): CatalogueResult {

@@ -279,6 +279,7 @@ test('restart from any checkpoint and replay gives the same state', async () => 
       onlyFirst: fc.boolean(),
     }),
     fc.record({ type: fc.constant('revokeIdentity' as const), name }),
+    fc.record({ type: fc.constantFrom('revokeAccount' as const, 'readmitAccount' as const), name }),
   )
   await fc.assert(
     fc.asyncProperty(fc.array(command, { maxLength: 30 }), fc.nat(30), fc.nat(30), async (commands, one, two) => {
@@ -299,6 +300,8 @@ test('restart from any checkpoint and replay gives the same state', async () => 
       expect((repeated ?? []).slice(late)).toEqual((results ?? []).slice(late))
       expect([...again.state.topics()]).toEqual([...whole.state.topics()])
       expect(again.state.identities.list()).toEqual(whole.state.identities.list())
+      expect(again.state.identities.revokedAccounts()).toEqual(whole.state.identities.revokedAccounts())
+      expect(again.state.identities.changes).toBe(whole.state.identities.changes)
       expect(again.state.members.catalogue).toEqual(whole.state.members.catalogue)
       for (const { info, originalReplicas } of whole.state.topics()) {
         for (const { partition, replicas } of info.partitions) {

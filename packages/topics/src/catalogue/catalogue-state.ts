@@ -98,7 +98,7 @@ export type CatalogueResult =
 /** An item of the state that a command has changed, for the next checkpoint. */
 export type CatalogueKey =
   | { readonly type: 'counters' | 'catalogue' }
-  | { readonly type: 'topic' | 'deleted' | 'consumerGroup' | 'identity'; readonly id: number }
+  | { readonly type: 'topic' | 'deleted' | 'consumerGroup' | 'identity' | 'revocation'; readonly id: number }
   | { readonly type: 'node' | 'member'; readonly node: number }
 
 type Create = CatalogueCommand & { type: 'createTopic' }
@@ -232,6 +232,10 @@ export class CatalogueState {
         return this.identities.create(command, at.timestamp)
       case 'revokeIdentity':
         return this.identities.revoke(command.name)
+      case 'revokeAccount':
+        return this.identities.revokeAccount(command.name, at.timestamp)
+      case 'readmitAccount':
+        return this.identities.readmitAccount(command.name)
       case 'noteUses':
         return this.identities.noteUses(command, at.timestamp)
     }

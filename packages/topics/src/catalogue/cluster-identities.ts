@@ -1,5 +1,6 @@
 /** The identities of the cluster: looked up for every request, and changed by operators through the catalogue's leader. */
 import { MillraceError } from '@millrace/record'
+import { parseAccountName, type RevokedAccount } from '../base/account-name.ts'
 import {
   type CreateIdentity,
   checkIdentityName,
@@ -22,6 +23,17 @@ export interface Identities {
   create(request: CreateIdentity): Promise<IdentityInfo>
   /** @throws MillraceError INVALID_ARGUMENT when there is none with this name; UNSUPPORTED, LEADERSHIP_LOST */
   revoke(name: string): Promise<void>
+  /**
+   * Locks an account out until it is readmitted. Repeating it changes nothing.
+   *
+   * @param name `ISSUER#SUB`
+   * @throws MillraceError INVALID_ARGUMENT naming the rule or the limit; as `assertAccountsSupported`; LEADERSHIP_LOST
+   */
+  revokeAccount(name: string): Promise<void>
+  /** @throws MillraceError INVALID_ARGUMENT when it is not revoked; as `assertAccountsSupported`; LEADERSHIP_LOST */
+  readmitAccount(name: string): Promise<void>
+  /** @throws MillraceError UNSUPPORTED, CHANGE_IN_PROGRESS while the cluster cannot store which accounts are revoked */
+  assertAccountsSupported(): void
   /** @throws MillraceError UNSUPPORTED, CHANGE_IN_PROGRESS while the cluster cannot store all that the identity has */
   assertSupported(identity: NewIdentity): void
   /** @throws MillraceError UNSUPPORTED, CHANGE_IN_PROGRESS while the cluster cannot store when identities are used */
@@ -46,6 +58,10 @@ export interface Identities {
   isEmpty(): boolean
   /** Sorted by name. */
   list(): readonly IdentityInfo[]
+  /** Undefined unless the account is revoked. One look-up in a map, since it is asked for every message. */
+  revokedAccount(name: string): RevokedAccount | undefined
+  /** Sorted by name. */
+  revokedAccounts(): readonly RevokedAccount[]
 }
 
 /** @param nowMs wall clock, for the end of new identities */
@@ -54,10 +70,16 @@ export function clusterIdentities(
   proposals: CatalogueProposals,
   nowMs: () => number,
 ): Identities {
+  const changeAccount = async (type: 'revokeAccount' | 'readmitAccount', name: string): Promise<void> => {
+    proposals.mustLead()
+    parseAccountName(name)
+    await proposals.propose({ type, name })
+  }
   return {
     assertSupported: identity =>
       proposals.assertSupported({ type: 'createIdentity', identity, tokenHash: '', onlyFirst: false }),
     assertUsesSupported: () => proposals.assertSupported({ type: 'noteUses', day: 0, identities: [] }),
+    assertAccountsSupported: () => proposals.assertSupported({ type: 'revokeAccount', name: '' }),
     async create(request) {
       proposals.mustLead()
       checkNewIdentity(request, nowMs())
@@ -72,6 +94,8 @@ export function clusterIdentities(
       checkIdentityName(name)
       await proposals.propose({ type: 'revokeIdentity', name })
     },
+    revokeAccount: name => changeAccount('revokeAccount', name),
+    readmitAccount: name => changeAccount('readmitAccount', name),
     async noteUses(day, ids) {
       proposals.mustLead()
       const news = machine.state.identities.unusedOn(day, ids)
@@ -86,5 +110,7 @@ export function clusterIdentities(
     },
     named: name => machine.state.identities.named(name),
     list: () => machine.state.identities.list(),
+    revokedAccount: name => machine.state.identities.revokedAccount(name),
+    revokedAccounts: () => machine.state.identities.revokedAccounts(),
   }
 }

@@ -88,6 +88,8 @@ export async function catalogueAtEnd(
     identities: [...state.identities.entries()],
     nextIdentity: state.identities.nextId,
     usesSinceMs: state.identities.usesSinceMs,
+    revocations: [...state.identities.revocations()],
+    nextRevocation: state.identities.nextRevocation,
     members: state.members.list(),
     catalogue: state.members.catalogue,
   }

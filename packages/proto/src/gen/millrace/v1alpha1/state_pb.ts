@@ -18,7 +18,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/state.proto.
  */
 export const file_millrace_v1alpha1_state: GenFile = /*@__PURE__*/
-  fileDesc("Ch1taWxscmFjZS92MWFscGhhMS9zdGF0ZS5wcm90bxIRbWlsbHJhY2UudjFhbHBoYTEihAoKEENhdGFsb2d1ZUNvbW1hbmQSPQoMY3JlYXRlX3RvcGljGAEgASgLMiUubWlsbHJhY2UudjFhbHBoYTEuQ3JlYXRlVG9waWNDb21tYW5kSAASPQoMZGVsZXRlX3RvcGljGAIgASgLMiUubWlsbHJhY2UudjFhbHBoYTEuRGVsZXRlVG9waWNDb21tYW5kSAASOwoLYWx0ZXJfdG9waWMYAyABKAsyJC5taWxscmFjZS52MWFscGhhMS5BbHRlclRvcGljQ29tbWFuZEgAEj8KDXJlZ2lzdGVyX25vZGUYBCABKAsyJi5taWxscmFjZS52MWFscGhhMS5SZWdpc3Rlck5vZGVDb21tYW5kSAASPQoMZm9yZ2V0X25vZGVzGAcgASgLMiUubWlsbHJhY2UudjFhbHBoYTEuRm9yZ2V0Tm9kZXNDb21tYW5kSAASQQoOcGxhY2VfcmVwbGljYXMYCCABKAsyJy5taWxscmFjZS52MWFscGhhMS5QbGFjZVJlcGxpY2FzQ29tbWFuZEgAEjkKCmFkbWl0X25vZGUYCSABKAsyIy5taWxscmFjZS52MWFscGhhMS5BZG1pdE5vZGVDb21tYW5kSAASOQoKY2xhaW1fbm9kZRgKIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkNsYWltTm9kZUNvbW1hbmRIABI7CgtyZW1vdmVfbm9kZRgLIAEoCzIkLm1pbGxyYWNlLnYxYWxwaGExLlJlbW92ZU5vZGVDb21tYW5kSAASSgoTcmFpc2VfZmVhdHVyZV9sZXZlbBgMIAEoCzIrLm1pbGxyYWNlLnYxYWxwaGExLlJhaXNlRmVhdHVyZUxldmVsQ29tbWFuZEgAEk4KFWNyZWF0ZV9jb25zdW1lcl9ncm91cBgNIAEoCzItLm1pbGxyYWNlLnYxYWxwaGExLkNyZWF0ZUNvbnN1bWVyR3JvdXBDb21tYW5kSAASTAoUYWx0ZXJfY29uc3VtZXJfZ3JvdXAYDiABKAsyLC5taWxscmFjZS52MWFscGhhMS5BbHRlckNvbnN1bWVyR3JvdXBDb21tYW5kSAASTgoVZGVsZXRlX2NvbnN1bWVyX2dyb3VwGA8gASgLMi0ubWlsbHJhY2UudjFhbHBoYTEuRGVsZXRlQ29uc3VtZXJHcm91cENvbW1hbmRIABI5CgpkcmFpbl9ub2RlGBAgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuRHJhaW5Ob2RlQ29tbWFuZEgAEj8KDW1vdmVfcmVwbGljYXMYESABKAsyJi5taWxscmFjZS52MWFscGhhMS5Nb3ZlUmVwbGljYXNDb21tYW5kSAASOwoLdXBkYXRlX25vZGUYEiABKAsyJC5taWxscmFjZS52MWFscGhhMS5VcGRhdGVOb2RlQ29tbWFuZEgAEkMKD2NyZWF0ZV9pZGVudGl0eRgTIAEoCzIoLm1pbGxyYWNlLnYxYWxwaGExLkNyZWF0ZUlkZW50aXR5Q29tbWFuZEgAEkMKD3Jldm9rZV9pZGVudGl0eRgUIAEoCzIoLm1pbGxyYWNlLnYxYWxwaGExLlJldm9rZUlkZW50aXR5Q29tbWFuZEgAEjcKCW5vdGVfdXNlcxgVIAEoCzIiLm1pbGxyYWNlLnYxYWxwaGExLk5vdGVVc2VzQ29tbWFuZEgAQgkKB2NvbW1hbmQieAoSQ3JlYXRlVG9waWNDb21tYW5kEgwKBG5hbWUYASABKAkSLgoGY29uZmlnGAIgASgLMh4ubWlsbHJhY2UudjFhbHBoYTEuVG9waWNDb25maWcSFQoNaWZfbm90X2V4aXN0cxgDIAEoCBINCgVub2RlcxgEIAMoDSIiChJEZWxldGVUb3BpY0NvbW1hbmQSDAoEbmFtZRgBIAEoCSJsChFBbHRlclRvcGljQ29tbWFuZBIMCgRuYW1lGAEgASgJEi4KBmNvbmZpZxgCIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLlRvcGljQ29uZmlnEgoKAmlkGAMgASgEEg0KBW5vZGVzGAQgAygNImsKE1JlZ2lzdGVyTm9kZUNvbW1hbmQSDAoEbm9kZRgBIAEoDRISCgpjbGllbnRfdXJsGAIgASgJEhQKDHBlZXJfYWRkcmVzcxgDIAEoCRIMCgRyYWNrGAQgASgJEg4KBmNob3NlbhgFIAEoCCKRAQoRVXBkYXRlTm9kZUNvbW1hbmQSDAoEbm9kZRgBIAEoDRIXCgpjbGllbnRfdXJsGAIgASgJSACIAQESGQoMcGVlcl9hZGRyZXNzGAMgASgJSAGIAQESEQoEcmFjaxgEIAEoCUgCiAEBQg0KC19jbGllbnRfdXJsQg8KDV9wZWVyX2FkZHJlc3NCBwoFX3JhY2siIwoSRm9yZ2V0Tm9kZXNDb21tYW5kEg0KBW5vZGVzGAEgAygNIkYKFFBsYWNlUmVwbGljYXNDb21tYW5kEi4KBmdyb3VwcxgBIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLlBsYWNlZEdyb3VwIlMKC1BsYWNlZEdyb3VwEg0KBWdyb3VwGAEgASgEEjUKCHJlcGxpY2FzGAIgAygLMiMubWlsbHJhY2UudjFhbHBoYTEuQ2F0YWxvZ3VlUmVwbGljYSJnChBBZG1pdE5vZGVDb21tYW5kEgwKBG5vZGUYASABKA0SDwoHcmVwbGFjZRgCIAEoCBI0CgljYXRhbG9ndWUYAyABKAsyIS5taWxscmFjZS52MWFscGhhMS5DYXRhbG9ndWVHcm91cCJaChBDbGFpbU5vZGVDb21tYW5kEgwKBG5vZGUYASABKA0SDgoGZm9sZGVyGAIgASgJEhIKCmNsaWVudF91cmwYAyABKAkSFAoMcGVlcl9hZGRyZXNzGAQgASgJIlcKEVJlbW92ZU5vZGVDb21tYW5kEgwKBG5vZGUYASABKA0SNAoJY2F0YWxvZ3VlGAIgASgLMiEubWlsbHJhY2UudjFhbHBoYTEuQ2F0YWxvZ3VlR3JvdXAiLgoQRHJhaW5Ob2RlQ29tbWFuZBIMCgRub2RlGAEgASgNEgwKBHVuZG8YAiABKAgiRAoTTW92ZVJlcGxpY2FzQ29tbWFuZBItCgZncm91cHMYASADKAsyHS5taWxscmFjZS52MWFscGhhMS5Nb3ZlZEdyb3VwIioKCk1vdmVkR3JvdXASDQoFZ3JvdXAYASABKAQSDQoFbm9kZXMYAiADKA0iKQoYUmFpc2VGZWF0dXJlTGV2ZWxDb21tYW5kEg0KBWxldmVsGAEgASgNIrgBChpDcmVhdGVDb25zdW1lckdyb3VwQ29tbWFuZBIQCgh0b3BpY19pZBgBIAEoBBIMCgRuYW1lGAIgASgJEi8KBW9yZGVyGAMgASgOMiAubWlsbHJhY2UudjFhbHBoYTEuQ29uc3VtZXJPcmRlchINCgVzdGFydBgEIAMoBBI6CghzZXR0aW5ncxgFIAEoCzIoLm1pbGxyYWNlLnYxYWxwaGExLkNvbnN1bWVyR3JvdXBTZXR0aW5ncyK2AgoVQ29uc3VtZXJHcm91cFNldHRpbmdzEhQKDGF0dGVtcHRzX21heBgBIAEoDRIWCg5iYWNrb2ZmX21pbl9tcxgCIAEoDRIWCg5iYWNrb2ZmX21heF9tcxgDIAEoDRIRCglpc19wYXVzZWQYBCABKAgSFwoKZGVhdGhzX21heBgFIAEoDUgAiAEBEhwKD3JhdGVfcGVyX3NlY29uZBgGIAEoAUgBiAEBEhwKD2tleV9jb25jdXJyZW5jeRgHIAEoDUgCiAEBEiAKE2tleV9yYXRlX3Blcl9zZWNvbmQYCCABKAFIA4gBAUINCgtfZGVhdGhzX21heEISChBfcmF0ZV9wZXJfc2Vjb25kQhIKEF9rZXlfY29uY3VycmVuY3lCFgoUX2tleV9yYXRlX3Blcl9zZWNvbmQiZgoZQWx0ZXJDb25zdW1lckdyb3VwQ29tbWFuZBINCgVncm91cBgBIAEoBBI6CghzZXR0aW5ncxgCIAEoCzIoLm1pbGxyYWNlLnYxYWxwaGExLkNvbnN1bWVyR3JvdXBTZXR0aW5ncyIrChpEZWxldGVDb25zdW1lckdyb3VwQ29tbWFuZBINCgVncm91cBgBIAEoBCJiChZDYXRhbG9ndWVDb25zdW1lckdyb3VwEgoKAmlkGAEgASgEEjwKBWdyb3VwGAIgASgLMi0ubWlsbHJhY2UudjFhbHBoYTEuQ3JlYXRlQ29uc3VtZXJHcm91cENvbW1hbmQibgoVQ3JlYXRlSWRlbnRpdHlDb21tYW5kEi0KCGlkZW50aXR5GAEgASgLMhsubWlsbHJhY2UudjFhbHBoYTEuSWRlbnRpdHkSEgoKdG9rZW5faGFzaBgCIAEoDBISCgpvbmx5X2ZpcnN0GAMgASgIIiUKFVJldm9rZUlkZW50aXR5Q29tbWFuZBIMCgRuYW1lGAEgASgJIjIKD05vdGVVc2VzQ29tbWFuZBILCgNkYXkYASABKA0SEgoKaWRlbnRpdGllcxgCIAMoBCJbChFDYXRhbG9ndWVJZGVudGl0eRIKCgJpZBgBIAEoBBI6CghpZGVudGl0eRgCIAEoCzIoLm1pbGxyYWNlLnYxYWxwaGExLkNyZWF0ZUlkZW50aXR5Q29tbWFuZCJdCg5DYXRhbG9ndWVHcm91cBI1CghyZXBsaWNhcxgBIAMoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkNhdGFsb2d1ZVJlcGxpY2ESFAoMbmV4dF9yZXBsaWNhGAIgASgNInYKD0NhdGFsb2d1ZU1lbWJlchIMCgRub2RlGAEgASgNEg4KBmZvbGRlchgCIAEoCRIOCgZhZG1pdHMYAyABKAgSDwoHcmVtb3ZlZBgEIAEoCBIPCgdkcmFpbmVkGAUgASgIEhMKC2ZpcnN0X2dyb3VwGAYgASgEIoMCCg5DYXRhbG9ndWVTdGF0ZRISCgpuZXh0X2dyb3VwGAEgASgEEhUKDW5leHRfdG9waWNfaWQYAiABKAQSGgoNZmVhdHVyZV9sZXZlbBgDIAEoDUgAiAEBEiAKE25leHRfY29uc3VtZXJfZ3JvdXAYBCABKARIAYgBARIaCg1uZXh0X2lkZW50aXR5GAUgASgESAKIAQESHAoPdXNlc19zaW5jZV90aW1lGAYgASgDSAOIAQFCEAoOX2ZlYXR1cmVfbGV2ZWxCFgoUX25leHRfY29uc3VtZXJfZ3JvdXBCEAoOX25leHRfaWRlbnRpdHlCEgoQX3VzZXNfc2luY2VfdGltZSKVAQoMRGVsZXRlZFRvcGljEgoKAmlkGAEgASgEEgwKBG5hbWUYAiABKAkSEwoLZmlyc3RfZ3JvdXAYAyABKAQSEgoKcGFydGl0aW9ucxgEIAEoDRIUCgxkZWxldGVfaW5kZXgYBSABKAQSLAoFYWRkZWQYBiADKAsyHS5taWxscmFjZS52MWFscGhhMS5Hcm91cFJhbmdlIioKCkdyb3VwUmFuZ2USDQoFZmlyc3QYASABKAQSDQoFY291bnQYAiABKA0ioQIKDkNhdGFsb2d1ZVRvcGljEgoKAmlkGAEgASgEEgwKBG5hbWUYAiABKAkSLgoGY29uZmlnGAMgASgLMh4ubWlsbHJhY2UudjFhbHBoYTEuVG9waWNDb25maWcSOQoKcGFydGl0aW9ucxgEIAMoCzIlLm1pbGxyYWNlLnYxYWxwaGExLkNhdGFsb2d1ZVBhcnRpdGlvbhIUCgxjcmVhdGVfaW5kZXgYBSABKAQSEwoLY3JlYXRlX3RpbWUYBiABKAMSEgoKZ3Jvd25fdGltZRgHIAEoAxISCgpncm93bl9mcm9tGAggASgNEjcKD2VhcmxpZXJfZ3Jvd3RocxgJIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLlRvcGljR3Jvd3RoIi8KC1RvcGljR3Jvd3RoEhIKCnBhcnRpdGlvbnMYASABKA0SDAoEdGltZRgCIAEoAyK6AQoSQ2F0YWxvZ3VlUGFydGl0aW9uEhEKCXBhcnRpdGlvbhgBIAEoDRINCgVncm91cBgCIAEoBBI1CghyZXBsaWNhcxgDIAMoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkNhdGFsb2d1ZVJlcGxpY2ESFAoMbmV4dF9yZXBsaWNhGAQgASgNEjUKCGZvdW5kaW5nGAUgAygLMiMubWlsbHJhY2UudjFhbHBoYTEuQ2F0YWxvZ3VlUmVwbGljYSIxChBDYXRhbG9ndWVSZXBsaWNhEg8KB3JlcGxpY2EYASABKA0SDAoEbm9kZRgCIAEoDSJuCg5DaGVja3BvaW50TWV0YRIOCgZmb3JtYXQYASABKA0SFQoNYXBwbGllZF9pbmRleBgCIAEoBBIUCgxhcHBsaWVkX3Rlcm0YAyABKAQSDwoHZW50cmllcxgEIAEoDRIOCgZkaWdlc3QYBSABKAciKQoNTG9nU3RhcnRFbnRyeRIYChBsb2dfc3RhcnRfb2Zmc2V0GAEgASgEIlUKDlBhcnRpdGlvblN0YXRlEhgKEGxvZ19zdGFydF9vZmZzZXQYASABKAQSEwoLbmV4dF9vZmZzZXQYAiABKAQSFAoMZm9yZ290dGVuX2F0GAMgASgEIkkKDkNvbnN1bWVyc0VudHJ5EjcKB2NoYW5nZXMYASADKAsyJi5taWxscmFjZS52MWFscGhhMS5Db25zdW1lckdyb3VwQ2hhbmdlIoYDChNDb25zdW1lckdyb3VwQ2hhbmdlEg0KBWdyb3VwGAEgASgEEg0KBWVwb2NoGAIgASgNEhEKBG9wZW4YAyABKARIAIgBARIRCgRzZWVrGAQgASgESAGIAQESDQoFY2xvc2UYBSABKAgSKwoEZW5kcxgGIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLkhhbmRPdXRFbmQSNAoIcmVsZWFzZWQYByADKAsyIi5taWxscmFjZS52MWFscGhhMS5SZWxlYXNlZFJlY29yZHMSMgoJaGFuZF9vdXRzGAggAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuSGFuZE91dFN0YXJ0EjAKCWNhbmNlbGxlZBgJIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk9mZnNldFJ1bnMSLgoGY29tbWl0GAogASgLMh4ubWlsbHJhY2UudjFhbHBoYTEuR3JvdXBDb21taXQSEQoJaXNfdW51c2VkGAsgASgIQgcKBV9vcGVuQgcKBV9zZWVrIlEKC0dyb3VwQ29tbWl0Eg4KBm9mZnNldBgBIAEoEhIQCghtZXRhZGF0YRgCIAEoCRIMCgR0ZXJtGAMgASgEEhIKCmdlbmVyYXRpb24YBCABKA0ibwoMSGFuZE91dFN0YXJ0Eg4KBm1lbWJlchgBIAEoBBIQCghsZWFzZV9tcxgCIAEoDRIuCgdvZmZzZXRzGAMgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuT2Zmc2V0UnVucxINCgVsb2NrcxgEIAMoByLpAQoKSGFuZE91dEVuZBINCgVmZW5jZRgBIAEoBBIuCgdvZmZzZXRzGAIgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuT2Zmc2V0UnVucxIyCgdvdXRjb21lGAMgASgOMiEubWlsbHJhY2UudjFhbHBoYTEuSGFuZE91dE91dGNvbWUSDwoHd2FpdF9tcxgEIAEoDRINCgVlcnJvchgFIAEoCRISCgprZWVwc190aW1lGAYgASgIEjQKB3Jlc3VsdHMYByADKAsyIy5taWxscmFjZS52MWFscGhhMS5BZGRyZXNzZWRSZWNvcmRzImAKD1JlbGVhc2VkUmVjb3JkcxIuCgdvZmZzZXRzGAEgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuT2Zmc2V0UnVucxIMCgRkcm9wGAIgASgIEg8KB3dhaXRpbmcYAyABKAgi5QIKF0NvbnN1bWVyR3JvdXBDaGVja3BvaW50Eg0KBWVwb2NoGAEgASgNEg8KB3JlbW92ZWQYAiABKAQSEgoKc3RvcHBlZF9hdBgDIAEoBBIOCgZjdXJzb3IYBCABKAQSMQoKcGFzdF9hYm92ZRgFIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk9mZnNldFJ1bnMSMQoJaGFuZF9vdXRzGAYgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuSGVsZFJlY29yZHMSLwoGbGlzdGVkGAcgAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuTGlzdGVkUmVjb3JkEhYKDmlzX2ludGVycnVwdGVkGAggASgIEi4KBmNvbW1pdBgJIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkdyb3VwQ29tbWl0EhQKDGhhc19tb3ZlZF9vbhgKIAEoCBIRCglpc191bnVzZWQYCyABKAginwEKC0hlbGRSZWNvcmRzEg0KBWZlbmNlGAEgASgEEg4KBm1lbWJlchgCIAEoBBIQCghsZWFzZV9tcxgDIAEoDRIuCgdvZmZzZXRzGAQgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuT2Zmc2V0UnVucxINCgVsb2NrcxgFIAMoBxIQCghhdHRlbXB0cxgGIAMoDRIOCgZkZWF0aHMYByADKA0itAEKDExpc3RlZFJlY29yZBIOCgZvZmZzZXQYASABKAQSDAoEbG9jaxgCIAEoBxIQCghhdHRlbXB0cxgDIAEoDRIOCgZkZWF0aHMYBCABKA0SEwoGZHVlX21zGAUgASgDSACIAQESDwoHd2FpdF9tcxgGIAEoDRINCgVlcnJvchgHIAEoCRIWCglwYXJrZWRfbXMYCCABKANIAYgBAUIJCgdfZHVlX21zQgwKCl9wYXJrZWRfbXMiWQoTQ29uc3VtZXJzQ2hlY2twb2ludBISCgpsYXN0X2ZlbmNlGAEgASgEEi4KBXVzYWdlGAIgAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuTG9nVXNhZ2VNYXJrIi0KDExvZ1VzYWdlTWFyaxIOCgZvZmZzZXQYASABKAQSDQoFYnl0ZXMYAiABKAQq4AEKDkhhbmRPdXRPdXRjb21lEiAKHEhBTkRfT1VUX09VVENPTUVfVU5TUEVDSUZJRUQQABIZChVIQU5EX09VVF9PVVRDT01FX0RPTkUQARIaChZIQU5EX09VVF9PVVRDT01FX1JFVFJZEAISGwoXSEFORF9PVVRfT1VUQ09NRV9QQVJLRUQQAxIdChlIQU5EX09VVF9PVVRDT01FX1JFVFVSTkVEEAQSGQoVSEFORF9PVVRfT1VUQ09NRV9ESUVEEAUSHgoaSEFORF9PVVRfT1VUQ09NRV9QT1NUUE9ORUQQBmIGcHJvdG8z", [file_millrace_v1alpha1_access, file_millrace_v1alpha1_groups, file_millrace_v1alpha1_result_state, file_millrace_v1alpha1_topics]);
+  fileDesc("Ch1taWxscmFjZS92MWFscGhhMS9zdGF0ZS5wcm90bxIRbWlsbHJhY2UudjFhbHBoYTEijAsKEENhdGFsb2d1ZUNvbW1hbmQSPQoMY3JlYXRlX3RvcGljGAEgASgLMiUubWlsbHJhY2UudjFhbHBoYTEuQ3JlYXRlVG9waWNDb21tYW5kSAASPQoMZGVsZXRlX3RvcGljGAIgASgLMiUubWlsbHJhY2UudjFhbHBoYTEuRGVsZXRlVG9waWNDb21tYW5kSAASOwoLYWx0ZXJfdG9waWMYAyABKAsyJC5taWxscmFjZS52MWFscGhhMS5BbHRlclRvcGljQ29tbWFuZEgAEj8KDXJlZ2lzdGVyX25vZGUYBCABKAsyJi5taWxscmFjZS52MWFscGhhMS5SZWdpc3Rlck5vZGVDb21tYW5kSAASPQoMZm9yZ2V0X25vZGVzGAcgASgLMiUubWlsbHJhY2UudjFhbHBoYTEuRm9yZ2V0Tm9kZXNDb21tYW5kSAASQQoOcGxhY2VfcmVwbGljYXMYCCABKAsyJy5taWxscmFjZS52MWFscGhhMS5QbGFjZVJlcGxpY2FzQ29tbWFuZEgAEjkKCmFkbWl0X25vZGUYCSABKAsyIy5taWxscmFjZS52MWFscGhhMS5BZG1pdE5vZGVDb21tYW5kSAASOQoKY2xhaW1fbm9kZRgKIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkNsYWltTm9kZUNvbW1hbmRIABI7CgtyZW1vdmVfbm9kZRgLIAEoCzIkLm1pbGxyYWNlLnYxYWxwaGExLlJlbW92ZU5vZGVDb21tYW5kSAASSgoTcmFpc2VfZmVhdHVyZV9sZXZlbBgMIAEoCzIrLm1pbGxyYWNlLnYxYWxwaGExLlJhaXNlRmVhdHVyZUxldmVsQ29tbWFuZEgAEk4KFWNyZWF0ZV9jb25zdW1lcl9ncm91cBgNIAEoCzItLm1pbGxyYWNlLnYxYWxwaGExLkNyZWF0ZUNvbnN1bWVyR3JvdXBDb21tYW5kSAASTAoUYWx0ZXJfY29uc3VtZXJfZ3JvdXAYDiABKAsyLC5taWxscmFjZS52MWFscGhhMS5BbHRlckNvbnN1bWVyR3JvdXBDb21tYW5kSAASTgoVZGVsZXRlX2NvbnN1bWVyX2dyb3VwGA8gASgLMi0ubWlsbHJhY2UudjFhbHBoYTEuRGVsZXRlQ29uc3VtZXJHcm91cENvbW1hbmRIABI5CgpkcmFpbl9ub2RlGBAgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuRHJhaW5Ob2RlQ29tbWFuZEgAEj8KDW1vdmVfcmVwbGljYXMYESABKAsyJi5taWxscmFjZS52MWFscGhhMS5Nb3ZlUmVwbGljYXNDb21tYW5kSAASOwoLdXBkYXRlX25vZGUYEiABKAsyJC5taWxscmFjZS52MWFscGhhMS5VcGRhdGVOb2RlQ29tbWFuZEgAEkMKD2NyZWF0ZV9pZGVudGl0eRgTIAEoCzIoLm1pbGxyYWNlLnYxYWxwaGExLkNyZWF0ZUlkZW50aXR5Q29tbWFuZEgAEkMKD3Jldm9rZV9pZGVudGl0eRgUIAEoCzIoLm1pbGxyYWNlLnYxYWxwaGExLlJldm9rZUlkZW50aXR5Q29tbWFuZEgAEjcKCW5vdGVfdXNlcxgVIAEoCzIiLm1pbGxyYWNlLnYxYWxwaGExLk5vdGVVc2VzQ29tbWFuZEgAEkEKDnJldm9rZV9hY2NvdW50GBYgASgLMicubWlsbHJhY2UudjFhbHBoYTEuUmV2b2tlQWNjb3VudENvbW1hbmRIABJDCg9yZWFkbWl0X2FjY291bnQYFyABKAsyKC5taWxscmFjZS52MWFscGhhMS5SZWFkbWl0QWNjb3VudENvbW1hbmRIAEIJCgdjb21tYW5kIngKEkNyZWF0ZVRvcGljQ29tbWFuZBIMCgRuYW1lGAEgASgJEi4KBmNvbmZpZxgCIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLlRvcGljQ29uZmlnEhUKDWlmX25vdF9leGlzdHMYAyABKAgSDQoFbm9kZXMYBCADKA0iIgoSRGVsZXRlVG9waWNDb21tYW5kEgwKBG5hbWUYASABKAkibAoRQWx0ZXJUb3BpY0NvbW1hbmQSDAoEbmFtZRgBIAEoCRIuCgZjb25maWcYAiABKAsyHi5taWxscmFjZS52MWFscGhhMS5Ub3BpY0NvbmZpZxIKCgJpZBgDIAEoBBINCgVub2RlcxgEIAMoDSJrChNSZWdpc3Rlck5vZGVDb21tYW5kEgwKBG5vZGUYASABKA0SEgoKY2xpZW50X3VybBgCIAEoCRIUCgxwZWVyX2FkZHJlc3MYAyABKAkSDAoEcmFjaxgEIAEoCRIOCgZjaG9zZW4YBSABKAgikQEKEVVwZGF0ZU5vZGVDb21tYW5kEgwKBG5vZGUYASABKA0SFwoKY2xpZW50X3VybBgCIAEoCUgAiAEBEhkKDHBlZXJfYWRkcmVzcxgDIAEoCUgBiAEBEhEKBHJhY2sYBCABKAlIAogBAUINCgtfY2xpZW50X3VybEIPCg1fcGVlcl9hZGRyZXNzQgcKBV9yYWNrIiMKEkZvcmdldE5vZGVzQ29tbWFuZBINCgVub2RlcxgBIAMoDSJGChRQbGFjZVJlcGxpY2FzQ29tbWFuZBIuCgZncm91cHMYASADKAsyHi5taWxscmFjZS52MWFscGhhMS5QbGFjZWRHcm91cCJTCgtQbGFjZWRHcm91cBINCgVncm91cBgBIAEoBBI1CghyZXBsaWNhcxgCIAMoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkNhdGFsb2d1ZVJlcGxpY2EiZwoQQWRtaXROb2RlQ29tbWFuZBIMCgRub2RlGAEgASgNEg8KB3JlcGxhY2UYAiABKAgSNAoJY2F0YWxvZ3VlGAMgASgLMiEubWlsbHJhY2UudjFhbHBoYTEuQ2F0YWxvZ3VlR3JvdXAiWgoQQ2xhaW1Ob2RlQ29tbWFuZBIMCgRub2RlGAEgASgNEg4KBmZvbGRlchgCIAEoCRISCgpjbGllbnRfdXJsGAMgASgJEhQKDHBlZXJfYWRkcmVzcxgEIAEoCSJXChFSZW1vdmVOb2RlQ29tbWFuZBIMCgRub2RlGAEgASgNEjQKCWNhdGFsb2d1ZRgCIAEoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkNhdGFsb2d1ZUdyb3VwIi4KEERyYWluTm9kZUNvbW1hbmQSDAoEbm9kZRgBIAEoDRIMCgR1bmRvGAIgASgIIkQKE01vdmVSZXBsaWNhc0NvbW1hbmQSLQoGZ3JvdXBzGAEgAygLMh0ubWlsbHJhY2UudjFhbHBoYTEuTW92ZWRHcm91cCIqCgpNb3ZlZEdyb3VwEg0KBWdyb3VwGAEgASgEEg0KBW5vZGVzGAIgAygNIikKGFJhaXNlRmVhdHVyZUxldmVsQ29tbWFuZBINCgVsZXZlbBgBIAEoDSK4AQoaQ3JlYXRlQ29uc3VtZXJHcm91cENvbW1hbmQSEAoIdG9waWNfaWQYASABKAQSDAoEbmFtZRgCIAEoCRIvCgVvcmRlchgDIAEoDjIgLm1pbGxyYWNlLnYxYWxwaGExLkNvbnN1bWVyT3JkZXISDQoFc3RhcnQYBCADKAQSOgoIc2V0dGluZ3MYBSABKAsyKC5taWxscmFjZS52MWFscGhhMS5Db25zdW1lckdyb3VwU2V0dGluZ3MitgIKFUNvbnN1bWVyR3JvdXBTZXR0aW5ncxIUCgxhdHRlbXB0c19tYXgYASABKA0SFgoOYmFja29mZl9taW5fbXMYAiABKA0SFgoOYmFja29mZl9tYXhfbXMYAyABKA0SEQoJaXNfcGF1c2VkGAQgASgIEhcKCmRlYXRoc19tYXgYBSABKA1IAIgBARIcCg9yYXRlX3Blcl9zZWNvbmQYBiABKAFIAYgBARIcCg9rZXlfY29uY3VycmVuY3kYByABKA1IAogBARIgChNrZXlfcmF0ZV9wZXJfc2Vjb25kGAggASgBSAOIAQFCDQoLX2RlYXRoc19tYXhCEgoQX3JhdGVfcGVyX3NlY29uZEISChBfa2V5X2NvbmN1cnJlbmN5QhYKFF9rZXlfcmF0ZV9wZXJfc2Vjb25kImYKGUFsdGVyQ29uc3VtZXJHcm91cENvbW1hbmQSDQoFZ3JvdXAYASABKAQSOgoIc2V0dGluZ3MYAiABKAsyKC5taWxscmFjZS52MWFscGhhMS5Db25zdW1lckdyb3VwU2V0dGluZ3MiKwoaRGVsZXRlQ29uc3VtZXJHcm91cENvbW1hbmQSDQoFZ3JvdXAYASABKAQiYgoWQ2F0YWxvZ3VlQ29uc3VtZXJHcm91cBIKCgJpZBgBIAEoBBI8CgVncm91cBgCIAEoCzItLm1pbGxyYWNlLnYxYWxwaGExLkNyZWF0ZUNvbnN1bWVyR3JvdXBDb21tYW5kIm4KFUNyZWF0ZUlkZW50aXR5Q29tbWFuZBItCghpZGVudGl0eRgBIAEoCzIbLm1pbGxyYWNlLnYxYWxwaGExLklkZW50aXR5EhIKCnRva2VuX2hhc2gYAiABKAwSEgoKb25seV9maXJzdBgDIAEoCCIlChVSZXZva2VJZGVudGl0eUNvbW1hbmQSDAoEbmFtZRgBIAEoCSIyCg9Ob3RlVXNlc0NvbW1hbmQSCwoDZGF5GAEgASgNEhIKCmlkZW50aXRpZXMYAiADKAQiWwoRQ2F0YWxvZ3VlSWRlbnRpdHkSCgoCaWQYASABKAQSOgoIaWRlbnRpdHkYAiABKAsyKC5taWxscmFjZS52MWFscGhhMS5DcmVhdGVJZGVudGl0eUNvbW1hbmQiJAoUUmV2b2tlQWNjb3VudENvbW1hbmQSDAoEbmFtZRgBIAEoCSIlChVSZWFkbWl0QWNjb3VudENvbW1hbmQSDAoEbmFtZRgBIAEoCSJEChNDYXRhbG9ndWVSZXZvY2F0aW9uEgoKAmlkGAEgASgEEgwKBG5hbWUYAiABKAkSEwoLcmV2b2tlX3RpbWUYAyABKAMiXQoOQ2F0YWxvZ3VlR3JvdXASNQoIcmVwbGljYXMYASADKAsyIy5taWxscmFjZS52MWFscGhhMS5DYXRhbG9ndWVSZXBsaWNhEhQKDG5leHRfcmVwbGljYRgCIAEoDSJ2Cg9DYXRhbG9ndWVNZW1iZXISDAoEbm9kZRgBIAEoDRIOCgZmb2xkZXIYAiABKAkSDgoGYWRtaXRzGAMgASgIEg8KB3JlbW92ZWQYBCABKAgSDwoHZHJhaW5lZBgFIAEoCBITCgtmaXJzdF9ncm91cBgGIAEoBCK1AgoOQ2F0YWxvZ3VlU3RhdGUSEgoKbmV4dF9ncm91cBgBIAEoBBIVCg1uZXh0X3RvcGljX2lkGAIgASgEEhoKDWZlYXR1cmVfbGV2ZWwYAyABKA1IAIgBARIgChNuZXh0X2NvbnN1bWVyX2dyb3VwGAQgASgESAGIAQESGgoNbmV4dF9pZGVudGl0eRgFIAEoBEgCiAEBEhwKD3VzZXNfc2luY2VfdGltZRgGIAEoA0gDiAEBEhwKD25leHRfcmV2b2NhdGlvbhgHIAEoBEgEiAEBQhAKDl9mZWF0dXJlX2xldmVsQhYKFF9uZXh0X2NvbnN1bWVyX2dyb3VwQhAKDl9uZXh0X2lkZW50aXR5QhIKEF91c2VzX3NpbmNlX3RpbWVCEgoQX25leHRfcmV2b2NhdGlvbiKVAQoMRGVsZXRlZFRvcGljEgoKAmlkGAEgASgEEgwKBG5hbWUYAiABKAkSEwoLZmlyc3RfZ3JvdXAYAyABKAQSEgoKcGFydGl0aW9ucxgEIAEoDRIUCgxkZWxldGVfaW5kZXgYBSABKAQSLAoFYWRkZWQYBiADKAsyHS5taWxscmFjZS52MWFscGhhMS5Hcm91cFJhbmdlIioKCkdyb3VwUmFuZ2USDQoFZmlyc3QYASABKAQSDQoFY291bnQYAiABKA0ioQIKDkNhdGFsb2d1ZVRvcGljEgoKAmlkGAEgASgEEgwKBG5hbWUYAiABKAkSLgoGY29uZmlnGAMgASgLMh4ubWlsbHJhY2UudjFhbHBoYTEuVG9waWNDb25maWcSOQoKcGFydGl0aW9ucxgEIAMoCzIlLm1pbGxyYWNlLnYxYWxwaGExLkNhdGFsb2d1ZVBhcnRpdGlvbhIUCgxjcmVhdGVfaW5kZXgYBSABKAQSEwoLY3JlYXRlX3RpbWUYBiABKAMSEgoKZ3Jvd25fdGltZRgHIAEoAxISCgpncm93bl9mcm9tGAggASgNEjcKD2VhcmxpZXJfZ3Jvd3RocxgJIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLlRvcGljR3Jvd3RoIi8KC1RvcGljR3Jvd3RoEhIKCnBhcnRpdGlvbnMYASABKA0SDAoEdGltZRgCIAEoAyK6AQoSQ2F0YWxvZ3VlUGFydGl0aW9uEhEKCXBhcnRpdGlvbhgBIAEoDRINCgVncm91cBgCIAEoBBI1CghyZXBsaWNhcxgDIAMoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkNhdGFsb2d1ZVJlcGxpY2ESFAoMbmV4dF9yZXBsaWNhGAQgASgNEjUKCGZvdW5kaW5nGAUgAygLMiMubWlsbHJhY2UudjFhbHBoYTEuQ2F0YWxvZ3VlUmVwbGljYSIxChBDYXRhbG9ndWVSZXBsaWNhEg8KB3JlcGxpY2EYASABKA0SDAoEbm9kZRgCIAEoDSJuCg5DaGVja3BvaW50TWV0YRIOCgZmb3JtYXQYASABKA0SFQoNYXBwbGllZF9pbmRleBgCIAEoBBIUCgxhcHBsaWVkX3Rlcm0YAyABKAQSDwoHZW50cmllcxgEIAEoDRIOCgZkaWdlc3QYBSABKAciKQoNTG9nU3RhcnRFbnRyeRIYChBsb2dfc3RhcnRfb2Zmc2V0GAEgASgEIlUKDlBhcnRpdGlvblN0YXRlEhgKEGxvZ19zdGFydF9vZmZzZXQYASABKAQSEwoLbmV4dF9vZmZzZXQYAiABKAQSFAoMZm9yZ290dGVuX2F0GAMgASgEIkkKDkNvbnN1bWVyc0VudHJ5EjcKB2NoYW5nZXMYASADKAsyJi5taWxscmFjZS52MWFscGhhMS5Db25zdW1lckdyb3VwQ2hhbmdlIoYDChNDb25zdW1lckdyb3VwQ2hhbmdlEg0KBWdyb3VwGAEgASgEEg0KBWVwb2NoGAIgASgNEhEKBG9wZW4YAyABKARIAIgBARIRCgRzZWVrGAQgASgESAGIAQESDQoFY2xvc2UYBSABKAgSKwoEZW5kcxgGIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLkhhbmRPdXRFbmQSNAoIcmVsZWFzZWQYByADKAsyIi5taWxscmFjZS52MWFscGhhMS5SZWxlYXNlZFJlY29yZHMSMgoJaGFuZF9vdXRzGAggAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuSGFuZE91dFN0YXJ0EjAKCWNhbmNlbGxlZBgJIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk9mZnNldFJ1bnMSLgoGY29tbWl0GAogASgLMh4ubWlsbHJhY2UudjFhbHBoYTEuR3JvdXBDb21taXQSEQoJaXNfdW51c2VkGAsgASgIQgcKBV9vcGVuQgcKBV9zZWVrIlEKC0dyb3VwQ29tbWl0Eg4KBm9mZnNldBgBIAEoEhIQCghtZXRhZGF0YRgCIAEoCRIMCgR0ZXJtGAMgASgEEhIKCmdlbmVyYXRpb24YBCABKA0ibwoMSGFuZE91dFN0YXJ0Eg4KBm1lbWJlchgBIAEoBBIQCghsZWFzZV9tcxgCIAEoDRIuCgdvZmZzZXRzGAMgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuT2Zmc2V0UnVucxINCgVsb2NrcxgEIAMoByLpAQoKSGFuZE91dEVuZBINCgVmZW5jZRgBIAEoBBIuCgdvZmZzZXRzGAIgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuT2Zmc2V0UnVucxIyCgdvdXRjb21lGAMgASgOMiEubWlsbHJhY2UudjFhbHBoYTEuSGFuZE91dE91dGNvbWUSDwoHd2FpdF9tcxgEIAEoDRINCgVlcnJvchgFIAEoCRISCgprZWVwc190aW1lGAYgASgIEjQKB3Jlc3VsdHMYByADKAsyIy5taWxscmFjZS52MWFscGhhMS5BZGRyZXNzZWRSZWNvcmRzImAKD1JlbGVhc2VkUmVjb3JkcxIuCgdvZmZzZXRzGAEgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuT2Zmc2V0UnVucxIMCgRkcm9wGAIgASgIEg8KB3dhaXRpbmcYAyABKAgi5QIKF0NvbnN1bWVyR3JvdXBDaGVja3BvaW50Eg0KBWVwb2NoGAEgASgNEg8KB3JlbW92ZWQYAiABKAQSEgoKc3RvcHBlZF9hdBgDIAEoBBIOCgZjdXJzb3IYBCABKAQSMQoKcGFzdF9hYm92ZRgFIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk9mZnNldFJ1bnMSMQoJaGFuZF9vdXRzGAYgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuSGVsZFJlY29yZHMSLwoGbGlzdGVkGAcgAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuTGlzdGVkUmVjb3JkEhYKDmlzX2ludGVycnVwdGVkGAggASgIEi4KBmNvbW1pdBgJIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkdyb3VwQ29tbWl0EhQKDGhhc19tb3ZlZF9vbhgKIAEoCBIRCglpc191bnVzZWQYCyABKAginwEKC0hlbGRSZWNvcmRzEg0KBWZlbmNlGAEgASgEEg4KBm1lbWJlchgCIAEoBBIQCghsZWFzZV9tcxgDIAEoDRIuCgdvZmZzZXRzGAQgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuT2Zmc2V0UnVucxINCgVsb2NrcxgFIAMoBxIQCghhdHRlbXB0cxgGIAMoDRIOCgZkZWF0aHMYByADKA0itAEKDExpc3RlZFJlY29yZBIOCgZvZmZzZXQYASABKAQSDAoEbG9jaxgCIAEoBxIQCghhdHRlbXB0cxgDIAEoDRIOCgZkZWF0aHMYBCABKA0SEwoGZHVlX21zGAUgASgDSACIAQESDwoHd2FpdF9tcxgGIAEoDRINCgVlcnJvchgHIAEoCRIWCglwYXJrZWRfbXMYCCABKANIAYgBAUIJCgdfZHVlX21zQgwKCl9wYXJrZWRfbXMiWQoTQ29uc3VtZXJzQ2hlY2twb2ludBISCgpsYXN0X2ZlbmNlGAEgASgEEi4KBXVzYWdlGAIgAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuTG9nVXNhZ2VNYXJrIi0KDExvZ1VzYWdlTWFyaxIOCgZvZmZzZXQYASABKAQSDQoFYnl0ZXMYAiABKAQq4AEKDkhhbmRPdXRPdXRjb21lEiAKHEhBTkRfT1VUX09VVENPTUVfVU5TUEVDSUZJRUQQABIZChVIQU5EX09VVF9PVVRDT01FX0RPTkUQARIaChZIQU5EX09VVF9PVVRDT01FX1JFVFJZEAISGwoXSEFORF9PVVRfT1VUQ09NRV9QQVJLRUQQAxIdChlIQU5EX09VVF9PVVRDT01FX1JFVFVSTkVEEAQSGQoVSEFORF9PVVRfT1VUQ09NRV9ESUVEEAUSHgoaSEFORF9PVVRfT1VUQ09NRV9QT1NUUE9ORUQQBmIGcHJvdG8z", [file_millrace_v1alpha1_access, file_millrace_v1alpha1_groups, file_millrace_v1alpha1_result_state, file_millrace_v1alpha1_topics]);
 
 /**
  * Payload of a `command` frame in group 0.
@@ -143,6 +143,18 @@ export type CatalogueCommand = Message<"millrace.v1alpha1.CatalogueCommand"> & {
      */
     value: NoteUsesCommand;
     case: "noteUses";
+  } | {
+    /**
+     * @generated from field: millrace.v1alpha1.RevokeAccountCommand revoke_account = 22;
+     */
+    value: RevokeAccountCommand;
+    case: "revokeAccount";
+  } | {
+    /**
+     * @generated from field: millrace.v1alpha1.ReadmitAccountCommand readmit_account = 23;
+     */
+    value: ReadmitAccountCommand;
+    case: "readmitAccount";
   } | { case: undefined; value?: undefined };
 };
 
@@ -823,6 +835,77 @@ export const CatalogueIdentitySchema: GenMessage<CatalogueIdentity> = /*@__PURE_
   messageDesc(file_millrace_v1alpha1_state, 24);
 
 /**
+ * Changes nothing if the account is revoked already.
+ *
+ * @generated from message millrace.v1alpha1.RevokeAccountCommand
+ */
+export type RevokeAccountCommand = Message<"millrace.v1alpha1.RevokeAccountCommand"> & {
+  /**
+   * `ISSUER#SUB`
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.RevokeAccountCommand.
+ * Use `create(RevokeAccountCommandSchema)` to create a new message.
+ */
+export const RevokeAccountCommandSchema: GenMessage<RevokeAccountCommand> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_state, 25);
+
+/**
+ * @generated from message millrace.v1alpha1.ReadmitAccountCommand
+ */
+export type ReadmitAccountCommand = Message<"millrace.v1alpha1.ReadmitAccountCommand"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.ReadmitAccountCommand.
+ * Use `create(ReadmitAccountCommandSchema)` to create a new message.
+ */
+export const ReadmitAccountCommandSchema: GenMessage<ReadmitAccountCommand> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_state, 26);
+
+/**
+ * A revoked account in the checkpoint of the catalogue.
+ *
+ * @generated from message millrace.v1alpha1.CatalogueRevocation
+ */
+export type CatalogueRevocation = Message<"millrace.v1alpha1.CatalogueRevocation"> & {
+  /**
+   * Never used again.
+   *
+   * @generated from field: uint64 id = 1;
+   */
+  id: bigint;
+
+  /**
+   * @generated from field: string name = 2;
+   */
+  name: string;
+
+  /**
+   * Milliseconds since 1970.
+   *
+   * @generated from field: int64 revoke_time = 3;
+   */
+  revokeTime: bigint;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.CatalogueRevocation.
+ * Use `create(CatalogueRevocationSchema)` to create a new message.
+ */
+export const CatalogueRevocationSchema: GenMessage<CatalogueRevocation> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_state, 27);
+
+/**
  * The wish for group 0, which belongs to no topic; and in commands.
  *
  * @generated from message millrace.v1alpha1.CatalogueGroup
@@ -844,7 +927,7 @@ export type CatalogueGroup = Message<"millrace.v1alpha1.CatalogueGroup"> & {
  * Use `create(CatalogueGroupSchema)` to create a new message.
  */
 export const CatalogueGroupSchema: GenMessage<CatalogueGroup> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 25);
+  messageDesc(file_millrace_v1alpha1_state, 28);
 
 /**
  * A node of which more is known than its addresses: one whose folder claimed it, or may, or that was removed.
@@ -894,7 +977,7 @@ export type CatalogueMember = Message<"millrace.v1alpha1.CatalogueMember"> & {
  * Use `create(CatalogueMemberSchema)` to create a new message.
  */
 export const CatalogueMemberSchema: GenMessage<CatalogueMember> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 26);
+  messageDesc(file_millrace_v1alpha1_state, 29);
 
 /**
  * The catalogue's counters, as checkpointed. Topics, nodes and deleted topics are entries of their own beside it.
@@ -939,6 +1022,13 @@ export type CatalogueState = Message<"millrace.v1alpha1.CatalogueState"> & {
    * @generated from field: optional int64 uses_since_time = 6;
    */
   usesSinceTime?: bigint | undefined;
+
+  /**
+   * Absent: 1.
+   *
+   * @generated from field: optional uint64 next_revocation = 7;
+   */
+  nextRevocation?: bigint | undefined;
 };
 
 /**
@@ -946,7 +1036,7 @@ export type CatalogueState = Message<"millrace.v1alpha1.CatalogueState"> & {
  * Use `create(CatalogueStateSchema)` to create a new message.
  */
 export const CatalogueStateSchema: GenMessage<CatalogueState> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 27);
+  messageDesc(file_millrace_v1alpha1_state, 30);
 
 /**
  * What stays of a deleted topic: the proof that its groups may be removed. Groups are never removed for any other reason.
@@ -994,7 +1084,7 @@ export type DeletedTopic = Message<"millrace.v1alpha1.DeletedTopic"> & {
  * Use `create(DeletedTopicSchema)` to create a new message.
  */
 export const DeletedTopicSchema: GenMessage<DeletedTopic> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 28);
+  messageDesc(file_millrace_v1alpha1_state, 31);
 
 /**
  * Groups [first, first + count).
@@ -1018,7 +1108,7 @@ export type GroupRange = Message<"millrace.v1alpha1.GroupRange"> & {
  * Use `create(GroupRangeSchema)` to create a new message.
  */
 export const GroupRangeSchema: GenMessage<GroupRange> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 29);
+  messageDesc(file_millrace_v1alpha1_state, 32);
 
 /**
  * @generated from message millrace.v1alpha1.CatalogueTopic
@@ -1081,7 +1171,7 @@ export type CatalogueTopic = Message<"millrace.v1alpha1.CatalogueTopic"> & {
  * Use `create(CatalogueTopicSchema)` to create a new message.
  */
 export const CatalogueTopicSchema: GenMessage<CatalogueTopic> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 30);
+  messageDesc(file_millrace_v1alpha1_state, 33);
 
 /**
  * @generated from message millrace.v1alpha1.TopicGrowth
@@ -1103,7 +1193,7 @@ export type TopicGrowth = Message<"millrace.v1alpha1.TopicGrowth"> & {
  * Use `create(TopicGrowthSchema)` to create a new message.
  */
 export const TopicGrowthSchema: GenMessage<TopicGrowth> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 31);
+  messageDesc(file_millrace_v1alpha1_state, 34);
 
 /**
  * @generated from message millrace.v1alpha1.CataloguePartition
@@ -1146,7 +1236,7 @@ export type CataloguePartition = Message<"millrace.v1alpha1.CataloguePartition">
  * Use `create(CataloguePartitionSchema)` to create a new message.
  */
 export const CataloguePartitionSchema: GenMessage<CataloguePartition> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 32);
+  messageDesc(file_millrace_v1alpha1_state, 35);
 
 /**
  * @generated from message millrace.v1alpha1.CatalogueReplica
@@ -1168,7 +1258,7 @@ export type CatalogueReplica = Message<"millrace.v1alpha1.CatalogueReplica"> & {
  * Use `create(CatalogueReplicaSchema)` to create a new message.
  */
 export const CatalogueReplicaSchema: GenMessage<CatalogueReplica> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 33);
+  messageDesc(file_millrace_v1alpha1_state, 36);
 
 /**
  * What every checkpoint of a group says about itself; written in the same transaction as the entries it describes.
@@ -1213,7 +1303,7 @@ export type CheckpointMeta = Message<"millrace.v1alpha1.CheckpointMeta"> & {
  * Use `create(CheckpointMetaSchema)` to create a new message.
  */
 export const CheckpointMetaSchema: GenMessage<CheckpointMeta> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 34);
+  messageDesc(file_millrace_v1alpha1_state, 37);
 
 /**
  * Payload of a `log start` frame of a partition: records below the offset are gone, on every replica.
@@ -1232,7 +1322,7 @@ export type LogStartEntry = Message<"millrace.v1alpha1.LogStartEntry"> & {
  * Use `create(LogStartEntrySchema)` to create a new message.
  */
 export const LogStartEntrySchema: GenMessage<LogStartEntry> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 35);
+  messageDesc(file_millrace_v1alpha1_state, 38);
 
 /**
  * A partition's checkpoint, apart from its producers, which have a fixed form (docs/internals/state-machines.md).
@@ -1263,7 +1353,7 @@ export type PartitionState = Message<"millrace.v1alpha1.PartitionState"> & {
  * Use `create(PartitionStateSchema)` to create a new message.
  */
 export const PartitionStateSchema: GenMessage<PartitionState> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 36);
+  messageDesc(file_millrace_v1alpha1_state, 39);
 
 /**
  * Payload of a `cursor` frame of a partition: what happened to the consumer groups that read it.
@@ -1282,7 +1372,7 @@ export type ConsumersEntry = Message<"millrace.v1alpha1.ConsumersEntry"> & {
  * Use `create(ConsumersEntrySchema)` to create a new message.
  */
 export const ConsumersEntrySchema: GenMessage<ConsumersEntry> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 37);
+  messageDesc(file_millrace_v1alpha1_state, 40);
 
 /**
  * Changes of one consumer group, in the order of the fields.
@@ -1367,7 +1457,7 @@ export type ConsumerGroupChange = Message<"millrace.v1alpha1.ConsumerGroupChange
  * Use `create(ConsumerGroupChangeSchema)` to create a new message.
  */
 export const ConsumerGroupChangeSchema: GenMessage<ConsumerGroupChange> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 38);
+  messageDesc(file_millrace_v1alpha1_state, 41);
 
 /**
  * How far a member of a Kafka group is.
@@ -1405,7 +1495,7 @@ export type GroupCommit = Message<"millrace.v1alpha1.GroupCommit"> & {
  * Use `create(GroupCommitSchema)` to create a new message.
  */
 export const GroupCommitSchema: GenMessage<GroupCommit> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 39);
+  messageDesc(file_millrace_v1alpha1_state, 42);
 
 /**
  * Records go to a member. Their fence is given when the entry is applied.
@@ -1443,7 +1533,7 @@ export type HandOutStart = Message<"millrace.v1alpha1.HandOutStart"> & {
  * Use `create(HandOutStartSchema)` to create a new message.
  */
 export const HandOutStartSchema: GenMessage<HandOutStart> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 40);
+  messageDesc(file_millrace_v1alpha1_state, 43);
 
 /**
  * @generated from message millrace.v1alpha1.HandOutEnd
@@ -1496,7 +1586,7 @@ export type HandOutEnd = Message<"millrace.v1alpha1.HandOutEnd"> & {
  * Use `create(HandOutEndSchema)` to create a new message.
  */
 export const HandOutEndSchema: GenMessage<HandOutEnd> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 41);
+  messageDesc(file_millrace_v1alpha1_state, 44);
 
 /**
  * Parked records that are sent again, or dropped.
@@ -1527,7 +1617,7 @@ export type ReleasedRecords = Message<"millrace.v1alpha1.ReleasedRecords"> & {
  * Use `create(ReleasedRecordsSchema)` to create a new message.
  */
 export const ReleasedRecordsSchema: GenMessage<ReleasedRecords> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 42);
+  messageDesc(file_millrace_v1alpha1_state, 45);
 
 /**
  * A consumer group in the checkpoint of a partition.
@@ -1610,7 +1700,7 @@ export type ConsumerGroupCheckpoint = Message<"millrace.v1alpha1.ConsumerGroupCh
  * Use `create(ConsumerGroupCheckpointSchema)` to create a new message.
  */
 export const ConsumerGroupCheckpointSchema: GenMessage<ConsumerGroupCheckpoint> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 43);
+  messageDesc(file_millrace_v1alpha1_state, 46);
 
 /**
  * Records that a member holds. The lists have a single value where all are equal.
@@ -1659,7 +1749,7 @@ export type HeldRecords = Message<"millrace.v1alpha1.HeldRecords"> & {
  * Use `create(HeldRecordsSchema)` to create a new message.
  */
 export const HeldRecordsSchema: GenMessage<HeldRecords> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 44);
+  messageDesc(file_millrace_v1alpha1_state, 47);
 
 /**
  * A record that waits for another attempt, or is parked.
@@ -1717,7 +1807,7 @@ export type ListedRecord = Message<"millrace.v1alpha1.ListedRecord"> & {
  * Use `create(ListedRecordSchema)` to create a new message.
  */
 export const ListedRecordSchema: GenMessage<ListedRecord> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 45);
+  messageDesc(file_millrace_v1alpha1_state, 48);
 
 /**
  * What the checkpoint of a partition holds for all its consumer groups.
@@ -1745,7 +1835,7 @@ export type ConsumersCheckpoint = Message<"millrace.v1alpha1.ConsumersCheckpoint
  * Use `create(ConsumersCheckpointSchema)` to create a new message.
  */
 export const ConsumersCheckpointSchema: GenMessage<ConsumersCheckpoint> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 46);
+  messageDesc(file_millrace_v1alpha1_state, 49);
 
 /**
  * @generated from message millrace.v1alpha1.LogUsageMark
@@ -1771,7 +1861,7 @@ export type LogUsageMark = Message<"millrace.v1alpha1.LogUsageMark"> & {
  * Use `create(LogUsageMarkSchema)` to create a new message.
  */
 export const LogUsageMarkSchema: GenMessage<LogUsageMark> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 47);
+  messageDesc(file_millrace_v1alpha1_state, 50);
 
 /**
  * @generated from enum millrace.v1alpha1.HandOutOutcome

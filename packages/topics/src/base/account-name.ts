@@ -1,0 +1,60 @@
+/**
+ * Names of accounts, which are identities of an OpenID provider: `ISSUER#SUB`. Issuers and the names of other identities have
+ * no `#`, so a name says what it stands for.
+ *
+ * Every account that a node accepts must have a name that passes these rules: otherwise it could not be revoked.
+ */
+import { MillraceError } from '@millrace/record'
+
+/** An account that is refused, whatever token it has. */
+export interface RevokedAccount {
+  /** `ISSUER#SUB` */
+  readonly name: string
+  /** Milliseconds since 1970. */
+  readonly revokeTimeMs: number
+}
+
+/** Half of a surrogate pair has no UTF-8, so the catalogue would store another name. */
+const SUBJECT = /^[^\p{Cc}\p{Cs}]{1,255}$/u
+const ISSUER = /^[^#\p{Cc}\p{Cs}]{1,1024}$/u
+
+/** What {@link isSubject} requires, for messages. */
+export const SUBJECT_RULE = '1 to 255 characters, and no control characters'
+/** What {@link isIssuer} requires, for messages. */
+export const ISSUER_RULE = '1 to 1024 characters, and neither # nor control characters'
+
+/** Whether the value of the claim `sub` can be a part of a name. */
+export function isSubject(value: unknown): value is string {
+  return typeof value === 'string' && SUBJECT.test(value)
+}
+
+/** Whether an issuer can be a part of a name. */
+export function isIssuer(issuer: string): boolean {
+  return ISSUER.test(issuer)
+}
+
+/** For parts that have passed {@link isIssuer} and {@link isSubject}. */
+export function accountName(issuer: string, subject: string): string {
+  return `${issuer}#${subject}`
+}
+
+/** Whether a name is meant for an account. It may still break the rules. */
+export function isAccountName(name: string): boolean {
+  return name.includes('#')
+}
+
+/** @throws MillraceError INVALID_ARGUMENT with the rule. It does not show the name, which may be a token by mistake */
+export function parseAccountName(name: string): { readonly issuer: string; readonly subject: string } {
+  if (!isAccountName(name))
+    throw invalid('must be ISSUER#SUB: the claims iss and sub of its tokens, with # between them')
+  const at = name.indexOf('#')
+  const issuer = name.slice(0, at)
+  const subject = name.slice(at + 1)
+  if (!isIssuer(issuer)) throw invalid(`ISSUER in ISSUER#SUB must have ${ISSUER_RULE}`)
+  if (!isSubject(subject)) throw invalid(`SUB in ISSUER#SUB must have ${SUBJECT_RULE}`)
+  return { issuer, subject }
+}
+
+function invalid(rule: string): MillraceError {
+  return new MillraceError('INVALID_ARGUMENT', `name of the account: ${rule}`)
+}
