@@ -5,7 +5,7 @@ import { checkOptions, definedOnly, isInRange, MillraceError, type NumberName, r
 import { checkTracing, type Tracing } from './base/tracing.ts'
 import type { Routing } from './cluster/cluster-directory.ts'
 import type { Compression } from './producer/append-batch.ts'
-import { checkedToken } from './transport/authorized-transport.ts'
+import { checkedToken } from './transport/client-token.ts'
 import type { Dial } from './transport/connection.ts'
 
 export interface ClientOptions {
@@ -38,8 +38,12 @@ export interface ConnectOptions extends ClientOptions {
    * instead of those of Node. `cert` and `key`: a client certificate.
    */
   readonly tls?: TlsSources | undefined
-  /** Who the client is, in clusters that ask. A function is asked at each call, so that a renewed token counts. */
-  readonly token?: string | (() => string | undefined) | undefined
+  /**
+   * Who the client is, in clusters that ask. A function is asked at each call, so that a renewed token counts. If it returns a
+   * promise that is rejected, or takes about `attemptTimeoutMs`, the attempt fails with a retryable UNAUTHENTICATED.
+   * To give up instead, reject with a `MillraceError` that is not retryable.
+   */
+  readonly token?: string | (() => string | undefined | PromiseLike<string | undefined>) | undefined
   /** Spans around appends and handlers: `openTelemetry()` of `millrace/opentelemetry`. */
   readonly tracing?: Tracing | undefined
 }

@@ -33,7 +33,7 @@ import { TargetTopics } from './results/target-topics.ts'
 import { StreamCalls } from './streams/stream-calls.ts'
 import { StreamWriters } from './streams/stream-writers.ts'
 import { Topic, type TopicContext, type TopicOptions } from './topic.ts'
-import type { TokenSource } from './transport/authorized-transport.ts'
+import { ClientToken, type TokenSource } from './transport/client-token.ts'
 import { ConnectionPool, type Dial } from './transport/connection.ts'
 
 /** How this kind of client reaches brokers; Node and browsers differ here and nowhere else. */
@@ -95,7 +95,9 @@ export class Client {
     const { attemptTimeoutMs, routing } = options
     const openStream = routing === 'any' ? undefined : platform.appendStream
     this.#options = options
-    this.#connections = new ConnectionPool(platform.dial, platform.token)
+    // Less than an attempt, so that a function that hangs is not taken for a node that does not answer.
+    const token = platform.token === undefined ? undefined : new ClientToken(platform.token, attemptTimeoutMs * 0.9)
+    this.#connections = new ConnectionPool(platform.dial, token)
     this.#directory = new ClusterDirectory(this.#connections, {
       urls,
       routing,

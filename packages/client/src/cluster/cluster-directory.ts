@@ -8,6 +8,7 @@ import { ERRORS, MillraceError } from '@millrace/record'
 import { toCaller } from '../base/caller-error.ts'
 import { cancelled, untilAborted } from '../base/cancellation.ts'
 import { runningMs } from '../base/running-clock.ts'
+import { lacksToken } from '../transport/client-token.ts'
 import type { Connection, ConnectionPool } from '../transport/connection.ts'
 import { NotProcessedError } from '../transport/not-processed-error.ts'
 import { isRefusal, rpcError, type Sent } from '../transport/rpc-error.ts'
@@ -256,7 +257,7 @@ export class ClusterDirectory {
         last = rpcError(reason, sent)
         if (signal.aborted) throw cancelled(signal, last.outcome)
         if (this.#closed !== undefined) throw this.#closed
-        if (isRefusal(last)) this.#answered()
+        if (isRefusal(last) && !lacksToken(last)) this.#answered()
         if (!ERRORS[last.code].otherNodeMayHelp) throw last
         if (sent === 'sent' && last.outcome === 'unknown') throw last
         const unprocessed = NotProcessedError.in(last)

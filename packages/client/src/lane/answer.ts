@@ -29,6 +29,8 @@ export interface Failure {
   readonly refuses?: 'some' | 'all'
   /** No node has answered: it is a failure of the way there. */
   readonly isConnectionFailure?: boolean
+  /** It was not sent, because the client had no token. */
+  readonly lacksToken?: boolean
   /** What is behind it: the last refusal where time was over, or an error of the network. */
   readonly cause?: Failure | Error | undefined
 }

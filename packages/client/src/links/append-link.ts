@@ -38,6 +38,8 @@ export interface BatchRequest {
   readonly crc: number
   readonly count: number
   readonly codec: number
+  /** When its callers give up, by `runningMs`. */
+  readonly deadline: number
 }
 
 export interface AppendLink {
@@ -53,5 +55,7 @@ export interface AppendLink {
   onEnd(ended: (reason: MillraceError) => void): void
   /** No answer came for a while: ends the link if nothing at all came. */
   suspect(): void
+  /** Answers batches that are due by `now` and have not left yet as not stored, synchronously. They never leave. */
+  recall?(now: number): void
   close(): void
 }

@@ -11,7 +11,8 @@ import { timeLimit } from '../base/running-clock.ts'
 import type { Answer } from '../lane/answer.ts'
 import type { Connection } from '../transport/connection.ts'
 import { CLIENT_HELLO } from '../transport/connection.ts'
-import { rpcError } from '../transport/rpc-error.ts'
+import { isFromBroker, rpcError } from '../transport/rpc-error.ts'
+import { errorFailure } from './append-failure.ts'
 import type { AppendLink, BatchRequest } from './append-link.ts'
 import { answerOf, streamRequest } from './append-wire.ts'
 
@@ -95,7 +96,9 @@ export class AppendStream implements AppendLink {
       }
       this.#fail(new MillraceError('CONNECTION_LOST', `${this.url} has ended the stream`), false)
     } catch (reason) {
-      this.#fail(rpcError(reason, this.#inflightBytesMax > 0 ? 'sent' : 'not-sent'), false)
+      const error = rpcError(reason, this.#inflightBytesMax > 0 ? 'sent' : 'not-sent')
+      if (error.code === 'UNAUTHENTICATED' && isFromBroker(error.cause)) this.#refusePending(error)
+      this.#fail(error, false)
     } finally {
       patience.cancel()
     }
@@ -141,6 +144,14 @@ export class AppendStream implements AppendLink {
       pending.answered(answerOf(result))
     }
     this.#change.notify()
+  }
+
+  /** A node answers every batch that it has taken before it ends a stream for its token, so the others are not stored. */
+  #refusePending(error: MillraceError): void {
+    const pending = [...this.#pending.values()]
+    this.#pending.clear()
+    // Whether there is a better token shows when the next stream is opened.
+    for (const { answered } of pending) answered({ ...errorFailure(error), retryable: true })
   }
 
   #fail(error: MillraceError, dropConnection: boolean): void {

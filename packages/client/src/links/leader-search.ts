@@ -81,7 +81,8 @@ export class LeaderSearch {
       directory.noteAnswer(url)
       return true
     } catch (reason) {
-      directory.noteFailure(url, rpcError(reason, 'not-sent').message)
+      const error = rpcError(reason, 'not-sent')
+      if (!isRefusal(error)) directory.noteFailure(url, error.message)
       return false
     }
   }

@@ -6,11 +6,19 @@
 import { MillraceError } from '@millrace/record'
 import { TIMER_MS_MAX } from '@millrace/record/real-timers'
 import type { Answer } from '../lane/answer.ts'
+import { lacksToken } from '../transport/client-token.ts'
 import type { Connection } from '../transport/connection.ts'
 import { isFromBroker, rpcError } from '../transport/rpc-error.ts'
 import { errorFailure } from './append-failure.ts'
 import type { AppendLink, BatchRequest } from './append-link.ts'
 import { storedAnswer, wireCondition, wireExpectation, wireProducer } from './append-wire.ts'
+
+type AppendMessage = Parameters<Connection['log']['append']>[0]
+
+interface OpenCall {
+  readonly deadline: number
+  readonly answered: (answer: Answer) => void
+}
 
 export class UnaryLink implements AppendLink {
   readonly id: number
@@ -21,6 +29,7 @@ export class UnaryLink implements AppendLink {
   readonly #connection: Connection
   readonly #timeoutMs: number
   readonly #abort = new AbortController()
+  readonly #open = new Map<AppendMessage, OpenCall>()
 
   constructor(id: number, connection: Connection, timeoutMs: number) {
     this.id = id
@@ -30,9 +39,18 @@ export class UnaryLink implements AppendLink {
   }
 
   send(request: BatchRequest, answered: (answer: Answer) => void): void {
-    void this.#call(request).then(answer => {
-      if (!this.#abort.signal.aborted) answered(answer)
+    const message = this.#message(request)
+    this.#open.set(message, { deadline: request.deadline, answered })
+    void this.#call(message).then(answer => {
+      if (this.#open.delete(message) && !this.#abort.signal.aborted) answered(answer)
     })
+  }
+
+  recall(now: number): void {
+    for (const [message, { deadline, answered }] of [...this.#open]) {
+      const error = deadline <= now ? this.#connection.recall(message) : undefined
+      if (error !== undefined && this.#open.delete(message)) answered(errorFailure(error))
+    }
   }
 
   /** It ends only with the client. */
@@ -44,27 +62,31 @@ export class UnaryLink implements AppendLink {
     this.#abort.abort()
   }
 
-  async #call(request: BatchRequest): Promise<Answer> {
+  #message(request: BatchRequest): AppendMessage {
     const expect = wireExpectation(request.expect)
+    return {
+      topic: request.topic,
+      topicId: BigInt(request.topicId),
+      partition: request.partition,
+      body: { case: 'recordSet', value: request.bytes },
+      producer: wireProducer(request),
+      ...(expect === undefined ? {} : { expect }),
+      keyConditions: request.conditions.map(wireCondition),
+      // 0: as long as the node allows.
+      timeoutMs: this.#timeoutMs <= TIMER_MS_MAX ? Math.ceil(this.#timeoutMs) : 0,
+    }
+  }
+
+  async #call(message: AppendMessage): Promise<Answer> {
     try {
-      const { appended } = await this.#connection.log.append(
-        {
-          topic: request.topic,
-          topicId: BigInt(request.topicId),
-          partition: request.partition,
-          body: { case: 'recordSet', value: request.bytes },
-          producer: wireProducer(request),
-          ...(expect === undefined ? {} : { expect }),
-          keyConditions: request.conditions.map(wireCondition),
-          // 0: as long as the node allows.
-          timeoutMs: this.#timeoutMs <= TIMER_MS_MAX ? Math.ceil(this.#timeoutMs) : 0,
-        },
-        { signal: this.#abort.signal, timeoutMs: this.#timeoutMs },
-      )
+      const limits = { signal: this.#abort.signal, timeoutMs: this.#timeoutMs }
+      const { appended } = await this.#connection.log.append(message, limits)
       if (appended[0] !== undefined) return storedAnswer(appended[0])
       return errorFailure(new MillraceError('INTERNAL', 'a broker answers a batch with nothing'))
     } catch (reason) {
-      return { ...errorFailure(rpcError(reason, 'sent')), isConnectionFailure: !isFromBroker(reason) }
+      const error = rpcError(reason, 'sent')
+      if (lacksToken(error)) return { ...errorFailure(error), lacksToken: true }
+      return { ...errorFailure(error), isConnectionFailure: !isFromBroker(reason) }
     }
   }
 }

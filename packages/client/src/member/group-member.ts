@@ -10,6 +10,7 @@ import { backoffMs } from '../base/backoff.ts'
 import { cancelled, sleep } from '../base/cancellation.ts'
 import { elapsedMs, runningMs, timeLimit } from '../base/running-clock.ts'
 import type { ReaderContext } from '../reader/reader-context.ts'
+import { isRenewal } from '../transport/authorized-transport.ts'
 import { CLIENT_HELLO } from '../transport/connection.ts'
 import { detailError, isTransient, rpcError } from '../transport/rpc-error.ts'
 import type { HandedOutRecord } from './handed-out-record.ts'
@@ -318,7 +319,8 @@ export class GroupMember implements PlaceUser, RoomUser {
       return
     }
     const what = `consume ${this.#options.topic} as ${this.#options.group}`
-    if (failures > 1) this.#context.status.report(this, { state: 'reconnecting', what, reason: reason.message })
+    if (failures > 1 && !isRenewal(reason))
+      this.#context.status.report(this, { state: 'reconnecting', what, reason: reason.message })
     try {
       await sleep(backoffMs(failures, Math.random(), BACKOFF), signal)
     } catch {

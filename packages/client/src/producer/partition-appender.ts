@@ -241,6 +241,7 @@ export class PartitionAppender {
   /** Settles everything with `error`, as truly as can be. */
   close(error: MillraceError): void {
     this.#seal(undefined)
+    this.#link?.recall?.(Number.POSITIVE_INFINITY)
     this.#lane.close(errorFailure(error))
     this.#act()
     this.#stopTimer()
@@ -342,10 +343,12 @@ export class PartitionAppender {
         crc: batch.crc,
         count: isScheduled(batch) ? 0 : batch.waiters.length,
         codec: batch.codec,
+        deadline: batch.deadline,
       },
       given => {
         const answer = withRefused(given, routes)
         if (answer.ok || answer.refuses !== undefined) this.#context.status.clear(this)
+        else if (answer.lacksToken) this.#reportProblem(answer)
         else this.#search.learn(answer, link)
         if (!answer.ok && answer.code === 'TOPIC_REPLACED') this.onReplaced()
         const answeredAt = now()
@@ -390,7 +393,7 @@ export class PartitionAppender {
     this.#act()
   }
 
-  #reportProblem(error: MillraceError): void {
+  #reportProblem(error: MillraceError | Failure): void {
     const { status } = this.#context
     if (this.#lane.size === 0) status.remove(this)
     else {
@@ -476,6 +479,7 @@ export class PartitionAppender {
     this.#timerAt = Number.POSITIVE_INFINITY
     const now = this.#context.now()
     if (this.#isGathered(now)) this.#seal(undefined)
+    this.#link?.recall?.(now)
     this.#lane.tick(now)
     this.#act()
     if (this.#nextBatch.count > 0) this.#wakeAt(this.#nextBatch.startedAt + this.#gatherMs)

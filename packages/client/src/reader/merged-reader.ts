@@ -3,10 +3,12 @@
  * for clients that reach all nodes through one address, and for reads by key. Any node serves it. After a loss another
  * stream goes on where each cursor stands. Pull only, as a read of one partition.
  */
+
 import { Format, type ReadPartitionsResponse } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { cancelled, sleep } from '../base/cancellation.ts'
 import { noIndexError } from '../cluster/latest-call.ts'
+import { isRenewal } from '../transport/authorized-transport.ts'
 import type { Connection } from '../transport/connection.ts'
 import { CLIENT_HELLO } from '../transport/connection.ts'
 import { detailError, rpcError } from '../transport/rpc-error.ts'
@@ -171,7 +173,7 @@ export class MergedReader {
     const cursors = this.#unfinished()
     this.#retry.check(error, cursors)
     const what = `read of ${this.#options.topic}`
-    this.#context.status.report(this, { state: 'reconnecting', what, reason: error.message })
+    if (!isRenewal(error)) this.#context.status.report(this, { state: 'reconnecting', what, reason: error.message })
     await this.#retry.wait(error, url, cursors)
   }
 }

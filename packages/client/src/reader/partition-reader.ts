@@ -2,9 +2,11 @@
  * Reads one partition through a stream of its own: finds its leader, and after a loss opens another stream where its
  * cursor stands. Pull only: the stream is read when a caller wants the next batch, and until then HTTP/2 stops the broker.
  */
+
 import { Format } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { cancelled } from '../base/cancellation.ts'
+import { isRenewal } from '../transport/authorized-transport.ts'
 import { CLIENT_HELLO } from '../transport/connection.ts'
 import { rpcError } from '../transport/rpc-error.ts'
 import type { PartitionBatch, PartitionCursor } from './partition-cursor.ts'
@@ -106,7 +108,8 @@ export class PartitionReader {
     if (typeof leaderUrl === 'string' && leaderUrl !== '') {
       directory.noteLeader(this.#options.topic, cursor.partition, leaderUrl)
     }
-    status.report(this, { state: 'reconnecting', what: `read of ${cursor.where}`, reason: error.message })
+    if (!isRenewal(error))
+      status.report(this, { state: 'reconnecting', what: `read of ${cursor.where}`, reason: error.message })
     await this.#retry.wait(error, url, [cursor])
   }
 }

@@ -5,6 +5,7 @@ import { abortWith, cancelled, sleep } from '../base/cancellation.ts'
 import { elapsedMs, timeLimit, within } from '../base/running-clock.ts'
 import { withOutcome } from '../base/with-outcome.ts'
 import type { StatusBoard } from '../cluster/client-status.ts'
+import { lacksToken } from '../transport/client-token.ts'
 import { isTransient, rpcError } from '../transport/rpc-error.ts'
 
 export interface RepeatedCall {
@@ -54,7 +55,7 @@ export class RepeatedCalls {
           return await send()
         } catch (reason) {
           const error = rpcError(reason, 'sent')
-          if (signal.aborted || error.outcome === 'unknown') doubtSince ??= sentAt
+          if ((signal.aborted && !lacksToken(error)) || error.outcome === 'unknown') doubtSince ??= sentAt
           throw error
         }
       },

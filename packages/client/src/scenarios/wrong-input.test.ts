@@ -83,7 +83,9 @@ test.each([
   [() => 'secret secret', 'the token contains spaces'],
   [() => JSON.parse('secret'), 'the function that should return it throws SyntaxError'],
   [() => readFileSync('/nowhere/secret'), 'the function that should return it throws Error (ENOENT)'],
-  [async () => 'secret', 'a token is text, not object'],
+  [() => ({ token: 'secret' }), 'a token is text, not object'],
+  [async () => ({ token: 'secret' }), 'a token is text, not object'],
+  [async () => 'secret secret', 'the token contains spaces'],
 ])('a function for the token: %s', async (token, expected) => {
   const asking = connect(cluster.urls, { token: untyped(token) })
   for (const call of [() => asking.topics.list(), () => asking.topic('demo', { value: text }).append({ value: 'a' })]) {

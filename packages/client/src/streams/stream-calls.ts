@@ -12,8 +12,9 @@ import { CallQueues } from '../cluster/call-queues.ts'
 import { defaultPartitioner } from '../producer/route.ts'
 import type { ReaderContext } from '../reader/reader-context.ts'
 import { unanswered } from '../reader/until-answered.ts'
+import { lacksToken } from '../transport/client-token.ts'
 import type { Connection } from '../transport/connection.ts'
-import { isFromBroker, isTransient, rpcError } from '../transport/rpc-error.ts'
+import { isFromBroker, isRefusal, isTransient, rpcError } from '../transport/rpc-error.ts'
 
 /** As requests name a stream. */
 export interface StreamName {
@@ -82,7 +83,7 @@ export class StreamCalls {
         return { answer }
       } catch (reason) {
         last = streamError(reason, route)
-        if (signal.aborted || last.outcome === 'unknown') outcome = 'unknown'
+        if ((signal.aborted && !lacksToken(last)) || last.outcome === 'unknown') outcome = 'unknown'
         if (signal.aborted) throw cancelled(signal)
         if (!isTransient(last)) throw last
         this.failed(route, reason)
@@ -132,7 +133,7 @@ export class StreamCalls {
   failed(route: StreamRoute, reason: unknown): void {
     const { directory } = this.#context
     const error = streamError(reason, route)
-    if (!isFromBroker(reason)) directory.noteFailure(route.url, error.message)
+    if (!isFromBroker(reason) && !isRefusal(error)) directory.noteFailure(route.url, error.message)
     if (ERRORS[error.code].otherNodeMayHelp) directory.forgetLeader(route.topic, route.partition, route.url)
   }
 

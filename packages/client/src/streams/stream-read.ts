@@ -2,6 +2,7 @@
  * Reads one stream. After a lost or silent connection another call goes on behind the last chunk, so none is missed or comes
  * twice. Pull only: nothing is fetched that is not asked for, but for what fits into the connection's window.
  */
+
 import type { ReadStreamResponse } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { backoffMs } from '../base/backoff.ts'
@@ -11,6 +12,7 @@ import type { Codec } from '../base/codec.ts'
 import { within } from '../base/running-clock.ts'
 import type { ReaderContext } from '../reader/reader-context.ts'
 import { BACKOFF } from '../reader/until-answered.ts'
+import { isRenewal } from '../transport/authorized-transport.ts'
 import { isFromBroker, isTransient } from '../transport/rpc-error.ts'
 import {
   described,
@@ -185,6 +187,7 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
       throw unansweredError(reader, this.#lastError ?? error)
     this.#lastError = error
     calls.failed(route, reason)
-    reader.status.report(this, { state: 'reconnecting', what: `read of ${described(name)}`, reason: error.message })
+    if (!isRenewal(error))
+      reader.status.report(this, { state: 'reconnecting', what: `read of ${described(name)}`, reason: error.message })
   }
 }

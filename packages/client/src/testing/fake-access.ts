@@ -22,6 +22,9 @@ export function checkingAccess(node: number, check: AccessCheck): Interceptor {
       if (refusal !== undefined) throw wireError(refusal)
     }
     refuse()
+    // As in brokers, a batch that was taken is always answered.
+    if (request.stream && call.method === 'LogService.AppendStream')
+      return await next({ ...request, message: checkingEach(request.message, refuse) })
     const response = await next(request)
     return response.stream ? { ...response, message: checkingEach(response.message, refuse) } : response
   }

@@ -1,91 +1,89 @@
-/** Sends the token of the client with each call. No message shows a token, not even one that cannot be used. */
+/**
+ * Sends the token of the client with each call, and goes on with a new token where a node has refused the old one. A call is
+ * repeated only if a node says that it had no effect.
+ */
 import type { Transport } from '@connectrpc/connect'
-import { plainToken, tokenProblem } from '@millrace/credentials/secret-text'
 import { MillraceError } from '@millrace/record'
-import { rpcError } from './rpc-error.ts'
+import type { ClientToken, Token } from './client-token.ts'
+import { isFromBroker, rpcError } from './rpc-error.ts'
 
-/** A function is asked at each call, so a renewed token counts at once. Undefined: there is none now. */
-export type TokenSource = string | (() => string | undefined)
-
-export function authorizedTransport(transport: Transport, token: TokenSource): Transport {
+export function authorizedTransport(transport: Transport, tokens: ClientToken): Transport {
   return {
     unary: async (method, signal, timeoutMs, header, input, contextValues) => {
-      const headers = withToken(header, currentToken(token))
-      return await transport.unary(method, signal, timeoutMs, headers, input, contextValues)
+      const send = (token: Token) =>
+        transport.unary(method, signal, timeoutMs, withToken(header, token), input, contextValues)
+      const found = tokens.get(input, signal)
+      const sent = found instanceof Promise ? await found : found
+      try {
+        return await send(sent)
+      } catch (reason) {
+        if (tokens.isFixed || !isTokenRefused(reason)) throw reason
+        const newer = await tokens.get(input, signal)
+        if (newer === sent) throw reason
+        return await send(newer)
+      }
     },
     stream: async (method, signal, timeoutMs, header, input, contextValues) => {
-      const sent = currentToken(token)
+      const found = tokens.get(input, signal)
+      const sent = found instanceof Promise ? await found : found
       const response = await transport.stream(method, signal, timeoutMs, withToken(header, sent), input, contextValues)
-      if (typeof token === 'string') return response
-      const check = (reason: unknown): never => {
-        throw isRefused(reason) && currentToken(token) !== sent ? replaced(reason) : reason
+      if (tokens.isFixed) return response
+      let isOpen = false
+      const opened = (): void => {
+        isOpen = true
+        tokens.noteAccepted()
       }
-      return { ...response, message: withCheck(response.message, check) }
+      const isCurrent = async (): Promise<boolean> => (await tokens.get(input, signal)) === sent
+      const ended = async (reason: unknown): Promise<never> => {
+        if (!isTokenRefused(reason) || !(isOpen || tokens.noteRefused(sent))) throw reason
+        // If the function fails, the next stream reports why.
+        throw (await isCurrent().catch(() => false)) ? reason : renewal(reason)
+      }
+      return { ...response, message: watched(response.message, opened, ended) }
     },
   }
 }
 
-function withToken(given: ConstructorParameters<typeof Headers>[0], token: string | undefined): Headers {
+/** Whether a stream has ended only because its token has, and is to be opened again with a new one. */
+export function isRenewal({ code, retryable, cause }: MillraceError): boolean {
+  return code === 'UNAUTHENTICATED' && retryable && cause !== undefined
+}
+
+function renewal(cause: unknown): MillraceError {
+  const message = 'the token of this stream counts no more: a new one is tried'
+  return new MillraceError('UNAUTHENTICATED', message, { cause, retryable: true })
+}
+
+function withToken(given: ConstructorParameters<typeof Headers>[0], token: Token): Headers {
   const headers = new Headers(given)
   if (token !== undefined) headers.set('authorization', `Bearer ${token}`)
   return headers
 }
 
-function isRefused(reason: unknown): boolean {
-  return rpcError(reason, 'sent').code === 'UNAUTHENTICATED'
+function isTokenRefused(reason: unknown): boolean {
+  const { code, outcome } = rpcError(reason, 'sent')
+  return code === 'UNAUTHENTICATED' && outcome === 'not_stored' && isFromBroker(reason)
 }
 
-/** A stream is older than the new token. It counts as one that was lost, so that it is opened again. */
-function replaced(cause: unknown): MillraceError {
-  return new MillraceError('CONNECTION_LOST', 'the token of this stream counts no more: a new one is tried', { cause })
-}
-
-/** @param check gets the error that ends the messages, and throws */
-function withCheck<T>(messages: AsyncIterable<T>, check: (reason: unknown) => never): AsyncIterable<T> {
+/**
+ * @param opened is called at the first message
+ * @param ended gets the error that ends the messages, and rejects
+ */
+function watched<T>(
+  messages: AsyncIterable<T>,
+  opened: () => void,
+  ended: (reason: unknown) => Promise<never>,
+): AsyncIterable<T> {
   return {
     [Symbol.asyncIterator]() {
       const iterator = messages[Symbol.asyncIterator]()
       const end = iterator.return?.bind(iterator)
-      return { next: () => iterator.next().catch(check), ...(end && { return: end }) }
+      let first: ((result: IteratorResult<T>) => IteratorResult<T>) | undefined = result => {
+        first = undefined
+        opened()
+        return result
+      }
+      return { next: () => iterator.next().then(first, ended), ...(end && { return: end }) }
     },
   }
-}
-
-/** @throws INVALID_ARGUMENT */
-function currentToken(token: TokenSource): string | undefined {
-  if (typeof token === 'string') return checkedToken(token)
-  let found: string | undefined
-  try {
-    found = token()
-  } catch (error) {
-    throw new MillraceError(
-      'INVALID_ARGUMENT',
-      `option token: the function that should return it throws ${kindOf(error)}`,
-    )
-  }
-  return found === undefined ? undefined : checkedToken(found)
-}
-
-/**
- * The token without what files and variables add to it.
- *
- * @throws INVALID_ARGUMENT
- */
-export function checkedToken(token: unknown): string {
-  if (typeof token !== 'string') {
-    throw new MillraceError(
-      'INVALID_ARGUMENT',
-      `option token: a token is text, not ${token === null ? 'null' : typeof token}`,
-    )
-  }
-  const plain = plainToken(token)
-  const problem = tokenProblem(plain)
-  if (problem === undefined) return plain
-  throw new MillraceError('INVALID_ARGUMENT', `option token: the token ${problem}; it is not shown here`)
-}
-
-/** Not what the error says: that may contain the token, as when a file with one is parsed as JSON. */
-function kindOf(error: unknown): string {
-  if (!(error instanceof Error)) return 'something that is no Error'
-  return 'code' in error && /^\w+$/.test(String(error.code)) ? `${error.name} (${error.code})` : error.name
 }

@@ -14,7 +14,9 @@ import {
   StreamService,
   TopicService,
 } from '@millrace/proto'
-import { authorizedTransport, type TokenSource } from './authorized-transport.ts'
+import type { MillraceError } from '@millrace/record'
+import { authorizedTransport } from './authorized-transport.ts'
+import type { ClientToken } from './client-token.ts'
 import { limitedTransport } from './limited-transport.ts'
 
 /** The versions of the protocol that this client speaks, as it says on every stream. */
@@ -47,6 +49,8 @@ export interface Connection {
   readonly flows: Client<typeof FlowService>
   readonly reset: (reason: Error) => void
   readonly isOneWay: () => boolean
+  /** Ends a unary call that still waits for its token. @returns its error; undefined: it may have been sent */
+  readonly recall: (request: object) => MillraceError | undefined
 }
 
 /** A place for one read stream. */
@@ -65,12 +69,12 @@ const READ_STREAMS_MAX = 256
 
 export class ConnectionPool {
   readonly #dial: Dial
-  readonly #token: TokenSource | undefined
+  readonly #token: ClientToken | undefined
   readonly #byUrl = new Map<string, Connection>()
   readonly #reads = new Map<string, ReadConnection[]>()
   #closed: Error | undefined
 
-  constructor(dial: Dial, token?: TokenSource) {
+  constructor(dial: Dial, token?: ClientToken) {
     this.#dial = dial
     this.#token = token
   }
@@ -105,6 +109,7 @@ export class ConnectionPool {
   /** Ends all connections. `get` and `read` throw `reason` from then on. */
   close(reason: Error): void {
     this.#closed = reason
+    this.#token?.close(reason)
     for (const connection of this.#byUrl.values()) connection.reset(reason)
     for (const { connection } of [...this.#reads.values()].flat()) connection.reset(reason)
     this.#byUrl.clear()
@@ -114,8 +119,9 @@ export class ConnectionPool {
   #open(url: string): Connection {
     if (this.#closed !== undefined) throw this.#closed
     const { transport: plain, reset, isOneWay = () => false } = this.#dial(url)
-    const authorized = this.#token === undefined ? plain : authorizedTransport(plain, this.#token)
-    const transport = limitedTransport(url, authorized)
+    const limited = limitedTransport(url, plain)
+    // The time limit of a call begins when it has its token.
+    const transport = this.#token === undefined ? limited : authorizedTransport(limited, this.#token)
     return {
       url,
       log: createClient(LogService, transport),
@@ -127,6 +133,7 @@ export class ConnectionPool {
       flows: createClient(FlowService, transport),
       reset,
       isOneWay,
+      recall: request => this.#token?.recall(request),
     }
   }
 }
