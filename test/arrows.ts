@@ -100,6 +100,7 @@ const FOLDERS: Readonly<Record<string, readonly string[]>> = {
     'support',
     'pieces',
     'config',
+    'openid',
     'access',
     'cluster',
     'catalogue',

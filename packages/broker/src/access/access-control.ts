@@ -1,6 +1,7 @@
 /**
  * Who may do what on this node. Identities are looked up in this node's catalogue for each request and each message of a
- * stream, so a revocation counts at once, also for calls that are open.
+ * stream, so a revocation counts at once, also for calls that are open. The accounts of OpenID providers are not in the
+ * catalogue unless they are revoked: their tokens bring their permissions.
  *
  * A node that is out of touch with the leader of the catalogue refuses all identities, except that those which last had
  * `monitor` still see the state of the cluster: otherwise the node would look dead when its state is needed most.
@@ -9,30 +10,38 @@ import type { Presented } from '@millrace/credentials'
 import { Permission } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { performance, sleep, wallMs } from '@millrace/record/real-timers'
-import type { Identities, IdentityInfo } from '@millrace/topics'
+import type { GrantInfo, Identities, IdentityInfo } from '@millrace/topics'
 import type { Logger } from 'pino'
+import type { Account } from '../openid/account.ts'
+import type { Providers } from '../openid/providers.ts'
 import { CallerLog } from '../support/caller-log.ts'
 import { connectionOf, presentedOn, remoteAddressOf } from '../support/connection.ts'
 import { header, type NodeRequest } from '../support/node-http.ts'
 import type { Allowance } from './allowance.ts'
 import { CallAccess } from './call-access.ts'
-import { type Caller, callerOf, hasExpired, tokenInUrl, unverified } from './caller.ts'
+import { type Caller, callerOf, hasExpired, type Jwt, tokenInUrl, unverified } from './caller.ts'
 import type { CatalogueContact } from './catalogue-contact.ts'
 import { FailedLogins, networkOf } from './failed-logins.ts'
 import { HeldBytes } from './held-bytes.ts'
-import { IdentityUse } from './identity-use.ts'
+import type { IdentityUse } from './identity-use.ts'
+import { IdentityUses } from './identity-uses.ts'
 import { LastUses, type NoteUses } from './last-uses.ts'
 import { isGranted, isInScope, NO_TARGET, type Target } from './permissions.ts'
 import {
+  accountEnded,
+  accountRevoked,
   denied,
   ended,
   invalidSignedToken,
+  keyWithdrawn,
+  matchesNoLine,
   NO_IDENTITIES,
   outOfScope,
+  shownAccount,
   signedTokenEnded,
   unknownIdentity,
 } from './refusals.ts'
-import { claimsOf, type SignedClaims } from './signed-token.ts'
+import { claimsOf, isForStreams, type SignedClaims } from './signed-token.ts'
 import { SignedTokens } from './signed-tokens.ts'
 
 export interface AccessOptions {
@@ -41,6 +50,8 @@ export interface AccessOptions {
   readonly nodeId: number
   readonly clusterId: string
   readonly identities: Identities
+  /** Those of `auth.openid`; undefined where there is none. */
+  readonly providers?: Providers | undefined
   /** Whether a node belongs to the cluster. */
   readonly isMember: (node: number) => boolean
   readonly contact: Pick<CatalogueContact, 'isCurrent' | 'established' | 'refresh'>
@@ -75,7 +86,7 @@ export class AccessControl {
   readonly log: CallerLog
   readonly #options: AccessOptions
   readonly #logins = new FailedLogins(() => performance.now())
-  readonly #uses = new Map<number, IdentityUse>()
+  readonly #uses = new IdentityUses()
   readonly #lastUses: LastUses
   readonly #signed: SignedTokens
   #delayed = 0
@@ -106,8 +117,7 @@ export class AccessControl {
 
   /** Must be called when identities have changed. */
   identitiesChanged(): void {
-    const known = new Set(this.#options.identities.list().map(({ id }) => id))
-    for (const id of this.#uses.keys()) if (!known.has(id)) this.#uses.delete(id)
+    this.#uses.keepOnly(this.#options.identities.list())
   }
 
   /** Calls that were refused, since the start. */
@@ -117,8 +127,8 @@ export class AccessControl {
   }
 
   /**
-   * What the sender of a request may do. Takes time only where nobody is known by what it presents, or a signed
-   * token is new. Never throws or rejects: the call fails when it needs something.
+   * What the sender of a request may do. Takes time only where nobody is known by what it presents, or a JWT
+   * is new. Never throws or rejects: the call fails when it needs something.
    *
    * @param onWrong is called when what it presents has turned out to be wrong, before the delay for that
    */
@@ -148,7 +158,7 @@ export class AccessControl {
     }
     const claimed = callerOf(this.#options.clusterId, presented, authorization, urlToken)
     const caller =
-      claimed.type === 'jwt' ? this.#bearerOf(claimed.token, address, onWrong) : this.#lookUp(claimed, address, onWrong)
+      claimed.type === 'jwt' ? this.#bearerOf(claimed, address, onWrong) : this.#lookUp(claimed, address, onWrong)
     const access = (found: Caller): CallAccess => new CallAccess(this, found, address, connection)
     return caller instanceof Promise ? caller.then(access) : access(caller)
   }
@@ -157,9 +167,13 @@ export class AccessControl {
     return this.#isWrong(caller) ? this.#doubt(caller, address, onWrong).then(() => caller) : caller
   }
 
-  #bearerOf(token: string, address: string, onWrong: Sender['onWrong']): Caller | Promise<Caller> {
+  #bearerOf({ token, isInUrl }: Jwt, address: string, onWrong: Sender['onWrong']): Caller | Promise<Caller> {
+    const providers = isInUrl ? undefined : this.#options.providers
+    const account = providers?.known(token)
+    if (account !== undefined) return account
     const known = this.#signed.known(token)
     if (known !== undefined && this.#identityOf(known) !== undefined) return known
+    if (providers !== undefined && !isForStreams(token)) return this.#accountOf(providers, token, address, onWrong)
     const nowMs = wallMs()
     const claims = claimsOf(token, nowMs)
     if (typeof claims === 'string')
@@ -180,6 +194,13 @@ export class AccessControl {
     }
     if (caller === undefined) await this.#slowDown(address, onWrong)
     return caller ?? unverified(claims)
+  }
+
+  async #accountOf(providers: Providers, token: string, address: string, onWrong: Sender['onWrong']): Promise<Caller> {
+    const found = await providers.verify(token)
+    if (found.type === 'account') return found
+    if (found.type === 'invalid') await this.#slowDown(address, onWrong)
+    return { type: 'unknown', reason: found.reason, isAttempt: true, providerToken: found.type }
   }
 
   #isWrong(caller: Caller): boolean {
@@ -218,23 +239,52 @@ export class AccessControl {
   /** Whether the caller has a valid token or certificate, as far as this node can tell; or needs none. */
   isKnown(caller: Caller): boolean {
     if (caller.type === 'anyone' || caller.type === 'node') return true
+    const grants = this.#grantsOf(caller)
+    if (grants === undefined || hasExpired(caller)) return false
+    return this.#options.contact.isCurrent || isGranted(grants, Permission.MONITOR, NO_TARGET)
+  }
+
+  /** Undefined unless the caller has an identity that counts. */
+  #grantsOf(caller: Caller): readonly GrantInfo[] | undefined {
+    if (caller.type === 'account') return this.#refusalOf(caller) === undefined ? caller.grants : undefined
     const identity = this.#identityOf(caller)
-    if (identity === undefined || wallMs() >= (identity.expireTimeMs ?? Infinity)) return false
-    if (hasExpired(caller)) return false
-    return this.#options.contact.isCurrent || isGranted(identity.grants, Permission.MONITOR, NO_TARGET)
+    return wallMs() >= (identity?.expireTimeMs ?? Infinity) ? undefined : identity?.grants
+  }
+
+  /** Why an account may do nothing with this token, apart from the token's end. */
+  #refusalOf(account: Account): MillraceError | undefined {
+    const { identities, providers } = this.#options
+    if (providers?.hasKeyOf(account) !== true) return keyWithdrawn(account)
+    const revoked = identities.revokedAccount(account.name)
+    if (revoked !== undefined) return accountRevoked(revoked)
+    return account.grants.length === 0 ? matchesNoLine(account) : undefined
   }
 
   /** @throws MillraceError UNAUTHENTICATED, PERMISSION_DENIED; NO_LEADER while this node cannot know */
   check(caller: Caller, need: Permission, target: Target): void {
-    if (caller.type === 'unknown') throw new MillraceError('UNAUTHENTICATED', caller.reason)
+    if (caller.type === 'unknown')
+      throw new MillraceError(caller.providerToken === 'undecided' ? 'NO_LEADER' : 'UNAUTHENTICATED', caller.reason)
     if (caller.type === 'node') this.#checkNode(caller.node, need)
     if (caller.type === 'anyone' || caller.type === 'node') return
     if (caller.type === 'signed' && hasExpired(caller)) throw signedTokenEnded(caller)
-    const { identities, contact, nodeId } = this.#options
+    if (caller.type === 'account' && hasExpired(caller)) throw accountEnded(caller, wallMs())
+    const { contact, nodeId } = this.#options
     if (!contact.isCurrent && !(need === Permission.MONITOR && this.isKnown(caller))) {
       const message = `node ${nodeId} has lost touch with the leader of the catalogue, and cannot tell who may do what: try again, or use another node`
       throw new MillraceError('NO_LEADER', message)
     }
+    if (caller.type === 'account') this.#checkAccount(caller, need, target)
+    else this.#checkIdentity(caller, need, target)
+  }
+
+  #checkAccount(account: Account, need: Permission, target: Target): void {
+    const refusal = this.#refusalOf(account)
+    if (refusal !== undefined) throw refusal
+    if (!isGranted(account.grants, need, target)) throw denied(shownAccount(account), need, target)
+  }
+
+  #checkIdentity(caller: Caller, need: Permission, target: Target): void {
+    const { identities } = this.#options
     const identity = this.#identityOf(caller)
     if (identity === undefined && identities.isEmpty()) throw new MillraceError('NO_LEADER', NO_IDENTITIES)
     if (identity === undefined) throw new MillraceError('UNAUTHENTICATED', unknownIdentity(caller, identities))
@@ -247,18 +297,15 @@ export class AccessControl {
 
   /** What the caller uses of this node; undefined for callers without limits. */
   useOf(caller: Caller): IdentityUse | undefined {
+    if (caller.type === 'account') return this.isKnown(caller) ? this.#uses.ofAccount(caller) : undefined
     const identity = this.#identityOf(caller)
-    if (identity === undefined || Object.values(identity.limits).every(limit => limit === 0)) return undefined
-    const known = this.#uses.get(identity.id)
-    if (known !== undefined) return known
-    const use = new IdentityUse(identity)
-    this.#uses.set(identity.id, use)
-    return use
+    return identity === undefined ? undefined : this.#uses.of(identity)
   }
 
   /** The share of an identity; that of the address where the caller has none. */
   allowanceOf(caller: Caller, address: string): Allowance {
-    const identity = this.#identityOf(caller)
+    // Anybody may be able to get accounts that match no line.
+    const identity = caller.type === 'account' && caller.grants.length > 0 ? caller : this.#identityOf(caller)
     if (identity !== undefined) return this.held.of(`identity ${identity.name}`)
     const isNode = caller.type === 'node' || (caller.type === 'anyone' && caller.isNode)
     return isNode ? this.held.of('other nodes', true) : this.held.of(`address ${networkOf(address)}`)
@@ -267,7 +314,7 @@ export class AccessControl {
   /** For the log. */
   nameOf(caller: Caller): string {
     if (caller.type === 'node') return `node ${caller.node}`
-    return this.#identityOf(caller)?.name ?? ''
+    return caller.type === 'account' ? caller.name : (this.#identityOf(caller)?.name ?? '')
   }
 
   #identityOf(caller: Caller): IdentityInfo | undefined {

@@ -34,6 +34,7 @@ export class CallAccess implements CallRights {
   #target: Target = NO_TARGET
   #held: Allowance | undefined
   #holds: CallHolds | undefined
+  #wasAllowed = false
   #isCounted = false
   #isAudited = false
 
@@ -81,6 +82,7 @@ export class CallAccess implements CallRights {
       this.#logRefusal(error, need, target)
       throw error
     }
+    this.#wasAllowed = true
     this.#need = need
     this.#target = target
   }
@@ -181,9 +183,8 @@ export class CallAccess implements CallRights {
     const report = (outcome: string): void => {
       // The topic may have become known meanwhile.
       const named = withoutSecrets(this.topic === '' ? target : { ...target, topic: this.topic })
-      const who = this.#control.nameOf(this.caller)
       this.#control.log.info(
-        { audit: 'act', who, what, ...named, from: this.address, outcome },
+        { audit: 'act', ...this.#who(), what, ...named, from: this.address, outcome },
         'an administrative call',
       )
     }
@@ -198,14 +199,18 @@ export class CallAccess implements CallRights {
   }
 
   #logRefusal(error: unknown, need: Permission, target: Target): void {
-    const code = error instanceof MillraceError ? error.code : ''
+    if (!(error instanceof MillraceError)) return
+    const { code } = error
     if (code !== 'UNAUTHENTICATED' && code !== 'PERMISSION_DENIED') return
+    const { caller } = this
+    // The open calls of an account end with each of its tokens, which is no refusal.
+    if (caller.type === 'account' && this.#wasAllowed && hasExpired(caller)) return
     this.#control.refused[code]++
     // Every signed token expires. Lines about that would take the place of those that matter.
-    if (hasExpired(this.caller)) return
+    if (caller.type === 'signed' && hasExpired(caller)) return
     const { log } = this.#control
-    const who = this.#control.nameOf(this.caller)
-    const limitedAs = code === 'UNAUTHENTICATED' ? '' : who
+    const isKnown = code === 'PERMISSION_DENIED' && this.isKnown
+    const limitedAs = isKnown ? this.identity : ''
     const what = shortened(described(need, target), 2 * NAME_BYTES_MAX)
     if (this.#refused.has(what)) return
     if (this.#refused.size >= LOGGED_REFUSALS_MAX) {
@@ -213,7 +218,19 @@ export class CallAccess implements CallRights {
       return
     }
     this.#refused.add(what)
-    log.warn({ audit: 'refusal', who, what, from: this.address, code }, 'a caller was refused', limitedAs)
+    // Those who can fix the provider's settings or the node's often do not see the answer.
+    const isOfProvider = caller.type === 'account' || (caller.type === 'unknown' && caller.providerToken !== undefined)
+    const reason = isOfProvider && !isKnown ? { reason: error.message } : {}
+    log.warn(
+      { audit: 'refusal', ...this.#who(), what, from: this.address, code, ...reason },
+      'a caller was refused',
+      limitedAs,
+    )
+  }
+
+  #who(): { readonly who: string; readonly username?: string } {
+    const { caller, identity: who } = this
+    return caller.type === 'account' && caller.username !== '' ? { who, username: caller.username } : { who }
   }
 }
 

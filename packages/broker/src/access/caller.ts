@@ -2,7 +2,9 @@
 import { createHash } from 'node:crypto'
 import { looksLikeToken, type Presented } from '@millrace/credentials'
 import { wallMs } from '@millrace/record/real-timers'
-import { isJwt, type SignedClaims } from './signed-token.ts'
+import type { Account } from '../openid/account.ts'
+import { isJwt } from '../support/jwt.ts'
+import type { SignedClaims } from './signed-token.ts'
 
 export type Caller =
   /** Authentication is off. `isNode`: a node of the cluster, by its certificate. */
@@ -12,8 +14,17 @@ export type Caller =
   | { readonly type: 'token'; readonly hash: string; readonly lacksPrefix?: boolean }
   | { readonly type: 'certificate'; readonly name: string }
   | SignedCaller
-  /** `isAttempt`: something was presented, and it does not count. */
-  | { readonly type: 'unknown'; readonly reason: string; readonly isAttempt: boolean }
+  | Account
+  | UnknownCaller
+
+export interface UnknownCaller {
+  readonly type: 'unknown'
+  readonly reason: string
+  /** Something was presented, and it does not count. */
+  readonly isAttempt: boolean
+  /** Set for a token that was taken for one of a provider. `undecided`: its key cannot be fetched now. */
+  readonly providerToken?: 'invalid' | 'undecided'
+}
 
 /** The bearer of a signed token. It counts while the signer has `signerKey`. */
 export interface SignedCaller extends SignedClaims {
@@ -23,9 +34,10 @@ export interface SignedCaller extends SignedClaims {
 }
 
 /** A JWT, before it is verified. */
-interface Jwt {
+export interface Jwt {
   readonly type: 'jwt'
   readonly token: string
+  readonly isInUrl: boolean
 }
 
 const NOTHING_PRESENTED =
@@ -53,14 +65,15 @@ export function callerOf(
     // Twice where somebody has copied the word into a password or a form.
     const token = /^(?:Bearer +){1,2}"?([^\s"]+)"? *$/i.exec(authorization)?.[1]
     if (token === undefined) return unknown('the header Authorization is not of the form: Bearer TOKEN')
-    if (isJwt(token)) return { type: 'jwt', token }
+    if (isJwt(token)) return { type: 'jwt', token, isInUrl: false }
     return {
       type: 'token',
       hash: createHash('sha256').update(token).digest('hex'),
       lacksPrefix: !looksLikeToken(token),
     }
   }
-  if (urlToken !== undefined) return isJwt(urlToken) ? { type: 'jwt', token: urlToken } : unknown(NOT_SIGNED)
+  if (urlToken !== undefined)
+    return isJwt(urlToken) ? { type: 'jwt', token: urlToken, isInUrl: true } : unknown(NOT_SIGNED)
   if (presented.type === 'client') return { type: 'certificate', name: presented.name }
   if (presented.type === 'refused') return unknown(presented.reason)
   return { type: 'unknown', reason: NOTHING_PRESENTED, isAttempt: false }
@@ -77,9 +90,9 @@ export function unverified(claims: SignedClaims): SignedCaller {
   return { type: 'signed', ...claims, signerKey: '' }
 }
 
-/** Whether the caller has a signed token whose time is over. */
+/** Whether the caller has a signed token, or one of a provider, whose time is over. */
 export function hasExpired(caller: Caller): boolean {
-  return caller.type === 'signed' && caller.endMs <= wallMs()
+  return (caller.type === 'signed' || caller.type === 'account') && caller.endMs <= wallMs()
 }
 
 function unknown(reason: string): Caller {

@@ -4,14 +4,16 @@ import { performance } from '@millrace/record/real-timers'
 import type { IdentityInfo } from '@millrace/topics'
 import { RateLimit } from './rate-limit.ts'
 
+export type Limited = Pick<IdentityInfo, 'name' | 'limits'>
+
 export class IdentityUse {
-  readonly #identity: IdentityInfo
+  readonly #identity: Limited
   readonly #bytes: RateLimit
   readonly #requests: RateLimit
   readonly #connections = new Set<object>()
   #reads = 0
 
-  constructor(identity: IdentityInfo) {
+  constructor(identity: Limited) {
     const { bytesPerSecond, requestsPerSecond } = identity.limits
     const nowMs = (): number => performance.now()
     this.#identity = identity
@@ -40,6 +42,11 @@ export class IdentityUse {
 
   get waitMs(): number {
     return Math.max(this.#bytes.waitMs, this.#requests.waitMs)
+  }
+
+  /** Whether nothing is open, and nothing has to be waited for. */
+  get isIdle(): boolean {
+    return this.#connections.size === 0 && this.#reads === 0 && this.waitMs === 0
   }
 
   /** @throws MillraceError THROTTLED */

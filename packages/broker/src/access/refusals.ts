@@ -2,7 +2,8 @@
 import { withoutTokens } from '@millrace/credentials'
 import { Permission } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
-import type { Identities, IdentityInfo } from '@millrace/topics'
+import type { Identities, IdentityInfo, RevokedAccount } from '@millrace/topics'
+import type { Account } from '../openid/account.ts'
 import type { Caller, SignedCaller } from './caller.ts'
 import { ANY, described, nameOf, type Target } from './permissions.ts'
 
@@ -13,7 +14,7 @@ export const NO_IDENTITIES =
 export function unknownIdentity(caller: Caller, identities: Identities): string {
   if (caller.type === 'signed') return notSignedBy(caller.signer)
   if (caller.type === 'token' && caller.lacksPrefix === true)
-    return 'the token is not valid: tokens begin with millrace_, and this does not. If it is the name of a file, give the text in that file; the command takes --token @FILE'
+    return 'the token is not valid: tokens begin with millrace_, and this does not. If it is the name of a file, give the text in that file; the command takes --token @FILE. A token of an OpenID provider must be a JWT'
   if (caller.type !== 'certificate')
     return 'the token is not valid: it is mistyped, was revoked, or belongs to another cluster. An administrator makes a new one with millrace tokens create'
   const { name } = caller
@@ -71,4 +72,30 @@ export function outOfScope({ topic, prefix, allow }: SignedCaller, need: Permiss
   const scope = `it is only for ${allow === 'read' ? 'reading' : 'reading and writing'} the streams at ${prefix} of topic ${topic}`
   const message = `the signed token may not ${described(need, target)}: ${scope}`
   return new MillraceError('PERMISSION_DENIED', withoutTokens(message))
+}
+
+/** People rarely know their `sub`. */
+export function shownAccount({ name, username }: Account): string {
+  return username === '' ? name : `${name} (${username})`
+}
+
+export function accountEnded({ expireTimeMs }: Account, nowMs: number): MillraceError {
+  const [end, now] = [expireTimeMs, nowMs].map(timeMs => new Date(timeMs).toISOString())
+  const message = `the token expired at ${end}, and it is ${now} on this node: get a new one from the provider. If it is new, compare the clocks`
+  return new MillraceError('UNAUTHENTICATED', message, { details: { expireTime: expireTimeMs } })
+}
+
+export function keyWithdrawn({ issuer }: Account): MillraceError {
+  return new MillraceError('UNAUTHENTICATED', `${issuer} has withdrawn the key that signed the token: get a new token`)
+}
+
+export function accountRevoked({ name, revokeTimeMs }: RevokedAccount): MillraceError {
+  const since = new Date(revokeTimeMs).toISOString()
+  const message = `account ${name} was revoked at ${since}: an administrator lets it in again with millrace tokens readmit`
+  return new MillraceError('UNAUTHENTICATED', message, { details: { identity: name } })
+}
+
+export function matchesNoLine(account: Account): MillraceError {
+  const message = `${shownAccount(account)} may do nothing, since its token matches no line of the permissions in auth.openid: ${account.mismatch}`
+  return new MillraceError('PERMISSION_DENIED', withoutTokens(message), { details: { identity: account.name } })
 }

@@ -5,10 +5,7 @@
 import type { KeyObject } from 'node:crypto'
 import { checkedScope, STREAM_TOKEN_HEADER, STREAM_TOKEN_TTL_MS_MAX, type StreamScope } from '@millrace/credentials'
 import { MillraceError } from '@millrace/record'
-import { decodeProtectedHeader } from 'jose/decode/protected_header'
-import { JOSEError } from 'jose/errors'
-import { compactVerify } from 'jose/jws/compact/verify'
-import { decodeJwt } from 'jose/jwt/decode'
+import { decodedJwt, isSeconds, isSignedBy } from '../support/jwt.ts'
 
 /** What a token says. It counts only after {@link isSignedWith}. */
 export interface SignedClaims extends StreamScope {
@@ -24,32 +21,30 @@ const TOKEN_CHARS_MAX = 4_096
 /** Longer than the name of any identity. */
 const SIGNER_CHARS_MAX = 200
 const { alg: ALGORITHM, typ: TYPE } = STREAM_TOKEN_HEADER
+const OF_PROVIDER =
+  'it seems to be of an OpenID provider, and such tokens count only with the setting auth.openid, in the header Authorization'
 
-/** Whether a text has the form of a JWT. The tokens of identities have no dots. */
-export function isJwt(token: string): boolean {
-  return /^eyJ[\w-]*\.[\w-]*\.[\w-]*$/.test(token)
+/** Whether a JWT says that it is one of these. */
+export function isForStreams(token: string): boolean {
+  return decodedJwt(token)?.header.typ === TYPE
 }
 
 /** @returns the claims, which may have ended; or what is wrong with the token */
 export function claimsOf(token: string, nowMs: number): SignedClaims | string {
   if (token.length > TOKEN_CHARS_MAX) return `it is longer than ${TOKEN_CHARS_MAX} characters`
+  const jwt = decodedJwt(token)
+  if (jwt === undefined) return 'it cannot be decoded: a part may be missing'
+  if (jwt.header.typ !== TYPE && typeof jwt.claims.iss === 'string' && URL.canParse(jwt.claims.iss)) return OF_PROVIDER
   try {
-    return headerProblem(decodeProtectedHeader(token)) ?? checkedClaims(decodeJwt(token), nowMs)
+    return headerProblem(jwt.header) ?? checkedClaims(jwt.claims, nowMs)
   } catch (error) {
     if (error instanceof MillraceError) return `its claim ${error.message}`
-    if (error instanceof JOSEError || error instanceof TypeError) return 'it cannot be decoded: a part may be missing'
     throw error
   }
 }
 
-export async function isSignedWith(token: string, key: KeyObject): Promise<boolean> {
-  try {
-    await compactVerify(token, key, { algorithms: [ALGORITHM] })
-    return true
-  } catch (error) {
-    if (error instanceof JOSEError) return false
-    throw error
-  }
+export function isSignedWith(token: string, key: KeyObject): Promise<boolean> {
+  return isSignedBy(token, () => key, [ALGORITHM])
 }
 
 function headerProblem({ typ, alg, crit }: Readonly<Record<string, unknown>>): string | undefined {
@@ -71,9 +66,4 @@ function checkedClaims(claims: Readonly<Record<string, unknown>>, nowMs: number)
   if (earlyMs > CLOCK_TOLERANCE_MS)
     return `it begins in ${Math.round(earlyMs / 1_000)} s (iat, nbf): compare the clocks of the signer and of this node`
   return { ...checkedScope(claims), signer: iss, endMs: exp * 1_000 }
-}
-
-/** Times in milliseconds, a common mistake, are above the bound. */
-function isSeconds(value: unknown): value is number {
-  return typeof value === 'number' && value >= 0 && value < 1e11
 }

@@ -18,6 +18,7 @@ import { serviceVariables } from './kubernetes-variables.ts'
 import { nearestName } from './nearest-name.ts'
 import type { NodeConfig } from './node-config.ts'
 import { certifiedNumber } from './node-tls.ts'
+import { providerProblem } from './openid-settings.ts'
 import { SETTINGS, type Setting } from './settings.ts'
 import { checkTls } from './tls-rules.ts'
 
@@ -105,6 +106,14 @@ function put(given: Map<string, Given>, name: string, value: unknown, where: str
 }
 
 function unknownName(what: string, where: string, names: readonly string[], name = where): StartError {
+  const whole = SETTINGS.find(setting =>
+    name.startsWith(what === 'variable' ? `${setting.variable}_` : `${setting.name}.`),
+  )
+  if (whole?.kind === 'providers') {
+    const form =
+      what === 'variable' ? `${whole.variable} has all its parts, as JSON` : `write it as a part of ${whole.name}`
+    return new StartError('CONFIG_INVALID', `unknown ${what} ${where}: ${form}`)
+  }
   const nearest = nearestName(name, names) ?? nearestName(name.split('.').at(-1)!, names)
   const hint = nearest === undefined ? 'see docs/reference/settings.md' : `did you mean ${nearest}?`
   // Lines of a key that are not indented look like settings.
@@ -151,7 +160,12 @@ function assemble(given: ReadonlyMap<string, Given>): NodeConfig {
 }
 
 /** Checks rules that concern two settings. */
-function checkTogether({ raft }: NodeConfig): void {
+function checkTogether({ raft, auth }: NodeConfig): void {
+  if (auth.openid.length > 0 && !auth.enabled)
+    throw new StartError(
+      'CONFIG_INVALID',
+      'auth.openid does nothing while everybody may do everything: set auth.enabled',
+    )
   if (raft.electionTimeoutMinMs >= 2 * raft.heartbeatMs) return
   throw new StartError(
     'CONFIG_INVALID',
@@ -164,6 +178,8 @@ function checkedValue(setting: Setting, given: Given | undefined): unknown {
   const result = v.safeParse(setting.schema, given.value)
   if (result.success) return result.output
   const issue = result.issues[0]
+  if (setting.kind === 'providers')
+    throw new StartError('CONFIG_INVALID', `${given.where}${providerProblem(issue, given.value)}`)
   const path = issue.path === undefined ? '' : ` at ${issue.path.map(item => String(item.key)).join('.')}`
   const isSecret = setting.name === 'tls.key' || mayBeSecret(JSON.stringify(given.value) ?? '')
   const found = isSecret ? 'what is there, which is not shown' : show(given.value)

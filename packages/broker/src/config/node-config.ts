@@ -1,4 +1,5 @@
 /** The complete and validated configuration of a node. Times are in milliseconds, sizes in bytes. */
+import type { GrantInfo, IdentityInfo } from '@millrace/topics'
 
 /** One entry of `cluster.nodes`. */
 export interface ClusterNodeConfig {
@@ -36,6 +37,36 @@ export interface TlsConfig {
 /** `accept`: accepts plain and TLS connections, and dials plain ones; `dial`: accepts both, and dials TLS; `require`: TLS only. */
 export type TlsMode = 'accept' | 'dial' | 'require'
 
+/** One provider of `auth.openid`. */
+export interface ProviderConfig {
+  /** Exactly as the claim `iss` has it. */
+  readonly issuer: string
+  /** The claim `aud` must have one of these. */
+  readonly audience: readonly string[]
+  readonly permissions: readonly PermissionLine[]
+  /** The public client of the console and of the command. */
+  readonly clientId?: string | undefined
+  readonly scopes: readonly string[]
+  /** File with the CAs to trust in place of those of Node. */
+  readonly ca?: string | undefined
+  /** Absent: as the provider's discovery document says. */
+  readonly keysUrl?: string | undefined
+  /** File with a token that is sent to `keysUrl`. */
+  readonly bearerFile?: string | undefined
+  /** Allows `http://` for hosts other than loopback. */
+  readonly plaintext: boolean
+  readonly renewKeysMs: number
+  readonly clockToleranceMs: number
+  /** Of each account. */
+  readonly limits: IdentityInfo['limits']
+}
+
+export interface PermissionLine {
+  /** By the path of a claim, its values or their beginnings with `*`. Each claim must have one of them. */
+  readonly when: Readonly<Record<string, readonly string[]>>
+  readonly allow: readonly GrantInfo[]
+}
+
 export interface ConsoleConfig {
   readonly enabled: boolean
   readonly label: string
@@ -57,7 +88,7 @@ export interface NodeConfig {
   }
   readonly kafka: { readonly autoCreateTopics: boolean }
   readonly tls: TlsConfig
-  readonly auth: { readonly enabled: boolean }
+  readonly auth: { readonly enabled: boolean; readonly openid: readonly ProviderConfig[] }
   readonly cluster: { readonly nodes: readonly ClusterNodeConfig[] }
   readonly holdFeatureLevel: boolean
   readonly http: { readonly allowedOrigins: readonly string[]; readonly allowedHosts: readonly string[] }

@@ -3,9 +3,10 @@
  * the environment variables, the nearest name of a misspelt one, docs/reference/settings.md.
  */
 import * as v from 'valibot'
-import { parseBoolean } from '../text/plain-value.ts'
-import { formatDuration, formatSize, type QuantityRange, readQuantity } from '../text/quantity.ts'
+import { formatDuration, formatSize } from '../text/quantity.ts'
 import { ADDRESS_RULE, parseAddress } from './address.ts'
+import { providers } from './openid-settings.ts'
+import { boolean, duration, httpUrl, integer, list, type Schema, size, text } from './setting-rules.ts'
 
 /** One row. `schema` accepts values from files, variables and flags. */
 export interface Setting {
@@ -13,7 +14,7 @@ export interface Setting {
   readonly name: string
   /** The environment variable: `MILLRACE_LISTEN_CLIENT`. */
   readonly variable: string
-  readonly kind: 'text' | 'number' | 'boolean' | 'size' | 'duration' | 'list' | 'nodes' | 'choice'
+  readonly kind: 'text' | 'number' | 'boolean' | 'size' | 'duration' | 'list' | 'nodes' | 'providers' | 'choice'
   readonly schema: v.GenericSchema<unknown, unknown>
   readonly fallback: unknown
   /** The default as the reference shows it. */
@@ -21,59 +22,10 @@ export interface Setting {
   readonly meaning: string
 }
 
-type Schema = v.GenericSchema<unknown, unknown>
-const integer = (min: number, max: number): Schema => quantity({ kind: 'number', min, max })
-const size = (min: number, max?: number): Schema => quantity({ kind: 'size', min, max })
-const duration = (min: number, max?: number): Schema => quantity({ kind: 'duration', min, max })
-
-function quantity(range: QuantityRange): Schema {
-  return v.pipe(
-    v.union([v.string(), v.number()], `must be ${readQuantity('', range)}`),
-    v.rawTransform(({ dataset, addIssue, NEVER }) => {
-      const value = readQuantity(dataset.value, range)
-      if (typeof value === 'number') return value
-      addIssue({ message: `must be ${value}` })
-      return NEVER
-    }),
-  )
-}
-
-const boolean: Schema = v.union(
-  [
-    v.boolean(),
-    v.pipe(
-      v.union([v.string(), v.number()]),
-      v.transform(value => parseBoolean(String(value))),
-      v.boolean(),
-    ),
-  ],
-  'must be true or false',
-)
-
 const address: Schema = v.pipe(
   v.string(`must be ${ADDRESS_RULE}`),
   v.check(text => parseAddress(text) !== undefined, `must be ${ADDRESS_RULE}`),
 )
-
-/** A list; a string is split at commas. */
-function list(item: v.GenericSchema<string, string>): Schema {
-  return v.pipe(
-    v.union([v.pipe(v.string(), v.transform(parts)), v.array(v.unknown())], 'must be a list, or text with commas'),
-    v.array(item),
-  )
-}
-
-function parts(text: string): readonly string[] {
-  return text
-    .split(',')
-    .map(part => part.trim())
-    .filter(part => part !== '')
-}
-
-const httpUrl = (text: string): boolean => {
-  const url = URL.parse(text)
-  return url !== null && (url.protocol === 'http:' || url.protocol === 'https:')
-}
 
 /** As browsers send it: in lower case, and without a port that the scheme implies. */
 const origin: v.GenericSchema<string, string> = v.pipe(
@@ -102,8 +54,6 @@ const level: Schema = v.picklist(
 )
 
 const tlsMode: Schema = v.picklist(['accept', 'dial', 'require'], 'must be one of accept, dial, require')
-
-const text: Schema = v.pipe(v.string('must be text'), v.minLength(1, 'must not be empty'))
 
 const MIB = 1_048_576
 
@@ -144,6 +94,13 @@ export const SETTINGS: readonly Setting[] = [
     boolean,
     false,
     'Whether callers need a token or a client certificate, and permissions.',
+  ),
+  row(
+    'auth.openid',
+    'providers',
+    providers,
+    [],
+    'The OpenID provider whose tokens count, as { issuer, audience, permissions }, or a list of them. The same on each node.',
   ),
   row(
     'cluster.nodes',

@@ -41,7 +41,7 @@ async function page(oldNames: boolean): Promise<string> {
     logStore: { acceptsAppends: true, stats: () => stats } as unknown as NonNullable<MetricSources['logStore']>,
   }
   const tls = { files: { certificate: { validToDate: new Date(5_000) } } } as unknown as MetricSources['tls']
-  const metrics = createMetrics({ ...sources, tls }, oldNames)
+  const metrics = createMetrics({ ...sources, tls, providers: { states: () => [] } }, oldNames)
   const text = await metrics.render()
   metrics.close()
   return text

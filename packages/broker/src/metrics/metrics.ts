@@ -11,12 +11,14 @@ import { Gauge, Registry } from 'prom-client'
 import type { AccessControl } from '../access/access-control.ts'
 import { type PartitionSources, type SeenReplica, seeReplicas } from '../cluster/seen-replicas.ts'
 import type { NodeTls } from '../config/node-tls.ts'
+import type { Providers } from '../openid/providers.ts'
 import type { BrokerCounters } from '../support/counters.ts'
 import { VERSION } from '../support/version.ts'
 import { GroupMetrics } from './group-metrics.ts'
 import { addCounter, addGauge } from './metric-values.ts'
 import { OLD_DISK_METRICS, OLD_LOOP_METRIC, OLD_MEMORY_METRIC, oldHelp } from './old-metrics.ts'
 import { addPartitionMetrics } from './partition-metrics.ts'
+import { addProviderMetrics } from './provider-metrics.ts'
 import { addReplicaMetrics } from './replica-metrics.ts'
 import { addResultMetrics, renderResultMetrics } from './result-metrics.ts'
 import { addScheduleMetrics } from './schedule-metrics.ts'
@@ -29,6 +31,7 @@ export interface MetricSources extends Omit<PartitionSources, 'topics' | 'seen'>
   readonly node: Pick<RaftNode, 'snapshots' | 'repairs' | 'elections'>
   readonly access?: Pick<AccessControl, 'refused' | 'held'> | undefined
   readonly logStore?: Pick<LogStore, 'stats' | 'acceptsAppends'>
+  readonly providers?: Pick<Providers, 'states'> | undefined
   readonly tls?: Pick<NodeTls, 'files'> | undefined
 }
 
@@ -210,6 +213,7 @@ export function createMetrics(sources: MetricSources, oldNames: boolean): Metric
   addResultMetrics(registry, topics)
   const groups = new GroupMetrics(topics)
   addProcessMetrics(registry)
+  if (sources.providers !== undefined) addProviderMetrics(registry, sources.providers)
   if (tls !== undefined) {
     const help = 'When the certificate of this node ends, in seconds since 1970.'
     addGauge(

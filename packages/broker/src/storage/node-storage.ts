@@ -51,6 +51,8 @@ export interface Storage {
   readonly groupNotes: NotesFile | undefined
   /** Hash of the first administrator's token, until it is in the catalogue. */
   readonly firstIdentity: NotesFile
+  /** The last keys of OpenID providers. */
+  readonly providerKeys: NotesFile
   /** Records durably that the folder was served. Must be called before the node votes, acknowledges or answers. */
   beginServing(): Promise<void>
   /** Prevents older software from running in the folder. Durable when it resolves. */
@@ -170,6 +172,7 @@ async function openStores(options: StorageOptions, folder: DataFolder): Promise<
       ageNotes: notesIn(folder.path, NOTES.recordAges),
       groupNotes: notesIn(folder.path, NOTES.noticedGroups),
       firstIdentity: notesIn(folder.path, NOTES.firstIdentity),
+      providerKeys: notesIn(folder.path, NOTES.providerKeys),
       beginServing: () => markServed(folder.path),
       markFeatureLevel: level => markFeatureLevel(folder.path, level),
       close,
@@ -215,6 +218,7 @@ export function memoryStorage(identity: NodeIdentity, tokenHash = ''): Storage {
     ageNotes: undefined,
     groupNotes: undefined,
     firstIdentity: notesInMemory(tokenHash),
+    providerKeys: notesInMemory(''),
     folder: '',
     beginServing: async () => {},
     markFeatureLevel: async () => {},

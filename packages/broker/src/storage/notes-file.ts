@@ -10,6 +10,8 @@ export const NOTES = {
   noticedGroups: 'noticed-groups',
   /** Hash of the first administrator's token, until it is in the catalogue. If it is deleted before, there is none. */
   firstIdentity: 'first-identity',
+  /** If it is deleted, a node that starts while an OpenID provider is away accepts none of its tokens until it is back. */
+  providerKeys: 'openid-keys.json',
 } as const
 
 export function notesIn(dataDir: string, name: string): NotesFile {

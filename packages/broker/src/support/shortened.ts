@@ -1,9 +1,8 @@
 /** Bounds text that may hold what a caller has sent, for the log and for error messages, and takes tokens out of it. */
 import { withoutTokens } from '@millrace/credentials'
+import { JWT_CHARS_MAX } from './jwt.ts'
 
 const GAP = ' … '
-/** No token is longer. */
-const TOKEN_CHARS_MAX = 4_096
 
 /**
  * Leaves out the middle of a long text, since messages say at their end what is wrong.
@@ -13,7 +12,7 @@ const TOKEN_CHARS_MAX = 4_096
 export function shortened(text: string, bytesMax: number): string {
   if (text.length <= bytesMax && jsonBytes(text) <= bytesMax) return withoutTokens(text)
   // Before the cut, which could leave a part of a token that is no longer recognised.
-  const reach = 2 * bytesMax + TOKEN_CHARS_MAX
+  const reach = 2 * bytesMax + JWT_CHARS_MAX
   const [head, tail] = [withoutTokens(text.slice(0, reach)), withoutTokens(text.slice(-reach))]
   if (text.length <= reach && jsonBytes(head) <= bytesMax) return head
   for (let half = Math.floor(bytesMax / 2) - GAP.length; half > 0; half = Math.floor(half * 0.75)) {

@@ -81,7 +81,7 @@ export function checkNewIdentity({ identity, tokenHash }: CreateIdentity, nowMs:
   const max = TOPIC_LIMITS.grantsPerIdentityMax
   if (grants.length > max)
     throw invalid(`identity ${name}: ${grants.length} grants, above the limit of ${max} (grantsPerIdentityMax)`)
-  for (const grant of grants) checkGrant(name, grant)
+  for (const grant of grants) checkGrant(`identity ${name}`, grant)
   for (const [limit, { max }] of Object.entries(IDENTITY_LIMITS))
     checkLimit(name, limit, limits[limit as keyof typeof limits], max)
   if (expireTimeMs !== undefined) checkEnd(name, expireTimeMs, nowMs)
@@ -121,22 +121,24 @@ function checkEnd(name: string, expireTimeMs: number, nowMs: number): void {
   throw invalid(`identity ${name}: it would end at ${end}, which is over: it is ${now}`)
 }
 
-function checkGrant(name: string, { permission, topics }: GrantInfo): void {
+/**
+ * @param where begins the message
+ * @throws MillraceError INVALID_ARGUMENT naming the rule that is broken
+ */
+export function checkGrant(where: string, { permission, topics }: GrantInfo): void {
   if (permission === 'monitor' || permission === 'administer') {
     if (topics === '') return
-    throw invalid(
-      `identity ${name}: ${permission} is for the whole cluster, not for topics: leave ${shown(topics)} out`,
-    )
+    throw invalid(`${where}: ${permission} is for the whole cluster, not for topics: leave ${shown(topics)} out`)
   }
-  if (permission === 'stream') checkStreamGrant(name, topics)
-  else checkTopicGrant(name, { permission, topics })
+  if (permission === 'stream') checkStreamGrant(where, topics)
+  else checkTopicGrant(where, { permission, topics })
 }
 
-function checkTopicGrant(name: string, { permission, topics }: GrantInfo): void {
+function checkTopicGrant(where: string, { permission, topics }: GrantInfo): void {
   const { topic, group } = grantedNames(topics)
   if (group !== undefined && permission !== 'consume') {
     const remedy = `use ${permission}:${topic}, or consume:${topics}`
-    throw invalid(`identity ${name}: ${permission} for ${shown(topics)}: only consume can be for one group: ${remedy}`)
+    throw invalid(`${where}: ${permission} for ${shown(topics)}: only consume can be for one group: ${remedy}`)
   }
   try {
     checkPattern(topic, validateTopicName)
@@ -144,15 +146,15 @@ function checkTopicGrant(name: string, { permission, topics }: GrantInfo): void 
   } catch (error) {
     const rule = 'must name a topic, or the beginning of names followed by *'
     const why = error instanceof Error ? error.message : String(error)
-    throw invalid(`identity ${name}: ${permission} for ${shown(topics)}: ${rule}; ${why}`, error)
+    throw invalid(`${where}: ${permission} for ${shown(topics)}: ${rule}; ${why}`, error)
   }
 }
 
 /** A `*` stands only for whole parts of a name, since `user-7*` would also be for the streams of `user-70`. */
-function checkStreamGrant(name: string, topics: string): void {
+function checkStreamGrant(where: string, topics: string): void {
   const { topic, group: streams } = grantedNames(topics)
   const refused = (why: string, cause?: unknown): MillraceError =>
-    invalid(`identity ${name}: stream for ${shown(topics)}: ${why}`, cause)
+    invalid(`${where}: stream for ${shown(topics)}: ${why}`, cause)
   if (streams === undefined) throw refused('say which streams, as in stream:chats/* or stream:chats/user-7/*')
   const stem = streams.replace(/\/\*$/, '')
   if (streams !== '*' && stem.includes('*'))

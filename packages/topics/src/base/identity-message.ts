@@ -17,6 +17,8 @@ const PERMISSION_NAMES = new Map(
   Object.entries(PERMISSIONS).map(([name, permission]) => [permission, name as GrantedPermission]),
 )
 
+export const GRANTED_PERMISSIONS: readonly GrantedPermission[] = [...PERMISSION_NAMES.values()]
+
 export function wirePermission(permission: GrantedPermission): Permission {
   return PERMISSIONS[permission]
 }
@@ -61,7 +63,7 @@ export function newIdentityOf({ name, grants, limits, usesCertificate, signerKey
       if (granted === 'stream') return { permission: granted, topics }
       // For all groups, which clusters of any level can store.
       if (granted !== undefined) return { permission: granted, topics: topics.replace(/\/\*$/, '') }
-      const known = Object.keys(PERMISSIONS).join(', ')
+      const known = GRANTED_PERMISSIONS.join(', ')
       const what = PermissionSchema.value[permission]?.name ?? permission
       throw new MillraceError('INVALID_ARGUMENT', `${what} cannot be granted: must be one of ${known}`)
     }),

@@ -10,13 +10,12 @@ import { RouteError } from '../http-error.ts'
 import type { RouteCall } from '../routes/route-table.ts'
 import { frontPage } from './front-page.ts'
 
-/** Nothing but files and calls of this node; no page may show this one in a frame. */
+/** Nothing but files of this node; no page may show this one in a frame. */
 const POLICY = [
   "default-src 'none'",
   "script-src 'self'",
   "style-src 'self'",
   "img-src 'self'",
-  "connect-src 'self'",
   "base-uri 'none'",
   "form-action 'none'",
   "frame-ancestors 'none'",
@@ -32,7 +31,8 @@ export async function consolePage(call: RouteCall): Promise<void> {
     return
   }
   const { page } = await consoleFiles()
-  send(request, response, page, { 'content-security-policy': POLICY, 'cache-control': 'no-cache' })
+  const connect = ["connect-src 'self'", ...(context.providers?.signIn?.origins ?? [])].join(' ')
+  send(request, response, page, { 'content-security-policy': `${POLICY}; ${connect}`, 'cache-control': 'no-cache' })
 }
 
 /** @throws RouteError */

@@ -28,6 +28,7 @@ export function frontPage({ context, request, response }: RouteCall): void {
   PUT    /v1/streams/{topic}/{stream}  create a stream (Durable Streams); POST appends, HEAD describes, DELETE deletes
   GET    /v1/streams/{topic}/{stream}  read one; ?offset=-1|now|<offset> ?live=sse|long-poll
   GET    /v1/cluster                   nodes, and the replicas on this one
+  GET    /v1/sign-in                   the OpenID provider at which people sign in
   GET    /livez, /readyz               health
 
 Connect, gRPC and gRPC-Web: /millrace.v1alpha1.LogService and its neighbours on this port.

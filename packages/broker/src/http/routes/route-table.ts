@@ -37,6 +37,7 @@ import { latestRoute } from './latest-route.ts'
 import { readRoute } from './read-route.ts'
 import { cancelScheduleRoute, cancelSchedulesRoute, listSchedulesRoute } from './schedule-routes.ts'
 import { settleRoute } from './settle-route.ts'
+import { signInRoute } from './sign-in-route.ts'
 import { alterRoute, createRoute, deleteRoute, describeRoute, listRoute, trimRoute } from './topic-routes.ts'
 
 export interface RouteCall {
@@ -101,6 +102,7 @@ export const ROUTES: readonly Route[] = [
   { method: 'GET', path: '/console/{id}', needs: undefined, handle: consoleFile },
   { method: 'GET', path: '/livez', needs: undefined, handle: ({ response }) => livezRoute(response) },
   { method: 'GET', path: '/readyz', needs: undefined, handle: readyzRoute },
+  { method: 'GET', path: '/v1/sign-in', needs: undefined, handle: signInRoute },
   { method: 'GET', path: '/v1/cluster', needs: MONITOR, handle: clusterRoute },
   { method: 'POST', path: '/v1/records', needs: APPEND, isNameInBody: true, handle: appendAllRoute },
   { method: 'GET', path: '/v1/topics', needs: KNOWN, handle: listRoute },

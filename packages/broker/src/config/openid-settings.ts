@@ -1,0 +1,176 @@
+/** The rules of `auth.openid`: one provider or a list of them, each with its table of permissions. */
+import { mayBeSecret } from '@millrace/credentials'
+import { IDENTITY_LIMITS, MillraceError, mapFields } from '@millrace/record'
+import { checkGrant, GRANTED_PERMISSIONS, type GrantInfo } from '@millrace/topics'
+import * as v from 'valibot'
+import { isLoopbackHost } from './address.ts'
+import { nearestName } from './nearest-name.ts'
+import type { ProviderConfig } from './node-config.ts'
+import { boolean, duration, httpUrl, quantity, type Schema, text } from './setting-rules.ts'
+
+const ISSUER_CHARS_MAX = 255
+const MINUTE_MS = 60_000
+
+/** A map that has no other names than these. */
+function closed(entries: v.ObjectEntries, example: string): Schema {
+  const notMap = `must be a map such as ${example}`
+  return v.pipe(
+    v.custom(value => !Array.isArray(value), notMap),
+    v.strictObject(entries, ({ expected, input }) => {
+      if (expected === 'never') return `is unknown: ${hintFor(String(input), Object.keys(entries))}`
+      return expected === 'Object' ? notMap : 'is missing'
+    }),
+  )
+}
+
+function hintFor(name: string, names: readonly string[]): string {
+  const nearest = nearestName(name, names)
+  return nearest === undefined ? `there are ${names.join(', ')}` : `did you mean ${nearest}?`
+}
+
+function oneOrMore(item: Schema): Schema {
+  return v.pipe(
+    v.unknown(),
+    v.transform(value => (Array.isArray(value) ? value : [value])),
+    v.array(item),
+    v.minLength(1, 'must not be empty'),
+  )
+}
+
+const url = v.pipe(
+  text,
+  v.check(
+    value => httpUrl(value) && !/[\s#\p{C}]|^[^/]*\/\/[^/]*@/u.test(value),
+    'must be a URL such as https://login.example.com/realms/company',
+  ),
+)
+
+const issuer = v.pipe(
+  url,
+  v.maxLength(ISSUER_CHARS_MAX, `must have at most ${ISSUER_CHARS_MAX} characters`),
+  v.check(
+    value => !/\?|\/\.well-known\//.test(value),
+    'must be what the claim iss has: without a query, and without /.well-known/',
+  ),
+)
+
+/** YAML would round a long number, and drop the zeros that one begins with. */
+const claimValue: Schema = v.pipe(
+  v.union([v.string(), v.boolean()], 'must be text, true or false: put a number in quotes'),
+  v.transform(String),
+  v.minLength(1, 'must not be empty'),
+  v.regex(/^[^*]*\*?$/, 'may have a * only as its last character'),
+)
+
+const WHEN_RULE = "must be a map of claims and their values, such as { groups: operators }; { sub: '*' } is everybody"
+
+/** Not `v.record`, which leaves some names out: a line would then match more accounts. */
+const when: Schema = v.pipe(
+  v.custom<object>(value => typeof value === 'object' && value !== null && !Array.isArray(value), WHEN_RULE),
+  v.transform((value): unknown => new Map(Object.entries(value))),
+  v.map(text, oneOrMore(claimValue)),
+  v.minSize(1, WHEN_RULE),
+  v.transform(claims => Object.fromEntries(claims)),
+)
+
+const grant: Schema = v.pipe(
+  v.string('must be text such as read:orders, without a space behind the colon'),
+  v.rawTransform(({ dataset, addIssue, NEVER }) => {
+    const found = grantOf(dataset.value)
+    if (typeof found !== 'string') return found
+    addIssue({ message: found })
+    return NEVER
+  }),
+)
+
+/** @returns what is wrong, where it is none */
+function grantOf(written: string): GrantInfo | string {
+  const [name = '', ...rest] = written.split(':')
+  const permission = GRANTED_PERMISSIONS.find(known => known === name)
+  if (permission === undefined) return `is no permission: ${hintFor(name, GRANTED_PERMISSIONS)}`
+  const found = { permission, topics: rest.join(':') }
+  try {
+    checkGrant('is not valid', found)
+    return found
+  } catch (error) {
+    if (error instanceof MillraceError) return error.message
+    throw error
+  }
+}
+
+const line = closed({ when, allow: oneOrMore(grant) }, "{ when: { groups: shop }, allow: ['read:orders'] }")
+
+const limits = closed(
+  mapFields(IDENTITY_LIMITS, name => v.optional(quantity(IDENTITY_LIMITS[name]), 0)),
+  '{ requestsPerSecond: 100 }',
+)
+
+const provider: Schema = v.pipe(
+  closed(
+    {
+      issuer,
+      audience: oneOrMore(text),
+      permissions: oneOrMore(line),
+      clientId: v.optional(text),
+      scopes: v.optional(oneOrMore(text), ['openid']),
+      ca: v.optional(text),
+      keysUrl: v.optional(url),
+      bearerFile: v.optional(text),
+      plaintext: v.optional(boolean, false),
+      renewKeysMs: v.optional(duration(1_000, 1_440 * MINUTE_MS), MINUTE_MS),
+      clockToleranceMs: v.optional(duration(0, 10 * MINUTE_MS), MINUTE_MS),
+      limits: v.optional(limits, {}),
+    },
+    '{ issuer, audience, permissions }',
+  ),
+  rule(providerRule),
+)
+
+function providerRule({ issuer, keysUrl, bearerFile, plaintext }: ProviderConfig): string | undefined {
+  if (bearerFile !== undefined && keysUrl === undefined) return 'bearerFile is sent to keysUrl only: add keysUrl'
+  const exposed = [issuer, keysUrl].find(url => url !== undefined && isExposed(url))
+  if (exposed === undefined || plaintext) return undefined
+  return `whoever is on the way to ${exposed} could sign in as anybody: use https://, or add plaintext: true`
+}
+
+/** Whether calls to a URL leave this machine without TLS. */
+export function isExposed(url: string): boolean {
+  const { protocol, hostname } = new URL(url)
+  return protocol !== 'https:' && !isLoopbackHost(hostname.replace(/^\[|\]$/g, ''))
+}
+
+function listRule(list: readonly ProviderConfig[]): string | undefined {
+  if (new Set(list.map(({ issuer }) => issuer)).size < list.length) return 'names the same issuer twice'
+  if (list.filter(({ clientId }) => clientId !== undefined).length < 2) return undefined
+  return 'people sign in at one provider: give only that one a clientId'
+}
+
+/** Is asked only about values whose parts are valid. */
+function rule<T>(problemOf: (value: T) => string | undefined): v.RawCheckAction<unknown> {
+  return v.rawCheck(({ dataset, addIssue }) => {
+    const message = dataset.issues === undefined ? problemOf(dataset.value as T) : undefined
+    if (message !== undefined) addIssue({ message })
+  })
+}
+
+export const providers: Schema = v.pipe(
+  v.union([v.pipe(v.string(), v.parseJson()), v.unknown()]),
+  v.transform(value => (Array.isArray(value) ? value : [value])),
+  v.array(provider),
+  rule(listRule),
+)
+
+/**
+ * The rest of a message that begins with the name of the setting. It shows the wrong part only, since the whole is long.
+ *
+ * @param given the value of the setting
+ */
+export function providerProblem({ path, message, input, type }: v.BaseIssue<unknown>, given: unknown): string {
+  const isList = Array.isArray(given) || (typeof given === 'string' && given.trimStart().startsWith('['))
+  const keys = (path ?? [])
+    .slice(isList ? 0 : 1)
+    .map(({ key }) => (typeof key === 'number' ? `[${key}]` : `.${String(key)}`))
+  // A name that is unknown may be that of a secret, and a URL may have a password.
+  const isShown = type !== 'strict_object' && typeof input === 'string' && !mayBeSecret(input) && !input.includes('@')
+  return `${keys.join('')}: ${isShown ? `${JSON.stringify(input)} ` : ''}${message}`
+}

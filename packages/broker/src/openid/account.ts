@@ -1,0 +1,32 @@
+/** What the rest of a node knows of OpenID providers. The published types name these, so they work without those of Node. */
+import type { GrantInfo, IdentityInfo } from '@millrace/topics'
+
+/** The bearer of a verified token of a provider. Two tokens of one account may differ in all but name and limits. */
+export interface Account {
+  readonly type: 'account'
+  /** `ISSUER#SUB`. */
+  readonly name: string
+  readonly issuer: string
+  /** For people to read, and never for decisions: its owner may be able to change it. '': the token has none. */
+  readonly username: string
+  /** Empty if the token matches no line. */
+  readonly grants: readonly GrantInfo[]
+  /** Without grants: what the token has in the claims that the lines ask about. Otherwise ''. */
+  readonly mismatch: string
+  readonly limits: IdentityInfo['limits']
+  /** The claim `exp`, in milliseconds since 1970. */
+  readonly expireTimeMs: number
+  /** From which on the token is refused: later than `expireTimeMs` by the tolerance for clocks. */
+  readonly endMs: number
+  /** The `fingerprint` of the key that signed it. The token counts while the provider publishes that key. */
+  readonly key: string
+}
+
+/** Where people sign in. All of it is public. */
+export interface SignIn {
+  readonly issuer: string
+  readonly clientId: string
+  readonly scopes: readonly string[]
+  /** Those that the console has to call. */
+  readonly origins: readonly string[]
+}

@@ -1,0 +1,61 @@
+/** The last keys of each provider in the data folder, for a node that starts while its provider is away. */
+import type { NotesFile } from '@millrace/topics'
+import type { Logger } from 'pino'
+import { type SigningKey, signingKeysIn } from './signing-key.ts'
+
+export class KeptKeys {
+  readonly #file: NotesFile
+  readonly #log: Pick<Logger, 'warn'>
+  /** Key sets by issuer, as the file has them once everything asked for is written. Never rejects. */
+  #kept: Promise<ReadonlyMap<string, unknown>>
+
+  constructor(file: NotesFile, log: Pick<Logger, 'warn'>) {
+    this.#file = file
+    this.#log = log
+    this.#kept = this.#load()
+  }
+
+  /** Never rejects. */
+  async of(issuer: string): Promise<readonly SigningKey[]> {
+    const keySet = (await this.#kept).get(issuer)
+    try {
+      return keySet === undefined ? [] : signingKeysIn(keySet)
+    } catch (error) {
+      this.#log.warn({ issuer, reason: String(error) }, 'the kept keys of an OpenID provider cannot be used')
+      return []
+    }
+  }
+
+  /** Writes in the background, if they have changed. A write that fails is repeated with the next call. */
+  keep(issuer: string, keys: readonly SigningKey[]): void {
+    const keySet = { keys: keys.map(({ jwk }) => jwk) }
+    this.#kept = this.#kept.then(async before => {
+      if (JSON.stringify(before.get(issuer)) === JSON.stringify(keySet)) return before
+      const after = new Map(before).set(issuer, keySet)
+      try {
+        await this.#file.save(JSON.stringify(Object.fromEntries(after)))
+        return after
+      } catch (error) {
+        this.#log.warn(
+          { issuer, reason: String(error) },
+          'the keys of an OpenID provider cannot be written to the data folder',
+        )
+        return before
+      }
+    })
+  }
+
+  /** Resolves when nothing is being written. */
+  async settled(): Promise<void> {
+    await this.#kept
+  }
+
+  async #load(): Promise<ReadonlyMap<string, unknown>> {
+    try {
+      return new Map(Object.entries(JSON.parse((await this.#file.load()) || '{}')))
+    } catch (error) {
+      this.#log.warn({ reason: String(error) }, 'the kept keys of OpenID providers cannot be read')
+      return new Map()
+    }
+  }
+}

@@ -1,0 +1,164 @@
+/**
+ * The OpenID providers of a node: finds the account behind a token.
+ *
+ * What is kept of a token says only which key signed which claims, and that never changes. Whether the token has ended,
+ * the key was withdrawn or the account revoked is checked for each use by `AccessControl`.
+ */
+import { hash } from 'node:crypto'
+import { wallMs } from '@millrace/record/real-timers'
+import type { NotesFile } from '@millrace/topics'
+import type { Logger } from 'pino'
+import type { ProviderConfig } from '../config/node-config.ts'
+import { isExposed } from '../config/openid-settings.ts'
+import { decodedJwt, JWT_CHARS_MAX } from '../support/jwt.ts'
+import { StartError } from '../support/start-error.ts'
+import { within } from '../support/timing.ts'
+import { VerifiedTokens } from '../support/verified-tokens.ts'
+import type { Account, SignIn } from './account.ts'
+import { fetchKeys, trustOf } from './fetch-keys.ts'
+import { KeptKeys } from './kept-keys.ts'
+import { KEYS_TIMING, ProviderKeys } from './provider-keys.ts'
+import type { SigningKey } from './signing-key.ts'
+import { accountOf, headerProblem, shown } from './token-checks.ts'
+
+/** `undecided`: the token may be valid, and its key cannot be fetched now. */
+export interface NoAccount {
+  readonly type: 'invalid' | 'undecided'
+  readonly reason: string
+}
+
+export interface ProviderState {
+  readonly issuer: string
+  readonly keys: number
+  /** Milliseconds since 1970; undefined: it answers. */
+  readonly awaySinceMs: number | undefined
+  /** Of the settings that decide who may do what. All nodes should have the same. */
+  readonly digest: string
+}
+
+interface Provider {
+  readonly config: ProviderConfig
+  readonly keys: ProviderKeys
+}
+
+type Log = Pick<Logger, 'info' | 'warn'>
+
+export class Providers {
+  /** By issuer. */
+  readonly #providers = new Map<string, Provider>()
+  readonly #verified = new VerifiedTokens<Account>()
+  readonly #kept: KeptKeys
+
+  /**
+   * Begins to fetch keys, and does not wait for them.
+   *
+   * @returns undefined where there is no provider
+   * @throws StartError CONFIG_INVALID for a `ca` that cannot be used
+   */
+  static open(configs: readonly ProviderConfig[], file: NotesFile, log: Log): Providers | undefined {
+    try {
+      for (const config of configs) trustOf(config)
+    } catch (error) {
+      throw new StartError('CONFIG_INVALID', error instanceof Error ? error.message : String(error))
+    }
+    return configs.length === 0 ? undefined : new Providers(configs, file, log)
+  }
+
+  private constructor(configs: readonly ProviderConfig[], file: NotesFile, log: Log) {
+    const kept = new KeptKeys(file, log)
+    this.#kept = kept
+    for (const config of configs) {
+      const { issuer, keysUrl = issuer, renewKeysMs: renewMs } = config
+      if (isExposed(keysUrl))
+        log.warn({ issuer }, 'keys are fetched without TLS: whoever is on the way can sign in as anybody')
+      const keys = new ProviderKeys({ issuer, renewMs, fetch: signal => fetchKeys(config, signal), kept, log })
+      this.#providers.set(issuer, { config, keys })
+    }
+  }
+
+  /** The account behind a token that was verified before, with a key that still counts. */
+  known(token: string): Account | undefined {
+    const account = this.#verified.get(token)
+    return account !== undefined && this.hasKeyOf(account) ? account : undefined
+  }
+
+  hasKeyOf({ issuer, key }: Account): boolean {
+    return this.#providers.get(issuer)?.keys.keys.some(({ fingerprint }) => fingerprint === key) === true
+  }
+
+  /** @returns the account also if its token has ended */
+  async verify(token: string): Promise<Account | NoAccount> {
+    if (token.length > JWT_CHARS_MAX) return invalid(`it is longer than ${JWT_CHARS_MAX} characters`)
+    const jwt = decodedJwt(token)
+    if (jwt === undefined) return invalid('it cannot be decoded: a part may be missing')
+    const { header, claims } = jwt
+    const provider = typeof claims.iss === 'string' ? this.#providers.get(claims.iss) : undefined
+    if (provider === undefined) {
+      const issuers = [...this.#providers.keys()].map(shown).join(' or ')
+      return invalid(`its issuer (iss) is ${shown(claims.iss)}, and must be ${issuers} (auth.openid)`)
+    }
+    const problem = headerProblem(header)
+    if (problem !== undefined) return invalid(problem)
+    const key = await keyOf(provider, token, header.kid)
+    if ('reason' in key) return key
+    const account = accountOf(provider.config, claims, key.fingerprint, wallMs())
+    if (typeof account === 'string') return invalid(account)
+    this.#verified.set(token, account)
+    return account
+  }
+
+  /** Undefined where no provider has a `clientId`. */
+  get signIn(): SignIn | undefined {
+    for (const { config, keys } of this.#providers.values()) {
+      const { issuer, clientId, scopes } = config
+      if (clientId === undefined) continue
+      // A host may have characters that would end a rule of the page's policy.
+      const origins = [new URL(issuer).origin, ...keys.origins].filter(origin => /^[\w.:/[\]-]+$/.test(origin))
+      return { issuer, clientId, scopes, origins: [...new Set(origins)] }
+    }
+    return undefined
+  }
+
+  states(): readonly ProviderState[] {
+    return [...this.#providers.values()].map(({ config: { issuer, audience, permissions }, keys }) => ({
+      issuer,
+      keys: keys.keys.length,
+      awaySinceMs: keys.awaySinceMs,
+      digest: hash('sha256', JSON.stringify([audience, permissions])).slice(0, 12),
+    }))
+  }
+
+  /** Resolves when nothing is written to the data folder any more. */
+  close(): Promise<void> {
+    for (const { keys } of this.#providers.values()) keys.close()
+    return this.#kept.settled()
+  }
+}
+
+/** Asks the provider only if no key fits: it may have a new one, also under the same `kid`. */
+async function keyOf({ config, keys }: Provider, token: string, kid: unknown): Promise<SigningKey | NoAccount> {
+  await keys.started
+  const known = await signerIn(keys.keys, token)
+  if (known !== undefined) return known
+  const hasAsked = await within(KEYS_TIMING.pauseMs + KEYS_TIMING.answerMs, keys.refresh())
+  const renewed = await signerIn(keys.keys, token)
+  if (renewed !== undefined) return renewed
+  const { issuer } = config
+  const { awaySinceMs } = keys
+  if (kid !== undefined && keys.keys.some(({ jwk }) => jwk.kid === kid))
+    return invalid(`its signature does not fit key ${shown(kid)} of ${issuer}: the token was changed, or the key was`)
+  if (hasAsked && awaySinceMs === undefined)
+    return invalid(`no key of ${issuer} signed it: its key (kid) is ${shown(kid)}, which is unknown or was withdrawn`)
+  const since = awaySinceMs === undefined ? '' : ` since ${new Date(awaySinceMs).toISOString()}`
+  const reason = `this node does not know the key of the token, and gets no keys from ${issuer}${since}: its log says why. Try again, or use another node`
+  return { type: 'undecided', reason }
+}
+
+async function signerIn(keys: readonly SigningKey[], token: string): Promise<SigningKey | undefined> {
+  for (const key of keys) if (await key.hasSigned(token)) return key
+  return undefined
+}
+
+function invalid(problem: string): NoAccount {
+  return { type: 'invalid', reason: `the token is not valid: ${problem}` }
+}

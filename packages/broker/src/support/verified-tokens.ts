@@ -1,0 +1,31 @@
+/** Keeps what was found out about tokens, so that a signature is verified once and not for each request. */
+import { hash } from 'node:crypto'
+
+/** About 400 bytes each with usual names. A token that was pushed out is verified again. */
+const TOKENS_MAX = 20_000
+
+export class VerifiedTokens<T> {
+  readonly #max: number
+  /** By the hash of the token; the oldest first. */
+  readonly #found = new Map<string, T>()
+
+  constructor(max: number = TOKENS_MAX) {
+    this.#max = max
+  }
+
+  get(token: string): T | undefined {
+    return this.#found.get(hashOf(token))
+  }
+
+  set(token: string, found: T): void {
+    this.#found.set(hashOf(token), found)
+    for (const oldest of this.#found.keys()) {
+      if (this.#found.size <= this.#max) break
+      this.#found.delete(oldest)
+    }
+  }
+}
+
+function hashOf(token: string): string {
+  return hash('sha256', token, 'base64')
+}
