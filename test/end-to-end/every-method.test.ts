@@ -135,6 +135,7 @@ function callsOf(own: string): Calls {
     ['AccessService/ListIdentities', {}],
     ['AccessService/NoteUses', { day: 1 }, forNodes],
     ['AccessService/RevokeIdentity', { name: own }],
+    ['AccessService/ReadmitAccount', { name: `https://login.example.com#${own}` }, 'invalid_argument'],
     ['ConsoleService/DescribeCaller', {}],
     ['ConsoleService/DescribeNodes', {}],
     ['ConsoleService/ReadHistory', { series: ['node/1/appended'] }],
@@ -164,6 +165,7 @@ const NEWER = [
   'LogService/FindIds',
   'LogService/Latest',
   'AccessService/NoteUses',
+  'AccessService/ReadmitAccount',
 ]
 
 /** Calls every method through one node. @returns what did not end as it should, with the answer */

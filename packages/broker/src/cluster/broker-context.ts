@@ -24,6 +24,8 @@ interface BrokerSettings {
   readonly readIdleMs: number
   /** Free space below which appends are refused. */
   readonly diskReserveBytes: number
+  /** Of the providers in `auth.openid`. */
+  readonly issuers: readonly string[]
 }
 
 export interface BrokerContext {

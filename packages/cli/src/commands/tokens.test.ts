@@ -21,6 +21,7 @@ interface Asked {
 }
 
 let asked: Asked[] = []
+let revokedAccounts: readonly object[] = []
 let server: Server
 beforeAll(async () => {
   server = createServer(async (request, response) => {
@@ -32,14 +33,14 @@ beforeAll(async () => {
       return void response
         .writeHead(400)
         .end('{"error":{"code":"INVALID_ARGUMENT","message":"it exists","outcome":"not_stored"}}')
-    response.end(
-      JSON.stringify(method === 'ListIdentities' ? { identities: IDENTITIES, usesSinceTime: '1790208000000' } : {}),
-    )
+    const list = { identities: IDENTITIES, usesSinceTime: '1790208000000', revokedAccounts }
+    response.end(JSON.stringify(method === 'ListIdentities' ? list : {}))
   })
   await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
 })
 beforeEach(() => {
   asked = []
+  revokedAccounts = []
 })
 afterAll(() => new Promise(resolve => server.close(resolve)))
 
@@ -47,6 +48,7 @@ const dir = mkdtempSync(join(tmpdir(), 'millrace-tokens-'))
 afterAll(() => rmSync(dir, { recursive: true }))
 const pair = generateKeyPairSync('ed25519')
 const PUBLIC_PEM = String(pair.publicKey.export({ type: 'spki', format: 'pem' }))
+const ACCOUNT = 'https://login.example.com/realms/company#auth0|7'
 const STREAMS = ['--allow', 'stream:chats/user-7/*']
 
 const IDENTITIES = [
@@ -210,6 +212,43 @@ test('identities are listed, and revoked', async () => {
   expect(JSON.parse((await tokens('list', '--json')).stdout)[1]).toMatchObject({ signerKey: PUBLIC_PEM })
   expect(await tokens('revoke', 'billing')).toMatchObject({ exitCode: 0, stderr: 'billing is revoked\n' })
   expect(asked.at(-1)).toMatchObject({ method: 'RevokeIdentity', body: '{"name":"billing"}' })
+})
+
+test('an account is revoked and readmitted, with a note on what the cluster cannot check', async () => {
+  const body = JSON.stringify({ name: ACCOUNT })
+  const { exitCode, stderr } = await tokens('revoke', ACCOUNT)
+  expect([exitCode, asked.at(-1)]).toMatchObject([0, { method: 'RevokeIdentity', body }])
+  expect(stderr).toMatch(/is revoked\n.*the claim sub.*not a user name\n.*have not ended count again\n$/)
+  expect(JSON.parse((await tokens('revoke', ACCOUNT, '--json')).stdout)).toEqual({ revoked: ACCOUNT })
+
+  expect(await tokens('readmit', ACCOUNT)).toMatchObject({ exitCode: 0, stderr: expect.stringContaining('not ended') })
+  expect(asked.at(-1)).toMatchObject({ method: 'ReadmitAccount', body })
+  expect(JSON.parse((await tokens('readmit', ACCOUNT, '--json')).stdout)).toEqual({ readmitted: ACCOUNT })
+})
+
+test('revoked accounts are listed below the identities, and in JSON apart from them', async () => {
+  const [table, json] = [await tokens('list'), await tokens('list', '--json')]
+  expect(await tokens('list', '--revoked')).toMatchObject({ stdout: '', stderr: 'no account is revoked\n' })
+  revokedAccounts = [{ name: ACCOUNT, revokeTime: '1790208000000' }]
+  const revokeTime = '2026-09-24T00:00:00.000Z'
+  const { stdout } = await tokens('list', '--revoked')
+  expect(stdout.split(/ {2,}|\n/)).toEqual(['REVOKED ACCOUNT', 'SINCE', ACCOUNT, revokeTime, ''])
+  expect((await tokens('list')).stdout).toBe(`${table.stdout}\n${stdout}`)
+  expect(await tokens('list', '--json')).toEqual(json)
+  expect(JSON.parse((await tokens('list', '--revoked', '--json')).stdout)).toEqual([{ name: ACCOUNT, revokeTime }])
+})
+
+test.each([
+  ['revoke', 'system:serviceaccount:shop:api', /nor of an account: ISSUER#SUB/],
+  ['revoke', 'https://login.example.com#eyJhbGciOiJFUzI1NiJ9.eyJzdWIiOiJhIn0.c2ln', /this is a token/],
+  ['readmit', 'billing', /is not a name of an account: ISSUER#SUB.*tokens create/],
+  ['readmit', 'eyJhbGciOiJFUzI1NiJ9.eyJzdWIiOiJhIn0.c2ln', /this is a token/],
+  ['create', ACCOUNT, /is not a name of an identity/],
+])('%s %s is refused without asking the cluster', async (command, name, message) => {
+  const refused = await tokens(command, name)
+  expect(refused).toMatchObject({ exitCode: 2, stderr: expect.stringMatching(message) })
+  expect(refused.stderr).not.toContain('eyJ')
+  expect(asked).toEqual([])
 })
 
 test('the last administrator is revoked only with --force', async () => {

@@ -2,14 +2,19 @@
 import { fromJson } from '@bufbuild/protobuf'
 import { parseTime } from '@millrace/broker/text'
 import { hashToken, newToken, signerKeyFrom } from '@millrace/credentials'
-import { AccessService, type Identity, IdentityLimitsSchema, Permission } from '@millrace/proto'
+import { AccessService, type Identity, IdentityLimitsSchema, Permission, type RevokedAccount } from '@millrace/proto'
 import { defaultsOf, IDENTITY_LIMITS, LIMIT_MEANINGS, mapFields } from '@millrace/record'
 import { Command, Option } from 'commander'
 import { ask, change } from '../cluster/node-api.ts'
 import { addClusterOptions, clusterCommand, clusterOf, type JsonFlags, jsonOption } from '../options/common-options.ts'
 import { addFieldOptions, namedFields } from '../options/field-options.ts'
 import { grantText, parseGrant } from '../options/grants.ts'
-import { parseIdentityName } from '../options/identity-name.ts'
+import {
+  namesAccount,
+  parseAccountName,
+  parseIdentityName,
+  parseIdentityOrAccountName,
+} from '../options/identity-name.ts'
 import { CliError } from '../terminal/cli-error.ts'
 import { EXIT } from '../terminal/exit-code.ts'
 import { formatBytes, parseDuration } from '../terminal/quantities.ts'
@@ -17,7 +22,11 @@ import { left, tableLines } from '../terminal/table.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 import { readSignerKey, withNewSignerKey } from './signer-files.ts'
 
-const { createIdentity, listIdentities, revokeIdentity } = AccessService.method
+const { createIdentity, listIdentities, readmitAccount, revokeIdentity } = AccessService.method
+
+interface ListFlags extends JsonFlags {
+  readonly revoked?: boolean
+}
 
 interface RevokeFlags extends JsonFlags {
   readonly force?: boolean
@@ -38,6 +47,7 @@ export function tokensCommand(terminal: Terminal): Command {
     .addCommand(createCommand(terminal))
     .addCommand(listCommand(terminal))
     .addCommand(revokeCommand(terminal))
+    .addCommand(readmitCommand(terminal))
 }
 
 function createCommand(terminal: Terminal): Command {
@@ -122,21 +132,42 @@ export function printToken(terminal: Terminal, what: string, token: string): voi
 }
 
 function listCommand(terminal: Terminal): Command {
-  return clusterCommand('list', 'list all identities, and what each may do').action(async (flags: JsonFlags) => {
-    const { identities, usesSinceTime } = await ask(clusterOf(flags), listIdentities, {})
+  const command = clusterCommand('list', 'list all identities, what each may do, and the accounts that are revoked')
+  command.option('--revoked', 'only the revoked accounts; without it, --json has only the identities')
+  return command.action(async (flags: ListFlags) => {
+    const { identities, usesSinceTime, revokedAccounts } = await ask(clusterOf(flags), listIdentities, {})
+    if (flags.revoked === true) return printRevoked(terminal, revokedAccounts, flags)
     const json = (identity: Identity): object => identityJson(identity, usesSinceTime)
-    if (flags.json === true) terminal.print(JSON.stringify(identities.map(json)))
-    else if (identities.length === 0) terminal.note('no identities yet; millrace tokens create NAME --admin makes one')
+    if (flags.json === true) return terminal.print(JSON.stringify(identities.map(json)))
+    if (identities.length === 0) terminal.note('no identities yet; millrace tokens create NAME --admin makes one')
     else for (const line of identityTable(identities, usesSinceTime, new Date())) terminal.print(line)
+    if (revokedAccounts.length === 0) return
+    terminal.print('')
+    printRevoked(terminal, revokedAccounts, flags)
   })
+}
+
+function printRevoked(terminal: Terminal, accounts: readonly RevokedAccount[], { json = false }: JsonFlags): void {
+  const shown = accounts.map(({ name, revokeTime }) => ({
+    name,
+    revokeTime: new Date(Number(revokeTime)).toISOString(),
+  }))
+  const rows = shown.map(({ name, revokeTime }) => [name, revokeTime])
+  if (json) terminal.print(JSON.stringify(shown))
+  else if (rows.length === 0) terminal.note('no account is revoked')
+  else for (const line of tableLines(left('revoked account', 'since'), rows)) terminal.print(line)
 }
 
 function revokeCommand(terminal: Terminal): Command {
   const command = new Command('revoke')
     .description(
-      'remove an identity: its token, its certificate, or the tokens that it signed count no more, also on open connections',
+      'remove an identity: its token, its certificate, or the tokens that it signed count no more, also on open connections; or lock an account out until it is readmitted',
     )
-    .argument('<NAME>', 'name of the identity', parseIdentityName)
+    .argument(
+      '<NAME>',
+      'name of the identity, or ISSUER#SUB of an account, where SUB is the claim sub and not a user name',
+      parseIdentityOrAccountName,
+    )
     .option('--force', 'also the last administrator')
     .addOption(jsonOption())
   return addClusterOptions(command).action(async (name: string, flags: RevokeFlags) => {
@@ -148,7 +179,21 @@ function revokeCommand(terminal: Terminal): Command {
     await change(target, revokeIdentity, { name })
     if (flags.json === true) terminal.print(JSON.stringify({ revoked: name }))
     else terminal.note(`${name} is revoked`)
+    // The cluster has no list of accounts, so it cannot refuse a wrong SUB.
+    if (!namesAccount(name)) return
+    terminal.note('check the part after #: it must be the claim sub, as in "who" of the audit log, and not a user name')
+    terminal.note('after millrace tokens readmit, its tokens that have not ended count again')
   })
+}
+
+function readmitCommand(terminal: Terminal): Command {
+  return clusterCommand('readmit', 'let a revoked account in again, also with earlier tokens that have not ended')
+    .argument('<NAME>', 'ISSUER#SUB of the account', parseAccountName)
+    .action(async (name: string, flags: JsonFlags) => {
+      await change(clusterOf(flags), readmitAccount, { name })
+      if (flags.json === true) terminal.print(JSON.stringify({ readmitted: name }))
+      else terminal.note(`${name} is readmitted: its tokens count again, also earlier ones that have not ended`)
+    })
 }
 
 function isLastAdministrator(name: string, identities: readonly Identity[]): boolean {

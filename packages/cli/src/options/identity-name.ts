@@ -1,14 +1,39 @@
-/** Names of identities, which a token or a client certificate stands for. */
+/** Names of identities, which a token or a client certificate stands for, and of accounts. */
 import { withoutTokens } from '@millrace/credentials/secret-text'
 import { CliError } from '../terminal/cli-error.ts'
 import { EXIT } from '../terminal/exit-code.ts'
 
+const NAME = /^[A-Za-z0-9][A-Za-z0-9._@-]{0,127}$/
+const NAME_RULE = '1 to 128 of a–z A–Z 0–9 . _ - @, of which the first is a letter or digit'
+const ACCOUNT_RULE = 'ISSUER#SUB, from the claims iss and sub of its tokens'
+
 export function parseIdentityName(text: string): string {
-  if (withoutTokens(text) !== text) {
-    const advice = 'millrace tokens list shows the names'
-    throw new CliError(`NAME: this is a token, and not the name of an identity: ${advice}`, EXIT.usage)
-  }
-  if (/^[A-Za-z0-9][A-Za-z0-9._@-]{0,127}$/.test(text)) return text
-  const rule = '1 to 128 of a–z A–Z 0–9 . _ - @, of which the first is a letter or digit'
-  throw new CliError(`NAME: "${text}" is not a name of an identity: ${rule}`, EXIT.usage)
+  refuseToken(text)
+  if (NAME.test(text)) return text
+  throw new CliError(`NAME: "${text}" is not a name of an identity: ${NAME_RULE}`, EXIT.usage)
+}
+
+/** Whether a name is meant for an account. The node checks its parts. */
+export function namesAccount(text: string): boolean {
+  return text.includes('#')
+}
+
+export function parseAccountName(text: string): string {
+  refuseToken(text)
+  if (namesAccount(text)) return text
+  const advice = 'An identity that was revoked is gone: millrace tokens create makes a new one'
+  throw new CliError(`NAME: "${text}" is not a name of an account: ${ACCOUNT_RULE}. ${advice}`, EXIT.usage)
+}
+
+export function parseIdentityOrAccountName(text: string): string {
+  refuseToken(text)
+  if (NAME.test(text) || namesAccount(text)) return text
+  const message = `NAME: "${text}" is not a name of an identity: ${NAME_RULE}; nor of an account: ${ACCOUNT_RULE}`
+  throw new CliError(message, EXIT.usage)
+}
+
+function refuseToken(text: string): void {
+  if (withoutTokens(text) === text) return
+  const advice = 'millrace tokens list shows the names'
+  throw new CliError(`NAME: this is a token, and not the name of an identity: ${advice}`, EXIT.usage)
 }

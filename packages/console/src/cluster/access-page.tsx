@@ -10,6 +10,7 @@ import { Button, CopyButton } from '../parts/button.tsx'
 import { Dialog, FormDialog } from '../parts/dialog.tsx'
 import { ACTIONS, Heads } from '../parts/heads.tsx'
 import { Field, Freshness, Title } from '../parts/sheet.tsx'
+import { RevokedAccounts } from './revoked-accounts.tsx'
 
 const COLUMNS = [
   { title: 'Name' },
@@ -68,6 +69,7 @@ export function AccessPage(): VNode {
           </table>
         )}
       </section>
+      {polled.data !== undefined && <RevokedAccounts {...polled.data} onChange={polled.reload} />}
       {isCreating && <CreateDialog onClose={close} />}
       {revoked !== undefined && (
         <FormDialog

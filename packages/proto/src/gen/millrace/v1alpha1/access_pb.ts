@@ -12,7 +12,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/access.proto.
  */
 export const file_millrace_v1alpha1_access: GenFile = /*@__PURE__*/
-  fileDesc("Ch5taWxscmFjZS92MWFscGhhMS9hY2Nlc3MucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIkoKBUdyYW50EjEKCnBlcm1pc3Npb24YASABKA4yHS5taWxscmFjZS52MWFscGhhMS5QZXJtaXNzaW9uEg4KBnRvcGljcxgCIAEoCSJrCg5JZGVudGl0eUxpbWl0cxIYChBieXRlc19wZXJfc2Vjb25kGAEgASgEEhsKE3JlcXVlc3RzX3Blcl9zZWNvbmQYAiABKA0SEwoLY29ubmVjdGlvbnMYAyABKA0SDQoFcmVhZHMYBCABKA0ikAIKCElkZW50aXR5EgwKBG5hbWUYASABKAkSKAoGZ3JhbnRzGAIgAygLMhgubWlsbHJhY2UudjFhbHBoYTEuR3JhbnQSMQoGbGltaXRzGAMgASgLMiEubWlsbHJhY2UudjFhbHBoYTEuSWRlbnRpdHlMaW1pdHMSGAoQdXNlc19jZXJ0aWZpY2F0ZRgEIAEoCBITCgtjcmVhdGVfdGltZRgFIAEoAxIYCgtleHBpcmVfdGltZRgGIAEoA0gAiAEBEhoKDWxhc3RfdXNlZF9kYXkYByABKA1IAYgBARISCgpzaWduZXJfa2V5GAggASgMQg4KDF9leHBpcmVfdGltZUIQCg5fbGFzdF91c2VkX2RheSJuChVDcmVhdGVJZGVudGl0eVJlcXVlc3QSLQoIaWRlbnRpdHkYASABKAsyGy5taWxscmFjZS52MWFscGhhMS5JZGVudGl0eRISCgp0b2tlbl9oYXNoGAIgASgMEhIKCm9ubHlfZmlyc3QYAyABKAgiRwoWQ3JlYXRlSWRlbnRpdHlSZXNwb25zZRItCghpZGVudGl0eRgBIAEoCzIbLm1pbGxyYWNlLnYxYWxwaGExLklkZW50aXR5IhcKFUxpc3RJZGVudGl0aWVzUmVxdWVzdCJ7ChZMaXN0SWRlbnRpdGllc1Jlc3BvbnNlEi8KCmlkZW50aXRpZXMYASADKAsyGy5taWxscmFjZS52MWFscGhhMS5JZGVudGl0eRIcCg91c2VzX3NpbmNlX3RpbWUYAiABKANIAIgBAUISChBfdXNlc19zaW5jZV90aW1lIiUKFVJldm9rZUlkZW50aXR5UmVxdWVzdBIMCgRuYW1lGAEgASgJIhgKFlJldm9rZUlkZW50aXR5UmVzcG9uc2UiMgoPTm90ZVVzZXNSZXF1ZXN0EgsKA2RheRgBIAEoDRISCgppZGVudGl0aWVzGAIgAygEIhIKEE5vdGVVc2VzUmVzcG9uc2UqyAIKClBlcm1pc3Npb24SGgoWUEVSTUlTU0lPTl9VTlNQRUNJRklFRBAAEhUKEVBFUk1JU1NJT05fQVBQRU5EEAESEwoPUEVSTUlTU0lPTl9SRUFEEAISFgoSUEVSTUlTU0lPTl9DT05TVU1FEAMSFQoRUEVSTUlTU0lPTl9NQU5BR0UQBBIWChJQRVJNSVNTSU9OX01PTklUT1IQBRIZChVQRVJNSVNTSU9OX0FETUlOSVNURVIQBhIVChFQRVJNSVNTSU9OX1NUUkVBTRAHEhkKFVBFUk1JU1NJT05fS05PV19UT1BJQxBkEhQKEFBFUk1JU1NJT05fS05PV04QZRITCg9QRVJNSVNTSU9OX05PREUQZhITCg9QRVJNSVNTSU9OX0pPSU4QZxIeChpQRVJNSVNTSU9OX0tOT1dOX09SX1NJR05FRBBoMrEDCg1BY2Nlc3NTZXJ2aWNlEmsKDkNyZWF0ZUlkZW50aXR5EigubWlsbHJhY2UudjFhbHBoYTEuQ3JlYXRlSWRlbnRpdHlSZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuQ3JlYXRlSWRlbnRpdHlSZXNwb25zZSIE4OAYBhJrCg5MaXN0SWRlbnRpdGllcxIoLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RJZGVudGl0aWVzUmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RJZGVudGl0aWVzUmVzcG9uc2UiBODgGAYSawoOUmV2b2tlSWRlbnRpdHkSKC5taWxscmFjZS52MWFscGhhMS5SZXZva2VJZGVudGl0eVJlcXVlc3QaKS5taWxscmFjZS52MWFscGhhMS5SZXZva2VJZGVudGl0eVJlc3BvbnNlIgTg4BgGElkKCE5vdGVVc2VzEiIubWlsbHJhY2UudjFhbHBoYTEuTm90ZVVzZXNSZXF1ZXN0GiMubWlsbHJhY2UudjFhbHBoYTEuTm90ZVVzZXNSZXNwb25zZSIE4OAYZjpVCgVuZWVkcxIeLmdvb2dsZS5wcm90b2J1Zi5NZXRob2RPcHRpb25zGIyMAyABKA4yHS5taWxscmFjZS52MWFscGhhMS5QZXJtaXNzaW9uUgVuZWVkc2IGcHJvdG8z", [file_google_protobuf_descriptor]);
+  fileDesc("Ch5taWxscmFjZS92MWFscGhhMS9hY2Nlc3MucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIkoKBUdyYW50EjEKCnBlcm1pc3Npb24YASABKA4yHS5taWxscmFjZS52MWFscGhhMS5QZXJtaXNzaW9uEg4KBnRvcGljcxgCIAEoCSJrCg5JZGVudGl0eUxpbWl0cxIYChBieXRlc19wZXJfc2Vjb25kGAEgASgEEhsKE3JlcXVlc3RzX3Blcl9zZWNvbmQYAiABKA0SEwoLY29ubmVjdGlvbnMYAyABKA0SDQoFcmVhZHMYBCABKA0ikAIKCElkZW50aXR5EgwKBG5hbWUYASABKAkSKAoGZ3JhbnRzGAIgAygLMhgubWlsbHJhY2UudjFhbHBoYTEuR3JhbnQSMQoGbGltaXRzGAMgASgLMiEubWlsbHJhY2UudjFhbHBoYTEuSWRlbnRpdHlMaW1pdHMSGAoQdXNlc19jZXJ0aWZpY2F0ZRgEIAEoCBITCgtjcmVhdGVfdGltZRgFIAEoAxIYCgtleHBpcmVfdGltZRgGIAEoA0gAiAEBEhoKDWxhc3RfdXNlZF9kYXkYByABKA1IAYgBARISCgpzaWduZXJfa2V5GAggASgMQg4KDF9leHBpcmVfdGltZUIQCg5fbGFzdF91c2VkX2RheSJuChVDcmVhdGVJZGVudGl0eVJlcXVlc3QSLQoIaWRlbnRpdHkYASABKAsyGy5taWxscmFjZS52MWFscGhhMS5JZGVudGl0eRISCgp0b2tlbl9oYXNoGAIgASgMEhIKCm9ubHlfZmlyc3QYAyABKAgiRwoWQ3JlYXRlSWRlbnRpdHlSZXNwb25zZRItCghpZGVudGl0eRgBIAEoCzIbLm1pbGxyYWNlLnYxYWxwaGExLklkZW50aXR5IhcKFUxpc3RJZGVudGl0aWVzUmVxdWVzdCLJAQoWTGlzdElkZW50aXRpZXNSZXNwb25zZRIvCgppZGVudGl0aWVzGAEgAygLMhsubWlsbHJhY2UudjFhbHBoYTEuSWRlbnRpdHkSHAoPdXNlc19zaW5jZV90aW1lGAIgASgDSACIAQESOwoQcmV2b2tlZF9hY2NvdW50cxgDIAMoCzIhLm1pbGxyYWNlLnYxYWxwaGExLlJldm9rZWRBY2NvdW50Eg8KB2lzc3VlcnMYBCADKAlCEgoQX3VzZXNfc2luY2VfdGltZSIzCg5SZXZva2VkQWNjb3VudBIMCgRuYW1lGAEgASgJEhMKC3Jldm9rZV90aW1lGAIgASgDIiUKFVJldm9rZUlkZW50aXR5UmVxdWVzdBIMCgRuYW1lGAEgASgJIhgKFlJldm9rZUlkZW50aXR5UmVzcG9uc2UiJQoVUmVhZG1pdEFjY291bnRSZXF1ZXN0EgwKBG5hbWUYASABKAkiGAoWUmVhZG1pdEFjY291bnRSZXNwb25zZSIyCg9Ob3RlVXNlc1JlcXVlc3QSCwoDZGF5GAEgASgNEhIKCmlkZW50aXRpZXMYAiADKAQiEgoQTm90ZVVzZXNSZXNwb25zZSrIAgoKUGVybWlzc2lvbhIaChZQRVJNSVNTSU9OX1VOU1BFQ0lGSUVEEAASFQoRUEVSTUlTU0lPTl9BUFBFTkQQARITCg9QRVJNSVNTSU9OX1JFQUQQAhIWChJQRVJNSVNTSU9OX0NPTlNVTUUQAxIVChFQRVJNSVNTSU9OX01BTkFHRRAEEhYKElBFUk1JU1NJT05fTU9OSVRPUhAFEhkKFVBFUk1JU1NJT05fQURNSU5JU1RFUhAGEhUKEVBFUk1JU1NJT05fU1RSRUFNEAcSGQoVUEVSTUlTU0lPTl9LTk9XX1RPUElDEGQSFAoQUEVSTUlTU0lPTl9LTk9XThBlEhMKD1BFUk1JU1NJT05fTk9ERRBmEhMKD1BFUk1JU1NJT05fSk9JThBnEh4KGlBFUk1JU1NJT05fS05PV05fT1JfU0lHTkVEEGgyngQKDUFjY2Vzc1NlcnZpY2USawoOQ3JlYXRlSWRlbnRpdHkSKC5taWxscmFjZS52MWFscGhhMS5DcmVhdGVJZGVudGl0eVJlcXVlc3QaKS5taWxscmFjZS52MWFscGhhMS5DcmVhdGVJZGVudGl0eVJlc3BvbnNlIgTg4BgGEmsKDkxpc3RJZGVudGl0aWVzEigubWlsbHJhY2UudjFhbHBoYTEuTGlzdElkZW50aXRpZXNSZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuTGlzdElkZW50aXRpZXNSZXNwb25zZSIE4OAYBhJrCg5SZXZva2VJZGVudGl0eRIoLm1pbGxyYWNlLnYxYWxwaGExLlJldm9rZUlkZW50aXR5UmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLlJldm9rZUlkZW50aXR5UmVzcG9uc2UiBODgGAYSawoOUmVhZG1pdEFjY291bnQSKC5taWxscmFjZS52MWFscGhhMS5SZWFkbWl0QWNjb3VudFJlcXVlc3QaKS5taWxscmFjZS52MWFscGhhMS5SZWFkbWl0QWNjb3VudFJlc3BvbnNlIgTg4BgGElkKCE5vdGVVc2VzEiIubWlsbHJhY2UudjFhbHBoYTEuTm90ZVVzZXNSZXF1ZXN0GiMubWlsbHJhY2UudjFhbHBoYTEuTm90ZVVzZXNSZXNwb25zZSIE4OAYZjpVCgVuZWVkcxIeLmdvb2dsZS5wcm90b2J1Zi5NZXRob2RPcHRpb25zGIyMAyABKA4yHS5taWxscmFjZS52MWFscGhhMS5QZXJtaXNzaW9uUgVuZWVkc2IGcHJvdG8z", [file_google_protobuf_descriptor]);
 
 /**
  * @generated from message millrace.v1alpha1.Grant
@@ -218,6 +218,20 @@ export type ListIdentitiesResponse = Message<"millrace.v1alpha1.ListIdentitiesRe
    * @generated from field: optional int64 uses_since_time = 2;
    */
   usesSinceTime?: bigint | undefined;
+
+  /**
+   * Sorted by name.
+   *
+   * @generated from field: repeated millrace.v1alpha1.RevokedAccount revoked_accounts = 3;
+   */
+  revokedAccounts: RevokedAccount[];
+
+  /**
+   * Those in `auth.openid` of the node that answers: it revokes accounts of these only.
+   *
+   * @generated from field: repeated string issuers = 4;
+   */
+  issuers: string[];
 };
 
 /**
@@ -228,10 +242,38 @@ export const ListIdentitiesResponseSchema: GenMessage<ListIdentitiesResponse> = 
   messageDesc(file_millrace_v1alpha1_access, 6);
 
 /**
+ * @generated from message millrace.v1alpha1.RevokedAccount
+ */
+export type RevokedAccount = Message<"millrace.v1alpha1.RevokedAccount"> & {
+  /**
+   * `ISSUER#SUB`
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * Milliseconds since 1970.
+   *
+   * @generated from field: int64 revoke_time = 2;
+   */
+  revokeTime: bigint;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.RevokedAccount.
+ * Use `create(RevokedAccountSchema)` to create a new message.
+ */
+export const RevokedAccountSchema: GenMessage<RevokedAccount> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_access, 7);
+
+/**
  * @generated from message millrace.v1alpha1.RevokeIdentityRequest
  */
 export type RevokeIdentityRequest = Message<"millrace.v1alpha1.RevokeIdentityRequest"> & {
   /**
+   * Of an identity, or `ISSUER#SUB` for an account: the claims `iss` and `sub` of its tokens.
+   *
    * @generated from field: string name = 1;
    */
   name: string;
@@ -242,7 +284,7 @@ export type RevokeIdentityRequest = Message<"millrace.v1alpha1.RevokeIdentityReq
  * Use `create(RevokeIdentityRequestSchema)` to create a new message.
  */
 export const RevokeIdentityRequestSchema: GenMessage<RevokeIdentityRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_access, 7);
+  messageDesc(file_millrace_v1alpha1_access, 8);
 
 /**
  * @generated from message millrace.v1alpha1.RevokeIdentityResponse
@@ -255,7 +297,39 @@ export type RevokeIdentityResponse = Message<"millrace.v1alpha1.RevokeIdentityRe
  * Use `create(RevokeIdentityResponseSchema)` to create a new message.
  */
 export const RevokeIdentityResponseSchema: GenMessage<RevokeIdentityResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_access, 8);
+  messageDesc(file_millrace_v1alpha1_access, 9);
+
+/**
+ * @generated from message millrace.v1alpha1.ReadmitAccountRequest
+ */
+export type ReadmitAccountRequest = Message<"millrace.v1alpha1.ReadmitAccountRequest"> & {
+  /**
+   * `ISSUER#SUB`
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.ReadmitAccountRequest.
+ * Use `create(ReadmitAccountRequestSchema)` to create a new message.
+ */
+export const ReadmitAccountRequestSchema: GenMessage<ReadmitAccountRequest> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_access, 10);
+
+/**
+ * @generated from message millrace.v1alpha1.ReadmitAccountResponse
+ */
+export type ReadmitAccountResponse = Message<"millrace.v1alpha1.ReadmitAccountResponse"> & {
+};
+
+/**
+ * Describes the message millrace.v1alpha1.ReadmitAccountResponse.
+ * Use `create(ReadmitAccountResponseSchema)` to create a new message.
+ */
+export const ReadmitAccountResponseSchema: GenMessage<ReadmitAccountResponse> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_access, 11);
 
 /**
  * @generated from message millrace.v1alpha1.NoteUsesRequest
@@ -281,7 +355,7 @@ export type NoteUsesRequest = Message<"millrace.v1alpha1.NoteUsesRequest"> & {
  * Use `create(NoteUsesRequestSchema)` to create a new message.
  */
 export const NoteUsesRequestSchema: GenMessage<NoteUsesRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_access, 9);
+  messageDesc(file_millrace_v1alpha1_access, 12);
 
 /**
  * @generated from message millrace.v1alpha1.NoteUsesResponse
@@ -294,7 +368,7 @@ export type NoteUsesResponse = Message<"millrace.v1alpha1.NoteUsesResponse"> & {
  * Use `create(NoteUsesResponseSchema)` to create a new message.
  */
 export const NoteUsesResponseSchema: GenMessage<NoteUsesResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_access, 10);
+  messageDesc(file_millrace_v1alpha1_access, 13);
 
 /**
  * @generated from enum millrace.v1alpha1.Permission
@@ -422,7 +496,8 @@ export const AccessService: GenService<{
     output: typeof ListIdentitiesResponseSchema;
   },
   /**
-   * From now on its token and certificate are refused, also on connections that are open.
+   * From now on its token and certificate are refused, also on connections that are open. So is every token of an account
+   * of an OpenID provider, also one that is issued later, until ReadmitAccount. Revoking an account again is no error.
    *
    * @generated from rpc millrace.v1alpha1.AccessService.RevokeIdentity
    */
@@ -430,6 +505,16 @@ export const AccessService: GenService<{
     methodKind: "unary";
     input: typeof RevokeIdentityRequestSchema;
     output: typeof RevokeIdentityResponseSchema;
+  },
+  /**
+   * Lifts the revocation of an account. Its tokens count again, also earlier ones that have not ended.
+   *
+   * @generated from rpc millrace.v1alpha1.AccessService.ReadmitAccount
+   */
+  readmitAccount: {
+    methodKind: "unary";
+    input: typeof ReadmitAccountRequestSchema;
+    output: typeof ReadmitAccountResponseSchema;
   },
   /**
    * Asked by nodes: which identities were used on a day.

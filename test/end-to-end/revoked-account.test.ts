@@ -1,0 +1,128 @@
+// @module-tag slow
+// @module-tag one-mode
+/** An account that is revoked with the command, on three nodes. Each test goes on from the one before. */
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { text } from '@millrace/client'
+import { TestProvider } from '@millrace/test-provider'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import {
+  appendOne,
+  ClusterUser,
+  createTopic,
+  runMillrace,
+  startCluster,
+  type TestCluster,
+  temporaryFolder,
+} from './testkit.ts'
+
+const NODES = [1, 2, 3]
+const SNAPSHOTS = { 'snapshots.entries': 10, 'snapshots.trailingEntriesMax': 2, 'snapshots.retained': 1 }
+
+let provider: TestProvider
+let cluster: TestCluster
+
+beforeAll(async () => {
+  provider = await TestProvider.start()
+  const permissions = [{ when: { sub: ['ann', 'bob', 'eve'] }, allow: ['read:orders', 'consume:orders'] }]
+  const openid = { issuer: provider.issuer, audience: 'millrace', permissions }
+  cluster = await startCluster({ secure: true, settings: { 'auth.openid': openid, readIdleMs: 200, ...SNAPSHOTS } })
+  await createTopic(cluster, 'orders', 3)
+}, 120_000)
+afterAll(async () => {
+  await cluster?.[Symbol.asyncDispose]()
+  await provider?.close()
+})
+
+async function millrace(...args: readonly string[]): Promise<string> {
+  const result = await runMillrace(args, { env: cluster.env })
+  expect(result, result.stderr).toMatchObject({ exitCode: 0 })
+  return result.stdout
+}
+
+/** With a token that is issued now. */
+const user = (sub: string): ClusterUser =>
+  new ClusterUser(cluster.urls, { ...cluster.access, token: provider.token({ sub }) })
+
+/** Waits until every node answers so. */
+async function expectStatus(caller: ClusterUser, status: number): Promise<void> {
+  for (const node of NODES)
+    await expect.poll(async () => (await caller.via(node).fetch('/v1/topics/orders')).status).toBe(status)
+}
+
+test('reads and workers of the account end on every node, later tokens are refused, and others go on', async () => {
+  const leaders = await cluster.spreadLeaders('orders')
+  expect(leaders.toSorted()).toEqual(NODES)
+  for (const partition of leaders.keys()) await appendOne(cluster, 'orders', 'before', partition)
+  const [ann, bob] = [user('ann'), user('bob')]
+  await using client = ann.connect()
+  await using other = bob.connect()
+  const orders = client.topic('orders', { value: text })
+  const seen: string[] = []
+  const seenByOther: string[] = []
+  // One read and one worker would end with the first node that refuses them.
+  const reads = leaders.map(async (_, partition) => {
+    for await (const { records } of orders.read({ partitions: [partition], from: 'earliest', live: true }))
+      seen.push(...records.map(({ value }) => value))
+  })
+  const worker = orders.consume({ group: 'billing' }).run(({ value }) => void seen.push(value))
+  const ends = Promise.allSettled([...reads, worker.finished])
+  await using _otherWorker = other
+    .topic('orders', { value: text })
+    .consume({ group: 'mail' })
+    .run(({ value }) => void seenByOther.push(value))
+  await expect.poll(() => seen).toHaveLength(6)
+
+  await millrace('tokens', 'revoke', provider.account('ann'))
+  const reason = { code: 'UNAUTHENTICATED', message: expect.stringContaining('revoked') }
+  expect(await ends).toMatchObject(Array.from({ length: 4 }, () => ({ status: 'rejected', reason })))
+  await expectStatus(user('ann'), 401)
+  for (const partition of leaders.keys()) await appendOne(cluster, 'orders', 'after', partition)
+  await expect.poll(() => seenByOther.filter(value => value === 'after')).toHaveLength(3)
+})
+
+test('a node that was away learns from a snapshot who was revoked and readmitted', async () => {
+  const earlier = user('ann')
+  const third = cluster.nodes[2]!
+  await third.stop()
+  await millrace('tokens', 'revoke', provider.account('eve'))
+  await millrace('tokens', 'readmit', provider.account('ann'))
+  // Only the catalogue gets entries, until the others have trimmed those that node 3 lacks.
+  const revokeAgain = {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ name: provider.account('eve') }),
+  }
+  for (let i = 0; i < 50; i++)
+    expect((await cluster.fetch('/millrace.v1alpha1.AccessService/RevokeIdentity', revokeAgain)).status).toBe(200)
+  await third.start()
+  await third.ready()
+  await expectStatus(user('eve'), 401)
+  await expectStatus(earlier, 200)
+  const metrics = async (): Promise<string> => (await cluster.fetch(`${third.layout.adminUrl}/metrics`)).text()
+  await expect.poll(metrics).toMatch(/^millrace_snapshots_installed_total\S* [1-9]/m)
+})
+
+test('an account stays revoked after a crash of all nodes, and in a cluster that is restored from a backup', async () => {
+  const list = async (): Promise<unknown> => JSON.parse(await millrace('tokens', 'list', '--revoked', '--json'))
+  const revoked = await list()
+  expect(revoked).toMatchObject([{ name: provider.account('eve') }])
+  await cluster.processes.crash()
+  await cluster.processes.start()
+  await expectStatus(user('ann'), 200)
+  await expectStatus(user('eve'), 401)
+
+  using folder = temporaryFolder('revoked-account')
+  const backup = join(folder.path, 'backup')
+  await millrace('backup', 'create', '--out', backup)
+  await cluster.processes.crash()
+  for (const { layout } of cluster.nodes) {
+    rmSync(layout.dataDir, { recursive: true })
+    await millrace('backup', 'restore', backup, '--config', layout.configFile, '--cluster-id', 'restored')
+  }
+  await cluster.certify('restored')
+  await cluster.processes.start()
+  await expectStatus(user('ann'), 200)
+  await expectStatus(user('eve'), 401)
+  expect(await list()).toEqual(revoked)
+})
