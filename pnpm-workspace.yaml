@@ -43,6 +43,7 @@ catalog:
   lmdb: 3.5.6
   # Development and CI run this Node, whatever is installed on the machine.
   node: 24.21.0
+  oauth4webapi: 3.8.9
   pg: 8.23.1
   pino: 10.4.0
   playwright-core: 1.66.1

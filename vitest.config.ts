@@ -1,6 +1,11 @@
 import { globSync, readFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
+
+// Commands in tests never use the logins of the person who runs them. Tests that log in name a folder of their own.
+process.env.MILLRACE_LOGIN_DIR = join(tmpdir(), `millrace-no-logins-${process.pid}`)
 
 // Tests run the sources, as everything else in development does.
 const conditions = ['millrace-source', 'node', 'import', 'default']

@@ -72,6 +72,7 @@ const FOLDERS: Readonly<Record<string, readonly string[]>> = {
     'terminal',
     'process',
     'cluster',
+    'sign-in',
     'local-cluster',
     'records',
     'bench',

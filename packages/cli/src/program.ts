@@ -4,6 +4,7 @@
 import { readFileSync } from 'node:fs'
 import { Command, CommanderError } from 'commander'
 import { PACKAGE_FILE } from './process/entry-point.ts'
+import { closeLogins } from './sign-in/command-logins.ts'
 import { CliError, describeError, exitCodeOf, Interrupted } from './terminal/cli-error.ts'
 import { EXIT, EXIT_MEANINGS, type ExitCode } from './terminal/exit-code.ts'
 import type { Terminal } from './terminal/terminal.ts'
@@ -31,6 +32,9 @@ const COMMANDS: Readonly<Record<string, MakeCommand>> = {
     (await import('./commands/cluster.ts')).clusterCommand(terminal, setExitCode),
   certs: async terminal => (await import('./commands/certs.ts')).certsCommand(terminal),
   tokens: async terminal => (await import('./commands/tokens.ts')).tokensCommand(terminal),
+  login: async terminal => (await import('./commands/sign-in/login.ts')).loginCommand(terminal),
+  logout: async terminal => (await import('./commands/sign-in/logout.ts')).logoutCommand(terminal),
+  whoami: async terminal => (await import('./commands/sign-in/whoami.ts')).whoamiCommand(terminal),
   backup: async (terminal, setExitCode) => (await import('./commands/backup.ts')).backupCommand(terminal, setExitCode),
   bench: async (terminal, setExitCode) => (await import('./commands/bench.ts')).benchCommand(terminal, setExitCode),
   serve: async terminal => (await import('./commands/serve.ts')).serveCommand(terminal),
@@ -82,13 +86,18 @@ export async function runProgram(given: readonly string[], terminal: Terminal): 
     const words = args[0] === 'help' ? [...args.slice(1), '--help'] : [...args]
     const program = await buildProgram(terminal, setExitCode, words[0])
     await program.parseAsync(withoutSeparator(program, words), { from: 'user' })
+    const loginProblem = await closeLogins()
+    if (exitCode !== EXIT.done && loginProblem !== undefined) terminal.note(`millrace: ${loginProblem}`)
     return exitCode
   } catch (error) {
+    const loginProblem = await closeLogins()
     // --help and --version end this way too, with exit code 0; their text is out already.
     if (error instanceof CommanderError && error.exitCode === 0) return EXIT.done
     if (error instanceof Interrupted) return EXIT.interrupted
     const message = describeError(error).replace(/^error: /, '')
-    terminal.note(`millrace: ${message}`)
+    // The cluster only knows that the token has expired, and the login knows why.
+    const why = loginProblem === undefined || loginProblem === message ? '' : `; ${loginProblem}`
+    terminal.note(`millrace: ${message}${why}`)
     return error instanceof CommanderError ? EXIT.usage : exitCodeOf(error)
   }
 }

@@ -17,7 +17,7 @@ export interface HttpOptions {
 }
 
 export class ClusterUser {
-  readonly #target: ClusterTarget
+  readonly #target: ClusterTarget<string>
   readonly #agent: Agent
 
   /**

@@ -51,8 +51,8 @@ export interface CreateBackupOptions {
   readonly urls: readonly string[]
   /** For `https://` URLs: the CA, and a client certificate. PEM text or paths of files. */
   readonly tls?: TlsSources | undefined
-  /** Who makes the backup, in clusters that ask. */
-  readonly token?: string | undefined
+  /** Who makes the backup, in clusters that ask. A function is asked before each copy, so that a renewed token counts. */
+  readonly token?: string | (() => string | undefined | Promise<string | undefined>) | undefined
   /** The folder to create; it must not exist. */
   readonly out: string
   /** Topics to back up. Default: all topics. */
@@ -87,7 +87,6 @@ class BackupRun {
   readonly #options: CreateBackupOptions
   readonly #folder: PartialFolder
   readonly #signal: AbortSignal
-  readonly #credentials: Credentials
   /** What is copied, by group. */
   readonly #groups = new Map<number, BackupGroup>()
   #places: ClusterPlaces = { clusterId: '', nodes: [], asked: { node: 0, url: '' } }
@@ -99,8 +98,6 @@ class BackupRun {
     this.#options = options
     this.#folder = folder
     this.#signal = options.signal ?? new AbortController().signal
-    const { tls, token } = options
-    this.#credentials = new Credentials({ ...(tls && { material: () => readMaterial(tls) }), token: () => token })
   }
 
   async run(): Promise<BackupManifest> {
@@ -125,7 +122,7 @@ class BackupRun {
 
   async #inOrder(catalogue: CatalogueContents, chosen: ReadonlySet<number>): Promise<ReadonlySet<number>> {
     const asked = chosen.size > 1 ? catalogue.topics.map(({ info }) => info).filter(({ id }) => chosen.has(id)) : []
-    const receivers = await receiversOf(this.#source(this.#places.asked.url), asked, this.#signal)
+    const receivers = await receiversOf(await this.#source(this.#places.asked.url), asked, this.#signal)
     return new Set(copyOrder(catalogue, receivers).filter(id => chosen.has(id)))
   }
 
@@ -142,16 +139,19 @@ class BackupRun {
   }
 
   /** Nodes may advertise http:// although they speak TLS. Who names https:// only must never send anything unencrypted. */
-  #source(url: string): BackupSource {
-    const isEncrypted = this.#options.urls.every(given => given.startsWith('https:'))
-    return { url: isEncrypted ? secureUrl(url) : url, credentials: this.#credentials }
+  async #source(url: string): Promise<BackupSource> {
+    const { urls, tls, token } = this.#options
+    const isEncrypted = urls.every(given => given.startsWith('https:'))
+    const current = typeof token === 'function' ? await token() : token
+    const credentials = new Credentials({ ...(tls && { material: () => readMaterial(tls) }), token: () => current })
+    return { url: isEncrypted ? secureUrl(url) : url, credentials }
   }
 
   async #findPlaces(): Promise<ClusterPlaces> {
     let failure: unknown
     for (const url of this.#options.urls) {
       try {
-        return await clusterPlaces(this.#source(url), this.#signal)
+        return await clusterPlaces(await this.#source(url), this.#signal)
       } catch (error) {
         this.#signal.throwIfAborted()
         failure = error
@@ -217,7 +217,7 @@ class BackupRun {
     const { group, topic, partition } = plan
     const { clusterId } = this.#places
     const files = groupFiles(group)
-    const source = this.#source(url)
+    const source = await this.#source(url)
     return await withGroupCopy(source, group, this.#signal, async copy => {
       if (copy.clusterId !== clusterId) {
         throw new BackupError('SOURCE_FAILED', `${url} belongs to cluster ${copy.clusterId}, not to ${clusterId}`)

@@ -40,6 +40,8 @@ const OTHER_VARIABLES: readonly string[] = [
   'MILLRACE_CERT',
   'MILLRACE_CERT_KEY',
   'MILLRACE_TOKEN',
+  'MILLRACE_PROVIDER_CA',
+  'MILLRACE_LOGIN_DIR',
 ]
 
 interface Given {

@@ -1,30 +1,47 @@
 /** The cluster that a command calls, and what it identifies itself with there. */
 import { Credentials, readMaterial, type TlsSources } from '@millrace/credentials'
 
+/** A function is asked before each call, so that a renewed token counts. */
+export type TokenSource = string | (() => Promise<string>)
+
 /** Who calls, and which CAs the caller trusts. */
-export interface ClusterAccess {
+export interface ClusterAccess<Token extends TokenSource = string> {
   readonly tls?: TlsSources
-  readonly token?: string
+  readonly token?: Token
 }
 
-export interface ClusterTarget {
+export interface ClusterTarget<Token extends TokenSource = TokenSource> {
   /** Client addresses of nodes. Any node will do: the others are found through it. */
   readonly urls: readonly string[]
+  /** Without a token that comes from a function: {@link currentCredentials} has that, too. */
   readonly credentials: Credentials
   /** The same as options of the SDK. */
-  readonly clientOptions: ClusterAccess
+  readonly clientOptions: ClusterAccess<Token>
 }
 
 /** @param access default: a plain connection, or one to a server whose CA Node trusts, by nobody in particular */
-export function clusterTarget(urls: readonly string[], access: ClusterAccess = {}): ClusterTarget {
+export function clusterTarget<Token extends TokenSource = string>(
+  urls: readonly string[],
+  access: ClusterAccess<Token> = {},
+): ClusterTarget<Token> {
   const { tls, token } = access
   // The SDK refuses files that no connection would use. Variables may name them for other clusters.
   const isEncrypted = urls.some(url => url.startsWith('https:'))
   return {
     urls,
-    credentials: new Credentials({ ...(tls && { material: () => readMaterial(tls) }), token: () => token }),
+    credentials: credentialsOf(tls, typeof token === 'string' ? token : undefined),
     clientOptions: { ...(tls && isEncrypted && { tls }), ...(token !== undefined && { token }) },
   }
+}
+
+/** What a call that begins now is made with. */
+export async function currentCredentials({ credentials, clientOptions }: ClusterTarget): Promise<Credentials> {
+  const { tls, token } = clientOptions
+  return typeof token === 'function' ? credentialsOf(tls, await token()) : credentials
+}
+
+function credentialsOf(tls: TlsSources | undefined, token: string | undefined): Credentials {
+  return new Credentials({ ...(tls && { material: () => readMaterial(tls) }), token: () => token })
 }
 
 /**

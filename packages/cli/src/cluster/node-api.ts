@@ -23,8 +23,8 @@ import {
 } from '@millrace/proto'
 import { isErrorCode, MillraceError } from '@millrace/record'
 import { sleep } from '@millrace/record/real-timers'
-import { type ClusterTarget, nodeUrl } from './cluster-target.ts'
-import { callHttp, type HttpAnswer } from './http-call.ts'
+import { type ClusterTarget, currentCredentials, nodeUrl } from './cluster-target.ts'
+import { callHttp, type HttpAnswer, type HttpCall } from './http-call.ts'
 
 const { describeCluster: DESCRIBE, nodeStatus: STATUS } = ClusterService.method
 
@@ -48,17 +48,40 @@ export function nodeStatus(url: string, credentials: Credentials = new Credentia
  * @param node whose status the node at `url` is to fetch, which an older one refuses. Default: its own
  * @throws MillraceError PERMISSION_DENIED
  */
-export function statusOf(target: ClusterTarget, url: string, node = 0): Promise<NodeStatusResponse | undefined> {
-  const { credentials } = target
-  return call({ url: nodeUrl(target, url), credentials }, STATUS, { node }, QUESTION_MS).catch((error: unknown) => {
-    if (error instanceof MillraceError && error.code === 'PERMISSION_DENIED') throw error
-    return undefined
-  })
+export async function statusOf(target: ClusterTarget, url: string, node = 0): Promise<NodeStatusResponse | undefined> {
+  const credentials = await currentCredentials(target)
+  return await call({ url: nodeUrl(target, url), credentials }, STATUS, { node }, QUESTION_MS).catch(
+    (error: unknown) => {
+      if (error instanceof MillraceError && error.code === 'PERMISSION_DENIED') throw error
+      return undefined
+    },
+  )
 }
 
 /** @throws as {@link ask} */
 export function describeCluster(target: ClusterTarget): Promise<DescribeClusterResponse> {
   return ask(target, DESCRIBE, {})
+}
+
+/** With which provider the users of a cluster log in. */
+export interface SignInOffer {
+  readonly issuer: string
+  readonly clientId: string
+  readonly scopes: readonly string[]
+}
+
+/** @returns undefined if the cluster offers no login. @throws as {@link ask} */
+export function signInOffer(target: ClusterTarget): Promise<SignInOffer | undefined> {
+  return onAny(target, async ({ url, credentials }) => {
+    const { status, body } = await answerOf(url, { url: `${url}/v1/sign-in`, credentials, timeoutMs: QUESTION_MS })
+    // A node of an older version may ask for a token before it looks at the path.
+    if (status === 404 || status === 401) return undefined
+    const answer = jsonOf(body)
+    const { issuer, clientId, scopes } = (answer ?? {}) as Partial<SignInOffer>
+    if (isOk(status) && typeof issuer === 'string' && typeof clientId === 'string' && Array.isArray(scopes))
+      return { issuer, clientId, scopes }
+    throw errorIn(url, status, answer)
+  })
 }
 
 /** Whether the node serves: /readyz of its admin port. */
@@ -109,14 +132,15 @@ interface NodeTarget {
 }
 
 /** What is refused for the moment only, such as while a leader is elected, is tried again for a few seconds. */
-async function onAny<T>({ urls, credentials }: ClusterTarget, make: (node: NodeTarget) => Promise<T>): Promise<T> {
+async function onAny<T>(target: ClusterTarget, make: (node: NodeTarget) => Promise<T>): Promise<T> {
+  const { urls } = target
   const deadline = performance.now() + PATIENCE_MS
   for (;;) {
     let refusal: MillraceError | undefined
     let problem: string | undefined
     for (const url of urls) {
       try {
-        return await make({ url, credentials })
+        return await make({ url, credentials: await currentCredentials(target) })
       } catch (error) {
         if (!(error instanceof MillraceError) || !error.retryable || error.outcome !== 'not_stored') throw error
         if (error.code !== 'UNREACHABLE') refusal = error
@@ -155,19 +179,31 @@ async function call<M extends DescMethodUnary>(
 ): Promise<MessageShape<M['output']>> {
   // An older node may have other names.
   const body = toJsonString(input, create(input, request), { enumAsInteger: true })
-  const calling = callHttp({ url: `${url}/${parent.typeName}/${name}`, credentials, body, timeoutMs })
-  const { status, body: text } = await calling.catch((cause: unknown): HttpAnswer => {
-    throw new MillraceError('UNREACHABLE', `${url} does not answer`, { cause })
+  const { status, body: text } = await answerOf(url, {
+    url: `${url}/${parent.typeName}/${name}`,
+    credentials,
+    body,
+    timeoutMs,
   })
   const answer = jsonOf(text)
   if (isOk(status) && answer !== undefined)
     return fromJson(output, answer, { ignoreUnknownFields: true }) as MessageShape<M['output']>
+  throw errorIn(url, status, answer)
+}
+
+/** @throws MillraceError UNREACHABLE */
+function answerOf(url: string, request: HttpCall): Promise<HttpAnswer> {
+  return callHttp(request).catch((cause: unknown) => {
+    throw new MillraceError('UNREACHABLE', `${url} does not answer`, { cause })
+  })
+}
+
+function errorIn(url: string, status: number, answer: JsonValue | undefined): MillraceError {
   const refusal = refusalIn(answer)
-  if (refusal === undefined) {
-    throw new MillraceError('INTERNAL', `${url} is not a Millrace node: it answered with status ${status}`)
-  }
+  if (refusal === undefined)
+    return new MillraceError('INTERNAL', `${url} is not a Millrace node: it answered with status ${status}`)
   const { code, message, outcome, details } = refusal
-  throw new MillraceError(isErrorCode(code) ? code : 'INTERNAL', message, { outcome, details })
+  return new MillraceError(isErrorCode(code) ? code : 'INTERNAL', message, { outcome, details })
 }
 
 function isOk(status: number): boolean {

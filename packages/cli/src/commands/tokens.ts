@@ -20,6 +20,7 @@ import { EXIT } from '../terminal/exit-code.ts'
 import { formatBytes, parseDuration } from '../terminal/quantities.ts'
 import { left, tableLines } from '../terminal/table.ts'
 import type { Terminal } from '../terminal/terminal.ts'
+import { printTokenCommand } from './sign-in/print-token.ts'
 import { readSignerKey, withNewSignerKey } from './signer-files.ts'
 
 const { createIdentity, listIdentities, readmitAccount, revokeIdentity } = AccessService.method
@@ -46,6 +47,7 @@ export function tokensCommand(terminal: Terminal): Command {
     .description('say who may use a cluster, and what each may do')
     .addCommand(createCommand(terminal))
     .addCommand(listCommand(terminal))
+    .addCommand(printTokenCommand(terminal))
     .addCommand(revokeCommand(terminal))
     .addCommand(readmitCommand(terminal))
 }

@@ -26,7 +26,7 @@ export class LocalCluster {
   /** By node number, from 1. */
   readonly nodes: readonly NodeProcess[]
   /** To call it from this process. */
-  readonly target: ClusterTarget
+  readonly target: ClusterTarget<string>
   private readonly settings: ExtraSettings
   protected readonly security: LocalSecurity | undefined
 

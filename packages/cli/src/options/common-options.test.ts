@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { createAuthority, createClientCertificate, openAuthority } from '@millrace/certificates'
 import { afterAll, afterEach, expect, test, vi } from 'vitest'
+import { currentCredentials } from '../cluster/cluster-target.ts'
 import { runProgram } from '../program.ts'
 import { streamTerminal } from '../terminal/terminal.ts'
 import { clusterOf } from './common-options.ts'
@@ -24,7 +25,7 @@ const ca = file('ca.crt', authority.cert)
 const cert = file('billing.crt', client.cert)
 const certKey = file('billing.key', client.key)
 
-test('certificates come from files, and a token from a file or as it is', () => {
+test('certificates come from files, and a token from a file or as it is', async () => {
   const { urls, clientOptions } = clusterOf({ url: 'n1:7070, HTTP://n2/', ca, cert, certKey, token: 'secret' })
   expect(urls).toEqual(['https://n1:7070', 'http://n2'])
   expect(clientOptions).toEqual({ tls: { ca, cert, key: certKey }, token: 'secret' })
@@ -37,7 +38,7 @@ test('certificates come from files, and a token from a file or as it is', () => 
     `@${file('header', 'Bearer secret')}`,
   ]
   for (const token of [`@${file('token', 'secret\n')}`, `@${windows}`, '"secret"', `"@${windows}"`, ...copied])
-    expect(clusterOf({ token }).credentials.headers).toEqual({ authorization: 'Bearer secret' })
+    expect((await currentCredentials(clusterOf({ token }))).headers).toEqual({ authorization: 'Bearer secret' })
 })
 
 test('without them, and with empty variables, nobody in particular calls over plain HTTP', () => {

@@ -1,27 +1,45 @@
 /** Options that several commands share, and what they mean. */
-import { existsSync, readFileSync } from 'node:fs'
 import { encodingNamed, variableText } from '@millrace/broker/text'
 import type { GroupStart } from '@millrace/client'
-import { plainToken, readMaterial, type TlsSources, tokenProblem } from '@millrace/credentials'
+import { readMaterial, type TlsSources } from '@millrace/credentials'
 import { GROUP_FIELDS, GROUP_MEANINGS } from '@millrace/record'
 import { Command, Option } from 'commander'
 import { type ClusterTarget, clusterTarget } from '../cluster/cluster-target.ts'
 import { DEFAULT_PORT } from '../dev/banner.ts'
 import { type From, parseFrom } from '../records/start-position.ts'
+import { loginFolder, loginFor } from '../sign-in/login-file.ts'
+import { OpenLogin } from '../sign-in/open-login.ts'
 import { CliError, describeError } from '../terminal/cli-error.ts'
 import { EXIT } from '../terminal/exit-code.ts'
 import { parseCount } from '../terminal/quantities.ts'
+import { tokenFrom } from './token-option.ts'
 
 /** The client addresses of `millrace dev`. */
 const DEFAULT_URLS: readonly string[] = [0, 1, 2].map(at => `http://127.0.0.1:${DEFAULT_PORT + at}`)
 
-/** What {@link addClusterOptions} adds. */
-export interface ClusterFlags {
+/** What {@link addAddressOptions} adds. */
+export interface AddressFlags {
   readonly url?: string
   readonly ca?: string
+}
+
+/** What {@link addClusterOptions} adds. */
+export interface ClusterFlags extends AddressFlags {
   readonly cert?: string
   readonly certKey?: string
   readonly token?: string
+}
+
+/** For the commands that are about the login at a cluster, and take no other identity. */
+export function addAddressOptions(command: Command): Command {
+  return addToClusterGroup(command, [
+    new Option('--url <URLS>', 'client addresses of nodes, separated by commas (default: those of millrace dev)').env(
+      'MILLRACE_URL',
+    ),
+    new Option('--ca <FILE>', 'certificate of the CA of the cluster (default: the CAs that Node.js trusts)').env(
+      'MILLRACE_CA',
+    ),
+  ])
 }
 
 /**
@@ -29,19 +47,17 @@ export interface ClusterFlags {
  * MILLRACE_KEY is for the commands of `consume`.
  */
 export function addClusterOptions(command: Command): Command {
-  const options = [
-    new Option('--url <URLS>', 'client addresses of nodes, separated by commas (default: those of millrace dev)').env(
-      'MILLRACE_URL',
-    ),
-    new Option('--ca <FILE>', 'certificate of the CA of the cluster (default: the CAs that Node.js trusts)').env(
-      'MILLRACE_CA',
-    ),
+  return addToClusterGroup(addAddressOptions(command), [
     new Option('--cert <FILE>', 'client certificate').env('MILLRACE_CERT'),
     new Option('--cert-key <FILE>', 'private key of the client certificate').env('MILLRACE_CERT_KEY'),
-    new Option('--token <TOKEN>', 'who you are, from millrace tokens create; @FILE reads it from a file').env(
-      'MILLRACE_TOKEN',
-    ),
-  ]
+    new Option(
+      '--token <TOKEN>',
+      'who you are, from millrace tokens create; @FILE reads it from a file (default: your login)',
+    ).env('MILLRACE_TOKEN'),
+  ])
+}
+
+function addToClusterGroup(command: Command, options: readonly Option[]): Command {
   // Most of them come from variables.
   for (const option of options) command.addOption(option.argParser(text => variableText(text)).helpGroup('Cluster:'))
   return command
@@ -57,12 +73,33 @@ export function clusterCommand(name: string, description: string): Command {
   return addClusterOptions(new Command(name).description(description).addOption(jsonOption()))
 }
 
-/** @throws CliError, which shows neither a token nor a key */
-export function clusterOf({ url, ca, cert, certKey, token }: ClusterFlags): ClusterTarget {
+/**
+ * A token or a client certificate that is given counts instead of the user's login.
+ *
+ * @throws CliError, which shows neither a token nor a key
+ */
+export function clusterOf(flags: ClusterFlags): ClusterTarget {
+  const { urls, tls } = addressOf(flags)
+  const access = tls === undefined ? {} : { tls }
+  if (flags.token) return clusterTarget(urls, { ...access, token: tokenFrom(flags.token) })
+  const login = flags.cert ? undefined : openLoginFor(urls)
+  return clusterTarget(urls, { ...access, ...(login && { token: () => login.token() }) })
+}
+
+/** Where the cluster is, and the files for connections to it. @throws CliError */
+export function addressOf({ url, ca, cert, certKey }: ClusterFlags): {
+  readonly urls: readonly string[]
+  readonly tls: TlsSources | undefined
+} {
   const tls = checkedSources({ '--ca': ca, '--cert': cert, '--cert-key': certKey })
-  const urls = urlsFrom(url, '--url', tls === undefined ? 'http' : 'https')
-  const given = tokenFrom(token)
-  return clusterTarget(urls, { ...(tls && { tls }), ...(given !== undefined && { token: given }) })
+  return { urls: urlsFrom(url, '--url', tls === undefined ? 'http' : 'https'), tls }
+}
+
+/** @returns undefined if the user has not logged in there. @throws CliError */
+export function openLoginFor(urls: readonly string[]): OpenLogin | undefined {
+  const folder = loginFolder()
+  const login = folder === undefined ? undefined : loginFor(folder, urls)
+  return login && new OpenLogin(login)
 }
 
 /** @returns undefined if there are none; an empty variable counts as none */
@@ -77,28 +114,6 @@ function checkedSources(
     return tls
   } catch (error) {
     throw new CliError(describeError(error).replaceAll('--key', '--cert-key'), EXIT.usage, { cause: error })
-  }
-}
-
-function tokenFrom(option: string | undefined): string | undefined {
-  if (!option) return undefined
-  const given = plainToken(option)
-  if (!given.startsWith('@') && existsSync(given))
-    throw new CliError('--token: this is the name of a file; write @ before it to use the token in it', EXIT.usage)
-  const token = given.startsWith('@') ? plainToken(readTokenFile(given.slice(1))) : given
-  const problem = tokenProblem(token)
-  if (problem === undefined) return token
-  throw new CliError(`--token: the ${given.startsWith('@') ? 'file' : 'token'} ${problem}`, EXIT.usage)
-}
-
-/** The token itself may follow the @, so the message does not show it. */
-function readTokenFile(file: string): string {
-  try {
-    return readFileSync(file, 'utf8')
-  } catch (error) {
-    const code = error instanceof Error && 'code' in error ? String(error.code) : ''
-    const reason = code === 'ENOENT' ? 'there is no such file' : `the file cannot be read (${code})`
-    throw new CliError(`--token: ${reason}`, EXIT.usage)
   }
 }
 

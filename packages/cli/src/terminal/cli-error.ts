@@ -62,7 +62,8 @@ export function describeError(error: unknown): string {
   return code !== undefined && isErrorCode(code) && !message.includes(code) ? `${message} (${code})` : message
 }
 
-function errorCodeOf(error: unknown): string | undefined {
+/** The code of an error of Millrace or of Node, such as `ENOENT`. */
+export function errorCodeOf(error: unknown): string | undefined {
   if (error instanceof MillraceError) return error.code
   if (error instanceof Error && 'code' in error && typeof error.code === 'string') return error.code
   return undefined

@@ -1,0 +1,17 @@
+/** The logins that the command of this process uses. Apart from `OpenLogin`, so that commands without a cluster load nothing. */
+
+interface ClosableLogin {
+  readonly problem: string | undefined
+  close(): Promise<void>
+}
+
+export const commandLogins: Set<ClosableLogin> = new Set()
+
+/** Before the process exits. @returns why a token has ended without a successor; undefined: none has */
+export async function closeLogins(): Promise<string | undefined> {
+  const logins = [...commandLogins]
+  commandLogins.clear()
+  const problem = logins.find(login => login.problem !== undefined)?.problem
+  await Promise.all(logins.map(login => login.close()))
+  return problem
+}

@@ -1,0 +1,69 @@
+/** Login with a browser on any machine: the user enters a code there, and the command polls for the result (RFC 8628). */
+import { sleep } from '@millrace/record/real-timers'
+import * as oauth from 'oauth4webapi'
+import { CliError } from '../terminal/cli-error.ts'
+import type { Tokens } from './login-file.ts'
+import { explained, newProofKey, type ProviderClient, ProviderRefusal } from './provider-client.ts'
+import { ProviderAway, providerUrl } from './provider-http.ts'
+
+/** The pause between two polls where the provider names none, and what `slow_down` adds to it. */
+const PAUSE_MS = 5_000
+const WHAT = 'a login with a code'
+
+export interface DeviceFlowOptions {
+  readonly scope: string
+  readonly signal: AbortSignal
+  readonly show: (page: URL, code: string) => void
+  /** Gets each failure after which the polling goes on. */
+  readonly onProblem: (problem: string) => void
+  /** Default: waits so long. */
+  readonly pause?: (ms: number, signal: AbortSignal) => Promise<void>
+}
+
+export function offersDeviceFlow({ server }: ProviderClient): boolean {
+  return server.device_authorization_endpoint !== undefined
+}
+
+/** @throws CliError; the reason of `signal` */
+export async function deviceFlow(
+  provider: ProviderClient,
+  { scope, signal, show, onProblem, pause = sleep }: DeviceFlowOptions,
+): Promise<Tokens> {
+  const { server, client, options } = provider
+  if (!offersDeviceFlow(provider))
+    throw new CliError(`the provider ${server.issuer} does not offer ${WHAT}: leave out --device`)
+  // PKCE is not part of this flow, but some providers demand it. The others have to ignore unknown parameters.
+  const { challenge, verifier } = await newProofKey()
+  const device = await explained(WHAT, async () => {
+    const response = await oauth.deviceAuthorizationRequest(
+      server,
+      client,
+      oauth.None(),
+      { scope, ...challenge },
+      options,
+    )
+    return await oauth.processDeviceAuthorizationResponse(server, client, response)
+  }).catch((error: unknown) => {
+    if (!(error instanceof ProviderRefusal && error.reason === 'unauthorized_client')) throw error
+    throw new CliError(`${error.message}; --no-device uses a browser on this machine`)
+  })
+  show(providerUrl(device.verification_uri_complete ?? device.verification_uri, provider.provider), device.user_code)
+  const withVerifier = { ...options, additionalParameters: { code_verifier: verifier } }
+  let pauseMs = device.interval === undefined ? PAUSE_MS : device.interval * 1000
+  for (;;) {
+    await pause(pauseMs, signal)
+    signal.throwIfAborted()
+    try {
+      return await provider.tokens('the login', () =>
+        oauth.deviceCodeGrantRequest(server, client, oauth.None(), device.device_code, withVerifier),
+      )
+    } catch (error) {
+      signal.throwIfAborted()
+      const reason = error instanceof ProviderRefusal ? error.reason : undefined
+      if (reason === 'expired_token') throw new CliError('the code has expired: run millrace login again')
+      if (error instanceof ProviderAway) onProblem(error.message)
+      if (error instanceof ProviderAway || reason === 'slow_down') pauseMs += PAUSE_MS
+      else if (reason !== 'authorization_pending') throw error
+    }
+  }
+}

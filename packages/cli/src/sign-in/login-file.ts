@@ -1,0 +1,153 @@
+/**
+ * Where logins are kept: one file for each cluster, which only its user can read. A file is replaced as a whole, so it can be
+ * read without its lock. Every command loads this module, so it must not import the code that talks to a provider.
+ */
+import { createHash } from 'node:crypto'
+import { readdirSync, readFileSync } from 'node:fs'
+import { chmod, mkdir, open, rename, rm } from 'node:fs/promises'
+import { isAbsolute, join, resolve } from 'node:path'
+import { CliError, describeError, errorCodeOf } from '../terminal/cli-error.ts'
+import { EXIT } from '../terminal/exit-code.ts'
+
+/** What the user trusts when the command calls a provider. */
+export interface ProviderTrust {
+  /** In PEM. Counts in addition to the CAs that Node trusts. */
+  readonly ca?: string | undefined
+  /** Whether http:// is allowed beyond this machine. */
+  readonly plaintext: boolean
+}
+
+/** All that is needed to renew and revoke tokens. */
+export interface Provider extends ProviderTrust {
+  readonly issuer: string
+  readonly clientId: string
+  readonly tokenUrl: string
+  readonly revocationUrl?: string | undefined
+}
+
+/** The times are those of this machine's clock. */
+export interface Tokens {
+  readonly accessToken: string
+  /** Absent if the provider gave none, or has ended the session. */
+  readonly refreshToken?: string | undefined
+  /** When the access token should be renewed. */
+  readonly renewTimeMs: number
+  /** From when on it is too close to its expiry to begin a call. */
+  readonly endTimeMs: number
+}
+
+export interface Login {
+  /** The addresses for which the user has logged in, as {@link canonicalUrl} writes them. */
+  readonly urls: readonly string[]
+  readonly provider: Provider
+  readonly tokens: Tokens
+}
+
+export interface StoredLogin extends Login {
+  readonly file: string
+}
+
+const FORMAT = 1
+/** A home folder that is missing, or somebody else's, has no logins of this user. */
+const NO_FOLDER: ReadonlySet<string | undefined> = new Set(['ENOENT', 'ENOTDIR', 'EACCES', 'EPERM'])
+
+/** @returns undefined if the environment names no folder of the user */
+export function loginFolder(
+  env: NodeJS.ProcessEnv = process.env,
+  platform: NodeJS.Platform = process.platform,
+): string | undefined {
+  const { MILLRACE_LOGIN_DIR: chosen, XDG_CONFIG_HOME: config, LOCALAPPDATA: local, HOME: home } = env
+  if (chosen) return resolve(chosen)
+  const ours = join('millrace', 'logins')
+  if (config !== undefined && isAbsolute(config)) return join(config, ours)
+  // Not APPDATA, which is copied to the user's other machines.
+  if (platform === 'win32') return local ? join(local, ours) : undefined
+  if (home === undefined || !isAbsolute(home)) return undefined
+  return join(home, platform === 'darwin' ? 'Library/Application Support' : '.config', ours)
+}
+
+/** One spelling for each address. Scheme, host, port and path all count. */
+export function canonicalUrl(url: string): string {
+  return new URL(url).href.replace(/\/+$/, '')
+}
+
+/** The logins that are for at least one of these addresses. @throws CliError */
+export function loginsAt(folder: string, urls: readonly string[]): StoredLogin[] {
+  return namesIn(folder)
+    .filter(name => /^login-\w+\.json$/.test(name))
+    .flatMap(name => readLogin(join(folder, name)) ?? [])
+    .filter(login => urls.some(url => login.urls.includes(canonicalUrl(url))))
+}
+
+/**
+ * The login whose token may be sent to all of these addresses.
+ *
+ * @throws CliError if there is a login for only some of them
+ */
+export function loginFor(folder: string, urls: readonly string[]): StoredLogin | undefined {
+  const [login] = loginsAt(folder, urls)
+  if (login === undefined) return undefined
+  const others = urls.filter(url => !login.urls.includes(canonicalUrl(url)))
+  if (others.length === 0) return login
+  const problem = `you have logged in for ${login.urls.join(', ')}, and not for ${others.join(', ')}`
+  throw new CliError(`--url: ${problem}: run millrace login with all of these addresses`, EXIT.usage)
+}
+
+/** The file for a login at these addresses, in a folder that exists from now on. @throws CliError */
+export async function prepareLoginFile(folder: string, urls: readonly string[]): Promise<string> {
+  try {
+    await mkdir(folder, { recursive: true, mode: 0o700 })
+    await chmod(folder, 0o700)
+  } catch (cause) {
+    const message = `cannot keep a login: ${describeError(cause)}; MILLRACE_LOGIN_DIR names another folder`
+    throw new CliError(message, EXIT.failed, { cause })
+  }
+  const hash = createHash('sha256').update(urls.map(canonicalUrl).sort().join()).digest('hex')
+  return join(folder, `login-${hash.slice(0, 16)}.json`)
+}
+
+/** The caller holds the lock of the file. */
+export async function writeLogin({ file, urls, provider, tokens }: StoredLogin): Promise<void> {
+  const next = `${file}.next`
+  await rm(next, { force: true })
+  {
+    await using handle = await open(next, 'wx', 0o600)
+    await handle.writeFile(`${JSON.stringify({ format: FORMAT, urls, provider, tokens }, undefined, 2)}\n`)
+    await handle.sync()
+  }
+  await rename(next, file)
+}
+
+/** The caller holds the lock of the file. */
+export async function removeLogin(file: string): Promise<void> {
+  for (const path of [`${file}.next`, file]) await rm(path, { force: true })
+}
+
+/** @returns undefined if there is no such file. @throws CliError */
+export function readLogin(file: string): StoredLogin | undefined {
+  try {
+    const { format, urls, provider, tokens } = JSON.parse(readFileSync(file, 'utf8')) as Login & { format: unknown }
+    const isWhole =
+      Array.isArray(urls) && [provider.tokenUrl, tokens.accessToken].every(each => typeof each === 'string')
+    if (format === FORMAT && isWhole) return { file, urls, provider, tokens }
+  } catch (error) {
+    const code = errorCodeOf(error)
+    if (code === 'ENOENT') return undefined
+    // The message of a syntax error quotes the file, which has tokens.
+    throw unreadable(file, code ?? 'it is damaged')
+  }
+  throw unreadable(file, 'it is damaged, or of a newer version')
+}
+
+function unreadable(file: string, reason: string): CliError {
+  return new CliError(`the login in ${file} cannot be read (${reason}): remove the file, and run millrace login`)
+}
+
+function namesIn(folder: string): readonly string[] {
+  try {
+    return readdirSync(folder)
+  } catch (error) {
+    if (NO_FOLDER.has(errorCodeOf(error))) return []
+    throw error
+  }
+}

@@ -1,0 +1,49 @@
+/**
+ * Lets one process at a time change a login. A provider may accept each refresh token once, and end the session when it sees
+ * one again.
+ *
+ * A process writes a claim, a file with a name of its own, and then looks for other claims. Of two that do so at once, at least
+ * one sees the other and withdraws. No name is used twice, so removing an abandoned claim never removes a newer one.
+ */
+import { createHash, randomUUID } from 'node:crypto'
+import { readdir, rm, stat, writeFile } from 'node:fs/promises'
+import { hostname } from 'node:os'
+import { basename, dirname, join } from 'node:path'
+import { sleep, wallMs } from '@millrace/record/real-timers'
+import { errorCodeOf } from '../terminal/cli-error.ts'
+
+/** Three times as long as the one call to the provider that a holder makes. */
+const CLAIM_AGE_MAX_MS = 30_000
+/** Machines and containers may share a home folder, and a process id means something on one of them only. */
+const MACHINE = createHash('sha256').update(hostname()).digest('hex').slice(0, 8)
+
+/** Waits for the lock of a file. @throws the reason of `signal` */
+export async function lockLogin(file: string, signal?: AbortSignal): Promise<AsyncDisposable> {
+  const [folder, prefix] = [dirname(file), `${basename(file)}.lock-`]
+  for (;;) {
+    signal?.throwIfAborted()
+    const own = `${prefix}${MACHINE}-${process.pid}-${randomUUID()}`
+    const withdraw = (): Promise<void> => rm(join(folder, own), { force: true })
+    await writeFile(join(folder, own), '', { flag: 'wx', mode: 0o600 })
+    const others = (await readdir(folder)).filter(name => name.startsWith(prefix) && name !== own)
+    if (others.length === 0) return { [Symbol.asyncDispose]: withdraw }
+    await withdraw()
+    for (const name of others) {
+      const path = join(folder, name)
+      if (await isAbandoned(path, name.slice(prefix.length))) await rm(path, { force: true })
+    }
+    await sleep(10 + Math.random() * 90, signal)
+  }
+}
+
+async function isAbandoned(path: string, owner: string): Promise<boolean> {
+  const [machine, pid] = owner.split('-')
+  try {
+    if (machine === MACHINE) process.kill(Number(pid), 0)
+    return Math.abs(wallMs() - (await stat(path)).mtimeMs) > CLAIM_AGE_MAX_MS
+  } catch (error) {
+    // The process has ended, its id is another user's by now, or the claim is withdrawn.
+    if (['ESRCH', 'EPERM', 'ENOENT'].includes(errorCodeOf(error) ?? '')) return true
+    throw error
+  }
+}

@@ -1,0 +1,64 @@
+/**
+ * One attempt to renew a login. Invariant: a refresh token is read, used and replaced under the lock of its file, so of several
+ * commands one asks the provider, and the others find its result.
+ */
+import { wallMs } from '@millrace/record/real-timers'
+import { stopSignal } from '../process/stop-signal.ts'
+import { CliError } from '../terminal/cli-error.ts'
+import { readLogin, type StoredLogin, type Tokens, writeLogin } from './login-file.ts'
+import { lockLogin } from './login-lock.ts'
+import { ProviderClient, ProviderRefusal } from './provider-client.ts'
+
+const ENDED = 'your login has ended: run millrace login'
+
+/**
+ * @param unlessSent gives up while the provider has not got the request
+ * @returns the tokens to go on with
+ * @throws CliError with what to do
+ */
+export async function renewLogin(file: string, unlessSent: AbortSignal): Promise<Tokens> {
+  using _signals = deferStop()
+  await using _lock = await lockLogin(file, unlessSent)
+  const login = readLogin(file)
+  if (login === undefined) throw new CliError(ENDED)
+  const { provider, tokens } = login
+  if (wallMs() < tokens.renewTimeMs) return tokens
+  if (tokens.refreshToken === undefined) throw new CliError(ENDED)
+  // Whoever cannot store the next refresh token must not use up this one.
+  await postponeRenewal(login)
+  try {
+    const renewed = await new ProviderClient(provider, { unlessSent }).refresh(tokens.refreshToken)
+    await writeLogin({ ...login, tokens: renewed })
+    return renewed
+  } catch (error) {
+    if (!(error instanceof ProviderRefusal)) throw error
+    if (error.reason !== 'invalid_grant') throw new CliError(`${error.message}: run millrace login`)
+    await writeLogin({ ...login, tokens: { ...tokens, refreshToken: undefined } })
+    throw new CliError(`${error.message}; ${ENDED}`)
+  }
+}
+
+/** If this attempt fails, the commands that follow do not each wait for a provider that is away. */
+function postponeRenewal(login: StoredLogin): Promise<void> {
+  const { tokens } = login
+  const renewTimeMs = Math.min(tokens.endTimeMs, (wallMs() + tokens.endTimeMs) / 2)
+  return writeLogin({ ...login, tokens: { ...tokens, renewTimeMs } })
+}
+
+/** Delays a signal that would end the process at once, since the answer with the next refresh token would be lost. */
+function deferStop(): Disposable {
+  let deferred: NodeJS.Signals | undefined
+  const stop = stopSignal(() => {
+    if (deferred !== undefined) raise()
+  })
+  const raise = (): void => {
+    stop[Symbol.dispose]()
+    if (deferred !== undefined) process.kill(process.pid, deferred)
+  }
+  stop.signal.addEventListener('abort', () => {
+    const name = stop.signal.reason as NodeJS.Signals
+    // A command that listens, too, ends in its own way, and waits for the renewal then.
+    if (process.listenerCount(name) === 1) deferred = name
+  })
+  return { [Symbol.dispose]: raise }
+}
