@@ -359,6 +359,24 @@ tests:
           - { labels: '{alertname="MillraceCertificateEnds"}', value: 1 }
           - { labels: '{alertname="MillraceCertificateEndsToday"}', value: 1 }
   - interval: 1m
+    name: a provider that is away for one node, and a node with other permissions
+    input_series:
+      - { series: 'millrace_openid_away_since_seconds{job="millrace",instance="a",issuer="x"}', values: '0 60x40' }
+      - { series: 'millrace_openid_away_since_seconds{job="millrace",instance="b",issuer="x"}', values: '0x41' }
+      - { series: 'millrace_openid_settings_info{job="millrace",instance="a",issuer="x",digest="d1"}', values: '1x41' }
+      - { series: 'millrace_openid_settings_info{job="millrace",instance="b",issuer="x",digest="d2"}', values: '1x41' }
+      - { series: 'millrace_openid_settings_info{job="millrace",instance="a",issuer="y",digest="d3"}', values: '1x41' }
+      - { series: 'millrace_openid_settings_info{job="millrace",instance="b",issuer="y",digest="d3"}', values: '1x41' }
+    promql_expr_test:
+      - expr: count by (alertname, issuer) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples: []
+      - expr: count by (alertname, issuer) (ALERTS{alertstate="firing"})
+        eval_time: 35m
+        exp_samples:
+          - { labels: '{alertname="MillraceProviderAway",issuer="x"}', value: 1 }
+          - { labels: '{alertname="MillraceProviderSettingsDiffer",issuer="x"}', value: 1 }
+  - interval: 1m
     name: an outbox that is stuck while its leader changes, and one that is only busy
     input_series:
       - { series: 'millrace_outbox_oldest_seconds{job="millrace",instance="a",topic="orders"}', values: '0 30 90 stale' }

@@ -134,6 +134,19 @@ groups:
         labels: { severity: page }
         annotations:
           summary: 'The certificate of {{ $labels.instance }} ends within a day, and then nobody can connect to it'
+      - alert: MillraceProviderAway
+        expr: time() - (millrace_openid_away_since_seconds > 0) > 300
+        labels: { severity: ticket }
+        annotations:
+          summary: '{{ $labels.instance }} has got no keys from {{ $labels.issuer }} for {{ $value | humanizeDuration }}'
+          description: 'Tokens with known keys still count. The log of the node says why.'
+      - alert: MillraceProviderSettingsDiffer
+        expr: count without (instance, pod, node, zone, digest) (max without (instance, pod, node, zone) (millrace_openid_settings_info)) > 1
+        for: 30m
+        labels: { severity: ticket }
+        annotations:
+          summary: 'The nodes give different permissions to the accounts of {{ $labels.issuer }}'
+          description: 'Give all nodes the same auth.openid, and restart them.'
       - alert: MillraceSchedulesLate
         expr: millrace_scheduled_late_seconds > 60
         for: 2m

@@ -13,8 +13,8 @@ interface Rules {
 }
 
 const MONITORING = join(import.meta.dirname, '../../deploy/monitoring')
-/** Without TLS there are no certificates. */
-const ABSENT = 'millrace_certificate_expiry_seconds'
+/** Without TLS and authentication there are no certificates and no providers. */
+const ABSENT = /^millrace_(?:certificate|openid)_/
 
 it.runIf(hasProgram('prometheus'))(
   'Prometheus finds what alerts and dashboard ask for (needs prometheus)',
@@ -66,7 +66,7 @@ it.runIf(hasProgram('prometheus'))(
       )
       const { groups } = parse(readFileSync(rules, 'utf8')) as Rules
       const names = groups.flatMap(group => group.rules.flatMap(({ expr }) => expr.match(/\bmillrace[\w:]*/g) ?? []))
-      const metrics = new Set(names.filter(name => name !== 'millrace' && name !== ABSENT))
+      const metrics = new Set(names.filter(name => name !== 'millrace' && !ABSENT.test(name)))
       expect(asked.length + metrics.size).toBeGreaterThan(40)
       const missing = new Set([...asked, ...metrics])
       const stillMissing = async (): Promise<string[]> => {
