@@ -6,7 +6,7 @@ import { GroupCoordinator } from './group-coordinator.ts'
 /** A coordinator whose term the test sets, and the generations that it begins. */
 function coordinatorAt(term: number) {
   const catalogue = { leading: true, leaderNode: 1, term }
-  const coordinator = new GroupCoordinator({ catalogue }, 0)
+  const coordinator = new GroupCoordinator({ catalogue, identities: { revokedAccount: () => undefined } }, 0)
   onTestFinished(() => coordinator.close())
   let groups = 0
   const begin = () => {

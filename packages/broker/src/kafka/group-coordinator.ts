@@ -19,11 +19,15 @@ const REVOKED_CHECK_MS = 500
 const GENERATIONS_OF_TERM = 2 ** 17
 const TERMS = 2 ** 14
 
+interface Catalogue extends Pick<Topics, 'catalogue'> {
+  readonly identities: Pick<Topics['identities'], 'revokedAccount'>
+}
+
 export class GroupCoordinator {
   /** Of the members that commit: what one has committed first is kept first. */
   readonly commits: Turns = new Turns()
   readonly lone: LoneConsumers = new LoneConsumers()
-  readonly #topics: Pick<Topics, 'catalogue'>
+  readonly #topics: Catalogue
   readonly #gatherMs: number
   readonly #groups = new Map<string, CoordinatedGroup>()
   readonly #timer: NodeJS.Timeout
@@ -36,7 +40,7 @@ export class GroupCoordinator {
   #revokedCheckMs = 0
 
   /** @param gatherMs how long a new group waits for further members after the first one */
-  constructor(topics: Pick<Topics, 'catalogue'>, gatherMs: number) {
+  constructor(topics: Catalogue, gatherMs: number) {
     this.#topics = topics
     this.#gatherMs = gatherMs
     this.#timer = setInterval(() => this.#tick(), TICK_MS)
@@ -121,9 +125,10 @@ export class GroupCoordinator {
       this.#revokedCheckMs = nowMs + REVOKED_CHECK_MS
       this.lone.expire(nowMs)
     }
+    const isRevoked = (account: string): boolean => this.#topics.identities.revokedAccount(account) !== undefined
     for (const [name, group] of this.#groups) {
       const { classic } = group
-      if (checksRevoked) group.expelRevoked(nowMs)
+      if (checksRevoked) group.expelRevoked(nowMs, isRevoked)
       if (classic.nextMs <= nowMs) classic.tick(nowMs)
       if (classic.isEmpty) this.#groups.delete(name)
     }

@@ -2,9 +2,13 @@
  * One connection of a Kafka client. Requests begin and are answered in their order. One without an answer to its failure
  * ends the connection, after those before it. A request is read only when its caller has room for it, and one whose answer
  * may be large begins only when the client has taken all earlier answers.
+ *
+ * When its token no longer counts, the next request ends the connection, as in Kafka: clients connect again with a new token,
+ * whereas they give up after a refusal. An idle connection stays open, since its client may still log in again.
  */
 import type { Socket } from 'node:net'
 import { APIS, type Api, LimitError, ProtocolError, type RequestHead, readBody, readHead } from '@millrace/kafka'
+import { Permission } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import { SMALL_BYTES_MAX } from '../access/allowance.ts'
@@ -12,12 +16,12 @@ import type { CallAccess } from '../access/call-access.ts'
 import { toMillraceError } from '../support/connect-error.ts'
 import { AnswerQueue } from './connection/answer-queue.ts'
 import type { ConnectionLog } from './connection/connection-log.ts'
+import type { Login } from './connection/login.ts'
 import { decodeLong, decodeShort, type Received } from './connection/request-decoding.ts'
 import { RequestIntake } from './connection/request-intake.ts'
 import { TIME_LIMITS } from './connection/time-limits.ts'
 import { Effort, ITEM_COST_BYTES } from './effort.ts'
 import { ConnectionEnd, type KafkaCall, type KafkaNode } from './kafka-call.ts'
-import type { Login } from './login.ts'
 import { RequestRoom, SMALL_ANSWER_BYTES } from './request-room.ts'
 import { answerOf, limitAnswer, newerVersionsAnswer, servedApi } from './router.ts'
 import { Turns } from './turns.ts'
@@ -135,7 +139,7 @@ export class KafkaConnection {
    */
   #admit(length: number, room: RequestRoom): Promise<unknown> | undefined {
     const { isKnown } = this.#login
-    const max = isKnown ? REQUEST_BYTES_MAX : SMALL_BYTES_MAX
+    const max = isKnown ? REQUEST_BYTES_MAX : this.#login.strangerBytesMax
     if (length > max)
       throw new ProtocolError(
         `a request of ${length} bytes: at most ${max} are allowed${isKnown ? '' : ' before the login'}`,
@@ -192,9 +196,9 @@ export class KafkaConnection {
 
   async #authenticate({ head, reader }: Received): Promise<false> {
     const { authBytes } = readBody(APIS.saslAuthenticate, head, reader)
-    const { answer, refusal } = await this.#login.authenticate(head, authBytes)
-    this.#answerAtOnce(answer)
-    if (refusal !== null) throw new ConnectionEnd(refusal)
+    const { answer, failure } = await this.#login.authenticate(head, authBytes)
+    if (answer !== undefined) this.#answerAtOnce(answer)
+    if (failure !== undefined) throw failure
     return false
   }
 
@@ -224,6 +228,9 @@ export class KafkaConnection {
     }
     if (PIPELINED.has(api.key)) room.acceptAnswer()
     const parts = await answerOf(api, head, call, request)
+    // If the token has ended meanwhile, topics and positions are missing in the answer as if there were none. That to an append
+    // must arrive all the same, or the client stores its records again.
+    if (api !== APIS.produce && api !== APIS.apiVersions) access.require(Permission.KNOWN)
     const answerBytes = parts.reduce((sum, part) => sum + part.length, 0)
     room.checkAnswer(answerBytes)
     room.countAnswer(answerBytes)

@@ -47,7 +47,8 @@ export const KAFKA_ERRORS: Readonly<Record<ErrorCode, KafkaError>> = {
   PARTITION_HALTED: KafkaError.KAFKA_STORAGE_ERROR,
   RANGE_DAMAGED: KafkaError.KAFKA_STORAGE_ERROR,
   FORBIDDEN_ORIGIN: KafkaError.CLUSTER_AUTHORIZATION_FAILED,
-  UNAUTHENTICATED: KafkaError.SASL_AUTHENTICATION_FAILED,
+  // The token has ended during the request. The client tries again, and its next login succeeds or is told the cause.
+  UNAUTHENTICATED: KafkaError.REQUEST_TIMED_OUT,
   PERMISSION_DENIED: KafkaError.CLUSTER_AUTHORIZATION_FAILED,
   UNSUPPORTED: KafkaError.LEADER_NOT_AVAILABLE,
   SHUTTING_DOWN: KafkaError.NOT_LEADER_OR_FOLLOWER,

@@ -13,10 +13,10 @@ import { HandshakeFailures } from '../server/handshake-failures.ts'
 import { bind } from '../server/http-listener.ts'
 import type { BrokerCounters } from '../support/counters.ts'
 import { ConnectionLog } from './connection/connection-log.ts'
+import { Login } from './connection/login.ts'
 import { TIME_LIMITS } from './connection/time-limits.ts'
 import type { KafkaNode } from './kafka-call.ts'
 import { KafkaConnection } from './kafka-connection.ts'
-import { Login } from './login.ts'
 
 export interface KafkaListenerOptions {
   readonly address: Address

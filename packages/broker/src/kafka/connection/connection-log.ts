@@ -1,12 +1,12 @@
 /** Logs why Kafka connections were ended. Callers decide how often that happens, and some of the words. */
-import { withoutTokens } from '@millrace/credentials'
 import { performance } from '@millrace/record/real-timers'
 import type { Logger } from 'pino'
+import { shortened } from '../../support/shortened.ts'
 
 const LINES_MAX = 20
 const PERIOD_MS = 60_000
-/** At three bytes each, a line stays below 1 KB. */
-const REASON_CHARACTERS_MAX = 240
+/** A line stays below 1 KB. */
+const REASON_BYTES_MAX = 720
 
 export class ConnectionLog {
   readonly #log: Pick<Logger, 'warn'>
@@ -30,16 +30,10 @@ export class ConnectionLog {
     }
     const facts = {
       from,
-      ...(reason !== undefined && { reason: shortened(reason) }),
+      ...(reason !== undefined && { reason: shortened(reason, REASON_BYTES_MAX).replaceAll(/\p{Cc}/gu, '?') }),
       ...(this.#leftOut > 0 && { sinceLastLine: this.#leftOut }),
     }
     this.#leftOut = 0
     this.#log.warn(facts, message)
   }
-}
-
-function shortened(reason: string): string {
-  return withoutTokens(reason)
-    .slice(0, REASON_CHARACTERS_MAX)
-    .replaceAll(/\p{Cc}/gu, '?')
 }

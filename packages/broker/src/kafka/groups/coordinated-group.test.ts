@@ -27,7 +27,7 @@ test('a member stays while the node cannot check its token, and leaves nothing b
   group.join(MEMBER, { access: rights as CallRights, topics: new Set(['orders']), bytes: 100 }, 0, () => undefined)
   const after = (refusal: ErrorCode) => {
     code = refusal
-    group.expelRevoked(0)
+    group.expelRevoked(0, () => false)
     return [group.classic.members.length, group.topics, node.bytes]
   }
   expect(after('NO_LEADER')).toEqual([1, ['orders'], 100])

@@ -14,7 +14,6 @@ import {
   type SyncRequest,
 } from '@millrace/kafka'
 import { Permission } from '@millrace/proto'
-import { MillraceError } from '@millrace/record'
 import type { KafkaMember } from '@millrace/topics'
 import type { Hold } from '../../access/allowance.ts'
 import type { CallRights } from '../../access/call-rights.ts'
@@ -22,6 +21,7 @@ import { ANY } from '../../access/permissions.ts'
 import { KafkaRefusal } from '../kafka-error.ts'
 import { type Claim, checkLimit } from './claims.ts'
 import { GROUP_LIMITS } from './group-limits.ts'
+import { identityOf, isGone, mayConsume, ownerKey, standsFor } from './member-rights.ts'
 import { type ShownMember, shownMember } from './shown-member.ts'
 
 interface KeptClaim extends Claim {
@@ -32,7 +32,7 @@ interface KeptJoin extends KeptClaim {
   readonly shown: ShownMember
 }
 
-/** A caller that has members. */
+/** An identity that has members. An account is several owners where its tokens may consume different topics. */
 interface Owner {
   readonly access: CallRights
   readonly ids: Set<string>
@@ -59,20 +59,22 @@ export class CoordinatedGroup {
     return [...this.#topics.keys()]
   }
 
+  /** Whether the identity has a member that may consume no more than this caller. */
   hasMemberOf(access: CallRights): boolean {
-    return this.#owners.has(keyOf(access))
+    if (this.#owners.has(ownerKey(access, this.name))) return true
+    return [...this.#owners.values()].some(owner => standsFor(access, owner.access, this.name))
   }
 
   /** Whether any of the members may consume this topic. */
   mayConsume(topic: string): boolean {
-    return [...this.#owners.values()].some(({ access }) => access.may(Permission.CONSUME, topic, this.name))
+    return [...this.#owners.values()].some(({ access }) => mayConsume(access, topic, this.name))
   }
 
   /** Those that subscribe to the topic. One that names no topic may read any that it may consume. */
   membersReading(topic: string): readonly KafkaMember[] {
     return this.classic.members.flatMap(({ id, assignment }) => {
       const { access, topics, shown } = this.#joins.get(id)!
-      const reads = topics.size === 0 ? access.may(Permission.CONSUME, topic, this.name) : topics.has(topic)
+      const reads = topics.size === 0 ? mayConsume(access, topic, this.name) : topics.has(topic)
       return reads ? [{ ...shown, partitions: () => assignedPartitions(assignment, topic) }] : []
     })
   }
@@ -105,10 +107,20 @@ export class CoordinatedGroup {
     this.classic.sync(request, nowMs, answer)
   }
 
+  /** A member of the caller's account has the permissions of this token from now on. The caller must be allowed to use the group. */
+  renew(id: string, access: CallRights): void {
+    const kept = this.#joins.get(id)
+    if (kept === undefined || kept.access.caller === access.caller) return
+    if (identityOf(kept.access) !== identityOf(access)) return
+    this.#disown(id, kept.access)
+    this.#joins.set(id, { ...kept, access })
+    this.#own(id, access)
+  }
+
   /** Removes the members of identities that were revoked or have ended. */
-  expelRevoked(nowMs: number): void {
+  expelRevoked(nowMs: number, isRevoked: (account: string) => boolean): void {
     const [topic = ANY] = this.#topics.keys()
-    this.#expel(access => isRefused(access, topic, this.name), nowMs)
+    this.#expel(access => isGone(access, topic, this.name, isRevoked), nowMs)
   }
 
   #ofInstance(instanceId: string | null): KeptClaim | undefined {
@@ -123,11 +135,11 @@ export class CoordinatedGroup {
     for (const topic of topics) access.require(Permission.CONSUME, topic, this.name)
     const added = [...topics].filter(topic => !this.#topics.has(topic))
     checkLimit(this.#topics.size + added.length <= GROUP_LIMITS.topicsMax, 'topicsMax')
-    const more = bytes - (before !== undefined && keyOf(before.access) === keyOf(access) ? before.bytes : 0)
+    const more = bytes - (before !== undefined && identityOf(before.access) === identityOf(access) ? before.bytes : 0)
     const hold = more > 0 ? access.held.hold('kept', more) : access.held.count('kept', 0)
     hold.resize(bytes)
     for (const topic of topics) this.#topics.set(topic, (this.#topics.get(topic) ?? 0) + 1)
-    this.#expel(other => added.some(topic => !other.may(Permission.CONSUME, topic, this.name)), nowMs)
+    this.#expel(other => added.some(topic => !mayConsume(other, topic, this.name)), nowMs)
     return { ...claim, hold }
   }
 
@@ -149,9 +161,7 @@ export class CoordinatedGroup {
     const shown = this.#joins.get(id)?.shown ?? shownMember(name, kept.access)
     this.#dropJoin(id)
     this.#joins.set(id, { ...kept, shown })
-    const key = keyOf(kept.access)
-    const ids = this.#owners.get(key)?.ids ?? new Set<string>()
-    this.#owners.set(key, { access: kept.access, ids: ids.add(id) })
+    this.#own(id, kept.access)
   }
 
   #dropMember(id: string): void {
@@ -164,7 +174,17 @@ export class CoordinatedGroup {
     if (kept === undefined) return
     this.#joins.delete(id)
     this.#release(kept)
-    const key = keyOf(kept.access)
+    this.#disown(id, kept.access)
+  }
+
+  #own(id: string, access: CallRights): void {
+    const key = ownerKey(access, this.name)
+    const ids = this.#owners.get(key)?.ids ?? new Set<string>()
+    this.#owners.set(key, { access, ids: ids.add(id) })
+  }
+
+  #disown(id: string, access: CallRights): void {
+    const key = ownerKey(access, this.name)
     const { ids } = this.#owners.get(key)!
     ids.delete(id)
     if (ids.size === 0) this.#owners.delete(key)
@@ -174,21 +194,4 @@ export class CoordinatedGroup {
     if (this.#assignments !== undefined) this.#release(this.#assignments)
     this.#assignments = kept
   }
-}
-
-/** False while this node cannot tell, as after it has stood still. */
-function isRefused(access: CallRights, topic: string, group: string): boolean {
-  try {
-    access.require(Permission.CONSUME, topic, group)
-    return false
-  } catch (error) {
-    if (!(error instanceof MillraceError)) throw error
-    return error.code === 'UNAUTHENTICATED' || error.code === 'PERMISSION_DENIED'
-  }
-}
-
-/** Not the name: another identity may get that of one that was revoked. */
-function keyOf({ caller }: CallRights): string {
-  if (caller.type === 'token') return `token ${caller.hash}`
-  return caller.type === 'certificate' ? `certificate ${caller.name}` : caller.type
 }

@@ -14,9 +14,7 @@ import { ANY } from '../../access/permissions.ts'
 import type { KafkaCall } from '../kafka-call.ts'
 import { coordinatorError } from '../kafka-error.ts'
 import type { CoordinatedGroup } from './coordinated-group.ts'
-
-/** Only a permission for all topics includes this name. */
-const ALL_TOPICS = '*'
+import { ALL_TOPICS } from './member-rights.ts'
 
 /** Why a request about a group is refused, whatever groups there are. */
 export function refusalOf(
@@ -82,4 +80,11 @@ export function visibleGroup(call: KafkaCall, need: Permission, name: string): C
   const { coordinator } = call.node
   const group = coordinator.find(name)
   return group.classic.isEmpty || closedTopic(call, need, group) === undefined ? group : coordinator.empty(name)
+}
+
+/** As {@link visibleGroup}, for a request of a member, which may come with a new token. */
+export function groupOfMember(call: KafkaCall, name: string, memberId: string): CoordinatedGroup {
+  const group = visibleGroup(call, Permission.CONSUME, name)
+  group.renew(memberId, call.access)
+  return group
 }

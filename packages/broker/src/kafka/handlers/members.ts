@@ -5,7 +5,7 @@ import { MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import { claimOfJoin, claimOfSync } from '../groups/claims.ts'
 import { GROUP_LIMITS } from '../groups/group-limits.ts'
-import { refusalOf, requireGroup, visibleGroup } from '../groups/group-rights.ts'
+import { groupOfMember, refusalOf, requireGroup, visibleGroup } from '../groups/group-rights.ts'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { coordinatorError, KafkaRefusal } from '../kafka-error.ts'
 import { SMALL_ANSWER_BYTES } from '../request-room.ts'
@@ -80,7 +80,7 @@ export const syncGroup: HandlerOf<typeof APIS.syncGroup> = async (call, request)
     const { classic } = visibleGroup(call, Permission.CONSUME, groupId)
     const claim = await claimOfSync(call.access, classic.protocolType, syncing)
     const answer = await askGroup<SyncAnswer>(call, groupId, tell =>
-      visibleGroup(call, Permission.CONSUME, groupId).sync(syncing, claim, performance.now(), tell),
+      groupOfMember(call, groupId, memberId).sync(syncing, claim, performance.now(), tell),
     )
     if (typeof answer === 'number') return { errorCode: answer }
     const { error, assignment } = answer
@@ -134,7 +134,7 @@ export const heartbeat: HandlerOf<typeof APIS.heartbeat> = (
 ) => {
   const refusal = refusalOf(call, groupId)
   if (refusal !== undefined) return { errorCode: refusal }
-  const { classic } = visibleGroup(call, Permission.CONSUME, groupId)
+  const { classic } = groupOfMember(call, groupId, memberId)
   return { errorCode: classic.heartbeat({ memberId, instanceId, generation }, performance.now()) }
 }
 

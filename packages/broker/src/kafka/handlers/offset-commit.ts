@@ -9,7 +9,7 @@ import { findTopic } from '../../catalogue/topic-lookup.ts'
 import { keepPositions, positionError } from '../../consumers/committed-offsets.ts'
 import { GROUP_DEFAULTS } from '../../consumers/group-message.ts'
 import { giveWay } from '../../support/give-way.ts'
-import { closedTopic, refusalOf, visibleGroup } from '../groups/group-rights.ts'
+import { closedTopic, groupOfMember, refusalOf } from '../groups/group-rights.ts'
 import { ByPlace, PIECE_POSITIONS, POSITIONS_LIMIT_MS, piecesOf } from '../groups/positions.ts'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { coordinatorError } from '../kafka-error.ts'
@@ -37,7 +37,7 @@ export const offsetCommit: HandlerOf<typeof APIS.offsetCommit> = async (call, re
 
 function memberRefusal(call: KafkaCall, request: CommitRequest): KafkaError | undefined {
   const { groupId, memberId, groupInstanceId: instanceId, generationIdOrMemberEpoch: generation } = request
-  const { classic } = visibleGroup(call, Permission.CONSUME, groupId)
+  const { classic } = groupOfMember(call, groupId, memberId)
   return classic.checkCommit({ memberId, instanceId, generation }, performance.now()) || undefined
 }
 

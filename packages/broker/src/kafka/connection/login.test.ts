@@ -5,7 +5,7 @@ import { hashToken, newToken } from '@millrace/credentials'
 import { AccessService, Permission } from '@millrace/proto'
 import { Kafka, logLevel, type SASLOptions } from 'kafkajs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type Broker, startBroker } from '../node/start-broker.ts'
+import { type Broker, startBroker } from '../../node/start-broker.ts'
 
 let broker: Broker
 let reader = ''
