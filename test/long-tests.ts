@@ -18,6 +18,7 @@ export const TURNS: readonly (readonly string[])[] = [
   [
     'test/end-to-end/production.test.ts',
     'test/end-to-end/refusals.test.ts',
+    'test/console/revoked-accounts.test.ts',
     'test/end-to-end/kv-linearizable.test.ts',
     'packages/broker/src/recovery/recover-node.test.ts',
   ],
@@ -46,6 +47,7 @@ export const TURNS: readonly (readonly string[])[] = [
     'test/end-to-end/stream-sessions.test.ts',
     'test/streams/bad-cases-memory.test.ts',
     'test/contracts/deadly-record.test.ts',
+    'test/end-to-end/revoked-account.test.ts',
     'packages/broker/src/scenarios/replace-node.test.ts',
   ],
 ]

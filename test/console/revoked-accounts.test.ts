@@ -23,7 +23,6 @@ test.runIf(hasChromium)('the console revokes, lists and readmits an account (nee
 
   await seen.open('#/access')
   await page.getByRole('button', { name: 'Revoke an account…' }).click()
-  expect(await field.inputValue()).toBe(`${provider.issuer}#`)
   await field.fill('admin')
   expect(await revoke.isDisabled()).toBe(true)
   await field.fill('https://elsewhere.example.com#ann')
@@ -40,4 +39,5 @@ test.runIf(hasChromium)('the console revokes, lists and readmits an account (nee
   await dialog.getByRole('button', { name: 'Readmit', exact: true }).click()
   await page.getByText('No account is revoked').waitFor()
   expect(await status()).toBe(200)
+  expect(seen.complaints).toEqual([])
 })

@@ -17,6 +17,8 @@ import {
 } from './testkit.ts'
 
 const NODES = [1, 2, 3]
+/** Each node leads one of them, so each serves a read and a worker of its own. */
+const TOPICS = ['orders', 'invoices', 'mails']
 const SNAPSHOTS = { 'snapshots.entries': 10, 'snapshots.trailingEntriesMax': 2, 'snapshots.retained': 1 }
 
 let provider: TestProvider
@@ -24,10 +26,10 @@ let cluster: TestCluster
 
 beforeAll(async () => {
   provider = await TestProvider.start()
-  const permissions = [{ when: { sub: ['ann', 'bob', 'eve'] }, allow: ['read:orders', 'consume:orders'] }]
+  const permissions = [{ when: { sub: ['ann', 'bob', 'eve'] }, allow: ['read:*', 'consume:*'] }]
   const openid = { issuer: provider.issuer, audience: 'millrace', permissions }
   cluster = await startCluster({ secure: true, settings: { 'auth.openid': openid, readIdleMs: 200, ...SNAPSHOTS } })
-  await createTopic(cluster, 'orders', 3)
+  for (const name of TOPICS) await createTopic(cluster, name, 1)
 }, 120_000)
 afterAll(async () => {
   await cluster?.[Symbol.asyncDispose]()
@@ -51,34 +53,31 @@ async function expectStatus(caller: ClusterUser, status: number): Promise<void> 
 }
 
 test('reads and workers of the account end on every node, later tokens are refused, and others go on', async () => {
-  const leaders = await cluster.spreadLeaders('orders')
-  expect(leaders.toSorted()).toEqual(NODES)
-  for (const partition of leaders.keys()) await appendOne(cluster, 'orders', 'before', partition)
-  const [ann, bob] = [user('ann'), user('bob')]
-  await using client = ann.connect()
-  await using other = bob.connect()
-  const orders = client.topic('orders', { value: text })
-  const seen: string[] = []
-  const seenByOther: string[] = []
-  // One read and one worker would end with the first node that refuses them.
-  const reads = leaders.map(async (_, partition) => {
-    for await (const { records } of orders.read({ partitions: [partition], from: 'earliest', live: true }))
-      seen.push(...records.map(({ value }) => value))
+  const leaders = async (): Promise<number[]> => (await Promise.all(TOPICS.map(name => cluster.leaders(name)))).flat()
+  await expect.poll(async () => (await leaders()).toSorted()).toEqual(NODES)
+  await using ann = user('ann').connect()
+  await using bob = user('bob').connect()
+  const seen = { ann: [] as string[], bob: [] as string[] }
+  const calls = TOPICS.flatMap(name => {
+    const topic = ann.topic(name, { value: text })
+    const read = async (): Promise<void> => {
+      for await (const { records } of topic.read({ from: 'earliest', live: true }))
+        seen.ann.push(...records.map(({ value }) => value))
+    }
+    return [read(), topic.consume({ group: 'billing' }).run(({ value }) => void seen.ann.push(value)).finished]
   })
-  const worker = orders.consume({ group: 'billing' }).run(({ value }) => void seen.push(value))
-  const ends = Promise.allSettled([...reads, worker.finished])
-  await using _otherWorker = other
-    .topic('orders', { value: text })
-    .consume({ group: 'mail' })
-    .run(({ value }) => void seenByOther.push(value))
-  await expect.poll(() => seen).toHaveLength(6)
+  const ends = Promise.allSettled(calls)
+  const ofBob = TOPICS.map(name => bob.topic(name, { value: text }))
+  await using _worker = bob.consume(ofBob, { group: 'mail' }).run(({ value }) => void seen.bob.push(value))
+  for (const name of TOPICS) await appendOne(cluster, name, 'before')
+  await expect.poll(() => [seen.ann.length, seen.bob.length]).toEqual([6, 3])
 
   await millrace('tokens', 'revoke', provider.account('ann'))
   const reason = { code: 'UNAUTHENTICATED', message: expect.stringContaining('revoked') }
-  expect(await ends).toMatchObject(Array.from({ length: 4 }, () => ({ status: 'rejected', reason })))
+  expect(await ends).toMatchObject(calls.map(() => ({ status: 'rejected', reason })))
   await expectStatus(user('ann'), 401)
-  for (const partition of leaders.keys()) await appendOne(cluster, 'orders', 'after', partition)
-  await expect.poll(() => seenByOther.filter(value => value === 'after')).toHaveLength(3)
+  for (const name of TOPICS) await appendOne(cluster, name, 'after')
+  await expect.poll(() => seen.bob.filter(value => value === 'after')).toHaveLength(3)
 })
 
 test('a node that was away learns from a snapshot who was revoked and readmitted', async () => {

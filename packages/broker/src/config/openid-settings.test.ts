@@ -53,6 +53,7 @@ test.each<[unknown, string]>([
   [{ ...PROVIDER, clientID: 'a' }, 'auth.openid.clientID: is unknown: did you mean clientId?'],
   [{ ...PROVIDER, issuer: 'login.example.com' }, 'issuer: "login.example.com" must be a URL'],
   [{ ...PROVIDER, issuer: `${issuer}#a` }, 'must be a URL'],
+  [{ ...PROVIDER, issuer: issuer.padEnd(256, 'a') }, 'must have 1 to 255 characters'],
   [{ ...PROVIDER, issuer: 'https://ann:secret@example.com' }, 'issuer: must be a URL'],
   [{ ...PROVIDER, issuer: `${issuer}/.well-known/openid-configuration` }, 'without /.well-known/'],
   [{ ...PROVIDER, issuer: 'http://login' }, 'on the way to http://login could sign in as anybody'],

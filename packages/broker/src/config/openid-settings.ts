@@ -1,14 +1,13 @@
 /** The rules of `auth.openid`: one provider or a list of them, each with its table of permissions. */
 import { mayBeSecret } from '@millrace/credentials'
 import { IDENTITY_LIMITS, MillraceError, mapFields } from '@millrace/record'
-import { checkGrant, GRANTED_PERMISSIONS, type GrantInfo } from '@millrace/topics'
+import { checkGrant, GRANTED_PERMISSIONS, type GrantInfo, ISSUER_RULE, isIssuer } from '@millrace/topics'
 import * as v from 'valibot'
 import { isLoopbackHost } from './address.ts'
 import { nearestName } from './nearest-name.ts'
 import type { ProviderConfig } from './node-config.ts'
 import { boolean, duration, httpUrl, quantity, type Schema, text } from './setting-rules.ts'
 
-const ISSUER_CHARS_MAX = 255
 const MINUTE_MS = 60_000
 
 /** A map that has no other names than these. */
@@ -47,7 +46,7 @@ const url = v.pipe(
 
 const issuer = v.pipe(
   url,
-  v.maxLength(ISSUER_CHARS_MAX, `must have at most ${ISSUER_CHARS_MAX} characters`),
+  v.check(isIssuer, `must have ${ISSUER_RULE}`),
   v.check(
     value => !/\?|\/\.well-known\//.test(value),
     'must be what the claim iss has: without a query, and without /.well-known/',

@@ -69,7 +69,7 @@ export function RevokedAccounts({ revokedAccounts, issuers, onChange }: RevokedA
 }
 
 function RevokeDialog({ issuer, onClose }: { readonly issuer: string; readonly onClose: () => void }): VNode {
-  const [text, setText] = useState(`${issuer}#`)
+  const [text, setText] = useState('')
   // With a space that was copied along, it would be the name of another account.
   const name = text.trim()
   return (
@@ -89,6 +89,7 @@ function RevokeDialog({ issuer, onClose }: { readonly issuer: string; readonly o
         label="Account"
         value={text}
         onInput={setText}
+        placeholder={`${issuer}#SUB`}
         hint='ISSUER#SUB, as "who" in the audit log. SUB is the claim sub: a user name locks nobody out'
       />
     </FormDialog>

@@ -21,8 +21,8 @@ test.each([[undefined], [null], [7], [['ann']]])('the claim %j is no subject, si
   expect(isSubject(claim)).toBe(false)
 })
 
-test.each(['', 'a'.repeat(1_025), `${ISSUER}\n`])('an issuer that breaks the rule is refused (%#)', issuer => {
-  expect(() => parseAccountName(accountName(issuer, 'ann'))).toThrow('ISSUER in ISSUER#SUB must have 1 to 1024')
+test.each(['', 'a'.repeat(256), `${ISSUER}\n`])('an issuer that breaks the rule is refused (%#)', issuer => {
+  expect(() => parseAccountName(accountName(issuer, 'ann'))).toThrow('ISSUER in ISSUER#SUB must have 1 to 255')
 })
 
 test('an issuer has no #, since two accounts could have one name', () => {

@@ -16,12 +16,12 @@ export interface RevokedAccount {
 
 /** Half of a surrogate pair has no UTF-8, so the catalogue would store another name. */
 const SUBJECT = /^[^\p{Cc}\p{Cs}]{1,255}$/u
-const ISSUER = /^[^#\p{Cc}\p{Cs}]{1,1024}$/u
+const ISSUER = /^[^#\p{Cc}\p{Cs}]{1,255}$/u
 
 /** What {@link isSubject} requires, for messages. */
 export const SUBJECT_RULE = '1 to 255 characters, and no control characters'
 /** What {@link isIssuer} requires, for messages. */
-export const ISSUER_RULE = '1 to 1024 characters, and neither # nor control characters'
+export const ISSUER_RULE = '1 to 255 characters, and neither # nor control characters'
 
 /** Whether the value of the claim `sub` can be a part of a name. */
 export function isSubject(value: unknown): value is string {
