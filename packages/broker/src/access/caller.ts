@@ -95,6 +95,11 @@ export function hasExpired(caller: Caller): boolean {
   return (caller.type === 'signed' || caller.type === 'account') && caller.endMs <= wallMs()
 }
 
+/** What the provider of an account calls its user; '' for other callers. */
+export function usernameOf(caller: Caller): string {
+  return caller.type === 'account' ? caller.username : ''
+}
+
 function unknown(reason: string): Caller {
   return { type: 'unknown', reason, isAttempt: true }
 }

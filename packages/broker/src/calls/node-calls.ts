@@ -6,6 +6,7 @@ import { create, type DescMethodUnary, isMessage, type Message } from '@bufbuild
 import { CancelScheduledByPrefixRequestSchema, Permission } from '@millrace/proto'
 import { performance } from '@millrace/record/real-timers'
 import type { CallRights } from '../access/call-rights.ts'
+import { usernameOf } from '../access/caller.ts'
 import { checkRequest, sizeOf } from '../access/check-request.ts'
 import { countCarriedRecords } from '../access/named-topics.ts'
 import { needOf, targetOf } from '../access/needs.ts'
@@ -68,6 +69,7 @@ function noteAct(context: BrokerContext, access: CallRights, method: DescMethodU
     code: 'CALL',
     message: `${actOf(method.name, request as object)} ${subject}`.trim(),
     identity: access.identity,
+    username: usernameOf(access.caller),
     address: access.address,
     topic,
     group,

@@ -8,6 +8,7 @@ export interface Happening {
   readonly code: 'CALL' | 'NODE_STARTED' | 'NODE_LOST' | 'NODE_BACK' | 'LEADERS_MOVED'
   readonly message: string
   readonly identity?: string
+  readonly username?: string
   readonly address?: string
   readonly topic?: string
   readonly group?: string

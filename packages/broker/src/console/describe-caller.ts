@@ -1,6 +1,7 @@
 /** Who calls, and what the page may offer. */
 import { type ConsoleService, Permission } from '@millrace/proto'
 import { wallMs } from '@millrace/record/real-timers'
+import { usernameOf } from '../access/caller.ts'
 import type { Handler } from '../cluster/node-call.ts'
 import { consoleOf } from './console.ts'
 
@@ -17,6 +18,7 @@ export const describeCaller: Handler<typeof ConsoleService.method.describeCaller
   const { label, traceUrl } = settings.console
   return {
     identity: access?.identity ?? '',
+    username: access === undefined ? '' : usernameOf(access.caller),
     permissions: [APPEND, READ, CONSUME, MANAGE, MONITOR, ADMINISTER].filter(
       permission => access?.may(permission, topic, group) ?? true,
     ),

@@ -27,6 +27,6 @@ export const listEvents: SharedMethod<typeof ConsoleService.method.listEvents> =
   }),
 }
 
-function textOf({ message, identity = '', topic = '', group = '' }: Happening): string {
-  return `${message} ${identity} ${topic} ${group}`
+function textOf({ message, identity = '', username = '', topic = '', group = '' }: Happening): string {
+  return `${message} ${identity} ${username} ${topic} ${group}`
 }
