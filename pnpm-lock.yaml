@@ -629,6 +629,9 @@ importers:
       '@millrace/proto':
         specifier: workspace:*
         version: link:../proto
+      oauth4webapi:
+        specifier: 'catalog:'
+        version: 3.8.9
       preact:
         specifier: 'catalog:'
         version: 11.3.0

@@ -14,6 +14,7 @@ export const TURNS: readonly (readonly string[])[] = [
     'test/end-to-end/results-under-kills.test.ts',
     'test/end-to-end/halted-upgrade.test.ts',
     'test/console/flows.test.ts',
+    'test/console/accounts.test.ts',
   ],
   [
     'test/end-to-end/production.test.ts',

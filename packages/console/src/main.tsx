@@ -1,5 +1,8 @@
 /** The console of a node. */
 import { render } from 'preact'
 import { App } from './app/app.tsx'
+import { startRenewals } from './auth/account.ts'
+import { resume } from './auth/redirects.ts'
 
-render(<App />, document.body)
+startRenewals()
+render(<App firstNotice={await resume()} />, document.body)

@@ -1,6 +1,7 @@
 /** The frame around all pages. */
 import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
+import { type Notice, signOut } from '../auth/redirects.ts'
 import { type CallError, onNews } from '../base/call.ts'
 import { type Place, usePlace } from '../base/place.ts'
 import { showsUtc, showUtc } from '../base/time.ts'
@@ -21,11 +22,16 @@ import { Header, Mark } from './header.tsx'
 import { Keys } from './keys.tsx'
 import { SignIn } from './sign-in.tsx'
 
-export function App(): VNode {
+export function App({ firstNotice }: { readonly firstNotice: Notice }): VNode {
   const place = usePlace()
   const polled = usePoll(signal => describeCaller('', '', signal), 'caller', CALLER_POLL_MS)
   const [utc, setUtc] = useState(showsUtc)
-  const { data: caller, error, reload } = polled
+  const [notice, setNotice] = useState(firstNotice)
+  const { data: caller, error, atMs, reload } = polled
+  useEffect(() => {
+    // It is out of date once the node has let the caller in.
+    if (atMs > 0) setNotice(undefined)
+  }, [atMs])
   useEffect(() => {
     // Once: each call of a page that is open is refused.
     let isAsked = false
@@ -34,17 +40,20 @@ export function App(): VNode {
       isAsked = true
     })
   }, [caller, reload])
-  // Only a signed token is denied here: it is for streams alone.
-  if (error?.code === 'UNAUTHENTICATED' || error?.code === 'PERMISSION_DENIED')
-    return <SignIn error={error} onSignedIn={reload} />
+  if (error !== undefined && needsSignIn(error, caller))
+    return <SignIn error={error} notice={notice} onNotice={setNotice} onSignedIn={reload} />
   if (caller === undefined) return error === undefined ? <main /> : <NoAnswer error={error} onAgain={reload} />
   const toggleUtc = (): void => {
     showUtc(!utc)
     setUtc(!utc)
   }
+  const leave = (): void => {
+    void signOut().then(setNotice)
+    reload()
+  }
   return (
     <SessionContext.Provider value={caller}>
-      <Header place={place} caller={caller} utc={utc} onUtc={toggleUtc} onSignedOut={reload} />
+      <Header place={place} caller={caller} utc={utc} onUtc={toggleUtc} onSignOut={leave} />
       <OtherNodes caller={caller} />
       <main id="main" tabIndex={-1}>
         <Page key={place.path.slice(0, 3).join('/')} place={place} />
@@ -52,6 +61,13 @@ export function App(): VNode {
       <Keys />
     </SessionContext.Provider>
   )
+}
+
+function needsSignIn({ code }: CallError, caller: Caller | undefined): boolean {
+  // Pages that are open wait for the provider. Where none is, a token is the other way in.
+  if (code === 'PROVIDER_UNREACHABLE') return caller === undefined
+  // Denied are a signed token, which is for streams alone, and an account without permissions.
+  return code === 'UNAUTHENTICATED' || code === 'PERMISSION_DENIED'
 }
 
 /** In place of all pages, until the node has said who calls. */

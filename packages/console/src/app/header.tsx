@@ -1,11 +1,12 @@
 /** The bar at the top. */
 import type { VNode } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
+import { token } from '../auth/token.ts'
+import { visible } from '../base/bytes.ts'
 import { call } from '../base/call.ts'
 import { link } from '../base/link.ts'
 import { go, type Place } from '../base/place.ts'
 import { count } from '../base/quantities.ts'
-import { keepToken, token } from '../base/token.ts'
 import { usePoll } from '../base/use-poll.ts'
 import { type Caller, missingIn } from '../parts/session.tsx'
 
@@ -14,10 +15,10 @@ interface HeaderProps {
   readonly caller: Caller
   readonly utc: boolean
   readonly onUtc: () => void
-  readonly onSignedOut: () => void
+  readonly onSignOut: () => void
 }
 
-export function Header({ place, caller, utc, onUtc, onSignedOut }: HeaderProps): VNode {
+export function Header({ place, caller, utc, onUtc, onSignOut }: HeaderProps): VNode {
   const [current = ''] = place.path
   const { data: troubled } = usePoll(
     signal => call('ConsoleService', 'listGroupRows', { page: { size: 1 }, needsAttention: true }, signal),
@@ -63,20 +64,21 @@ export function Header({ place, caller, utc, onUtc, onSignedOut }: HeaderProps):
       <button type="button" class="who" title={utc ? 'Show local time' : 'Show UTC'} onClick={onUtc}>
         {utc ? 'UTC' : 'Local time'}
       </button>
-      {caller.identity !== '' && <Who caller={caller} onSignedOut={onSignedOut} />}
+      {caller.identity !== '' && <Who caller={caller} onSignOut={onSignOut} />}
     </header>
   )
 }
 
-function Who({ caller: { identity }, onSignedOut }: Pick<HeaderProps, 'caller' | 'onSignedOut'>): VNode {
-  const signOut = (): void => {
-    keepToken('')
-    onSignedOut()
-  }
+function Who({ caller: { identity, username }, onSignOut }: Pick<HeaderProps, 'caller' | 'onSignOut'>): VNode {
   if (token() === '') return <span class="soft wide">{identity}</span>
+  // The name of an account is ISSUER#SUB.
+  const name = username || identity.slice(identity.indexOf('#') + 1)
   return (
-    <button type="button" class="out" title={`Sign out ${identity}`} onClick={signOut}>
-      <span class="wide">{identity}: </span>sign out
+    <button type="button" class="out" title={`Sign out ${visible(identity)}`} onClick={onSignOut}>
+      <span class="wide">
+        <span class="cut">{visible(name)}</span>:{' '}
+      </span>
+      sign out
     </button>
   )
 }

@@ -1,35 +1,50 @@
-/** Asks for a token. */
+/** Asks for a token, and offers the provider of accounts where the cluster has one. */
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
-import type { CallError } from '../base/call.ts'
-import { keepToken, token } from '../base/token.ts'
+import { account, forgetTokens, hasEnded } from '../auth/account.ts'
+import { hostOf, type ProviderSettings } from '../auth/provider.ts'
+import { type Notice, signIn, signOut } from '../auth/redirects.ts'
+import { keepToken, token } from '../auth/token.ts'
+import { type CallError, providerSettings } from '../base/call.ts'
+import { usePoll } from '../base/use-poll.ts'
+import { ActionButton } from '../parts/button.tsx'
 import { Mark } from './header.tsx'
 
 interface SignInProps {
+  /** Why the node does not let the caller in. */
   readonly error: CallError
+  readonly notice: Notice
+  readonly onNotice: (notice: Notice) => void
   readonly onSignedIn: () => void
 }
 
-export function SignIn({ error, onSignedIn }: SignInProps): VNode {
+export function SignIn({ error, notice, onNotice, onSignedIn }: SignInProps): VNode {
   const [text, setText] = useState('')
-  const wasWrong = token() !== ''
-  const signIn = (event: Event): void => {
+  const offer = usePoll(providerSettings, 'provider', 0)
+  const { data: provider } = offer
+  const problem = notice ?? (token() === '' ? undefined : refusalOf(error))
+  const submit = (event: Event): void => {
     event.preventDefault()
+    forgetTokens()
     keepToken(text.trim())
+    onNotice(undefined)
     onSignedIn()
   }
+  // Otherwise the field would move when the provider's button appears.
+  if (offer.atMs === 0 && offer.error === undefined) return <main />
   return (
     <main class="sign-in">
-      <form class="sheet" onSubmit={signIn}>
+      <form class="sheet" onSubmit={submit}>
         <h1>
           <Mark />
           Millrace
         </h1>
-        {wasWrong && (
+        {problem !== undefined && (
           <p class="bad" role="alert">
-            {error.message}
+            {problem}
           </p>
         )}
+        {provider !== undefined && <ProviderButtons provider={provider} onNotice={onNotice} />}
         <label>
           Token
           <input
@@ -40,7 +55,7 @@ export function SignIn({ error, onSignedIn }: SignInProps): VNode {
             onInput={event => setText(event.currentTarget.value)}
           />
         </label>
-        <button type="submit" class="main">
+        <button type="submit" class={provider === undefined ? 'main' : undefined}>
           Sign in
         </button>
         <p class="soft">
@@ -49,5 +64,35 @@ export function SignIn({ error, onSignedIn }: SignInProps): VNode {
         </p>
       </form>
     </main>
+  )
+}
+
+function refusalOf({ code, message }: CallError): string {
+  const current = account()
+  if (current === undefined) return message
+  const host = hostOf(current.provider)
+  if (code === 'PERMISSION_DENIED') return `You are signed in at ${host}, but ${message}`
+  if (code !== 'UNAUTHENTICATED') return message
+  return hasEnded(current)
+    ? `Your sign-in at ${host} has ended.`
+    : `The cluster refuses the token from ${host}: ${message}`
+}
+
+interface ProviderButtonsProps {
+  readonly provider: ProviderSettings
+  readonly onNotice: (notice: Notice) => void
+}
+
+function ProviderButtons({ provider, onNotice }: ProviderButtonsProps): VNode {
+  return (
+    <>
+      <ActionButton kind="main" onClick={() => signIn(provider).then(onNotice)}>
+        Sign in with {hostOf(provider)}
+      </ActionButton>
+      {account() !== undefined && (
+        <ActionButton onClick={() => signOut(provider).then(onNotice)}>Sign in as somebody else</ActionButton>
+      )}
+      <p class="or">or</p>
+    </>
   )
 }

@@ -1,5 +1,7 @@
 /** Calls the node that served this page, and no other. At most two calls run at a time: browsers have few connections. */
-import { token } from './token.ts'
+import { noteAccepted, replaceRefused } from '../auth/account.ts'
+import { ProviderError, type ProviderSettings } from '../auth/provider.ts'
+import { token } from '../auth/token.ts'
 import type { Answer, Method, Name, Request } from './wire.ts'
 
 const CALLS_MAX = 2
@@ -45,17 +47,26 @@ export async function call<S extends Name, M extends Method<S>>(
   signal?: AbortSignal,
 ): Promise<Answer<S, M>> {
   const path = `millrace.v1alpha1.${service}/${method.charAt(0).toUpperCase()}${method.slice(1)}`
-  return (await send('POST', path, request, signal)) as Answer<S, M>
+  return (await send({ method: 'POST', path, body: request, signal })) as Answer<S, M>
 }
 
 /** A plain route below `/v1/`. @throws CallError */
 export function route<T>(method: string, path: string, body?: object, signal?: AbortSignal): Promise<T> {
-  return send(method, `v1/${path}`, body, signal) as Promise<T>
+  return send({ method, path: `v1/${path}`, body, signal }) as Promise<T>
 }
 
 /** A route at which the node may wait on purpose, for up to `waitMs`. @throws CallError */
 export async function slowRoute(method: string, path: string, waitMs: number): Promise<void> {
-  await send(method, `v1/${path}`, undefined, undefined, waitMs + TIMEOUT_MS)
+  await send({ method, path: `v1/${path}`, timeoutMs: waitMs + TIMEOUT_MS })
+}
+
+/** The provider at which people sign in. Undefined: there is none. @throws CallError */
+export async function providerSettings(signal: AbortSignal): Promise<ProviderSettings | undefined> {
+  const { status, body } = await exchange({ method: 'GET', path: 'v1/sign-in', signal }, '')
+  // Older nodes ask for a token before they look for the route.
+  if (status === 404 || status === 401) return undefined
+  if (status !== 200) throw errorOf(body, status)
+  return body as ProviderSettings
 }
 
 /** The path of a topic or group, from names that may hold anything. */
@@ -63,40 +74,65 @@ export function pathOf(...names: readonly string[]): string {
   return names.map(encodeURIComponent).join('/')
 }
 
-async function send(
-  method: string,
-  path: string,
-  body: object | undefined,
-  signal?: AbortSignal,
-  timeoutMs = TIMEOUT_MS,
-): Promise<unknown> {
-  return inTurn(async () => {
-    signal?.throwIfAborted()
-    const limit = AbortSignal.timeout(timeoutMs)
-    const isRead = method === 'GET'
-    try {
-      const response = await fetch(path, {
-        method,
-        headers: {
-          accept: 'application/json',
-          ...(body !== undefined && { 'content-type': 'application/json' }),
-          ...(token() !== '' && { authorization: `Bearer ${token()}` }),
-        },
-        ...(body !== undefined && { body: JSON.stringify(body) }),
-        signal: signal === undefined ? limit : AbortSignal.any([signal, limit]),
-      })
-      tell('reached')
-      const answer: unknown = await response.json()
-      if (response.ok) return answer
-      if (response.status === 401) tell('signedout')
-      throw errorOf(answer, response.status)
-    } catch (error) {
-      if (error instanceof CallError || signal?.aborted) throw error
-      tell('unreached')
-      const why = limit.aborted ? `no answer within ${timeoutMs / 1_000} s` : 'the node does not answer'
-      throw new CallError('UNREACHABLE', why, !isRead)
-    }
+interface HttpRequest {
+  readonly method: string
+  readonly path: string
+  readonly body?: object | undefined
+  readonly signal?: AbortSignal | undefined
+  readonly timeoutMs?: number
+}
+
+interface HttpAnswer {
+  readonly status: number
+  readonly body: unknown
+}
+
+async function send(request: HttpRequest): Promise<unknown> {
+  const { status, body } = await inTurn(async () => {
+    const sent = token()
+    const answer = await exchange(request, sent)
+    // A call that was refused has changed nothing, so it can be repeated.
+    return answer.status === 401 && (await hasOtherToken(sent)) ? exchange(request, token()) : answer
   })
+  if (status === 401) tell('signedout')
+  if (status >= 300) throw errorOf(body, status)
+  noteAccepted()
+  return body
+}
+
+/** @throws CallError PROVIDER_UNREACHABLE, which may pass: open views go on when the provider is back */
+async function hasOtherToken(refused: string): Promise<boolean> {
+  try {
+    return await replaceRefused(refused)
+  } catch (error) {
+    if (!(error instanceof ProviderError)) throw error
+    throw new CallError('PROVIDER_UNREACHABLE', `Your sign-in has to be renewed. ${error.message}`)
+  }
+}
+
+async function exchange(request: HttpRequest, bearer: string): Promise<HttpAnswer> {
+  const { method, path, body, signal, timeoutMs = TIMEOUT_MS } = request
+  signal?.throwIfAborted()
+  const limit = AbortSignal.timeout(timeoutMs)
+  try {
+    const response = await fetch(path, {
+      method,
+      headers: {
+        accept: 'application/json',
+        ...(body !== undefined && { 'content-type': 'application/json' }),
+        ...(bearer !== '' && { authorization: `Bearer ${bearer}` }),
+      },
+      ...(body !== undefined && { body: JSON.stringify(body) }),
+      signal: signal === undefined ? limit : AbortSignal.any([signal, limit]),
+    })
+    tell('reached')
+    return { status: response.status, body: await response.json() }
+  } catch (error) {
+    if (signal?.aborted) throw error
+    tell('unreached')
+    const why = limit.aborted ? `no answer within ${timeoutMs / 1_000} s` : 'the node does not answer'
+    throw new CallError('UNREACHABLE', why, method !== 'GET')
+  }
 }
 
 type News = 'reached' | 'unreached' | 'signedout'

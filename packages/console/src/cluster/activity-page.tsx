@@ -38,10 +38,10 @@ export function ActivityPage({ place }: { readonly place: Place }): VNode {
             <table>
               <Heads columns={COLUMNS} />
               <tbody>
-                {events.slice(0, SHOWN).map(({ time, node, message, identity, address, topic, group }) => (
+                {events.slice(0, SHOWN).map(({ time, node, message, identity, username, address, topic, group }) => (
                   <tr key={`${time} ${node} ${message}`}>
                     <td class="time">{clock(time)}</td>
-                    <td>
+                    <td class="identity">
                       {topic === '' ? (
                         visible(message)
                       ) : (
@@ -50,8 +50,9 @@ export function ActivityPage({ place }: { readonly place: Place }): VNode {
                         </a>
                       )}
                     </td>
-                    <td>
-                      {visible(identity)} <span class="soft">{address}</span>
+                    <td class="identity">
+                      {visible(username || identity)} <span class="soft">{address}</span>
+                      {username && <p class="soft minor">{visible(identity)}</p>}
                     </td>
                     <td class="n minor">{node}</td>
                   </tr>

@@ -184,8 +184,12 @@ function WorkerDialog({ name: { topic, group }, worker, missing, onClose }: Work
   const needs = missing('manage')
   return (
     <Dialog title={visible(name) || `Worker ${id}`} onClose={onClose} wide>
-      <p class="soft">
-        {[address && `from ${address}`, identity && `as ${identity}`, joinedTime && `since ${clock(joinedTime)}`]
+      <p class="soft identity">
+        {[
+          address && `from ${address}`,
+          identity && `as ${visible(identity)}`,
+          joinedTime && `since ${clock(joinedTime)}`,
+        ]
           .filter(Boolean)
           .join(', ')}
       </p>

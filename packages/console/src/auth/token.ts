@@ -1,5 +1,7 @@
-/** The token of this tab. It is gone when the tab is closed, and no other address of this host gets it. */
-const KEY = `millrace-token ${location.pathname}`
+/** The token that calls of this tab carry: one that was typed in, or the access token of an account. */
+import { tabKey } from './tab-store.ts'
+
+const KEY = tabKey('token')
 
 export function token(): string {
   return sessionStorage.getItem(KEY) ?? ''
