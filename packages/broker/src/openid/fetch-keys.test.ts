@@ -59,6 +59,14 @@ test('the token for keysUrl is read for each fetch', async () => {
   expect(sent).toEqual(['Bearer one', 'Bearer two'])
 })
 
+test('the type of key sets is accepted, without which Kubernetes answers 406', async () => {
+  const url = await serve(({ headers }, response) => {
+    const status = headers.accept?.includes('application/jwk-set+json') ? 200 : 406
+    response.writeHead(status).end(JSON.stringify({ keys: [jwk] }))
+  })
+  expect(await kidsOf({ issuer: url, keysUrl: url })).toEqual(['good'])
+})
+
 test('keys that cannot or must not verify are left out', async () => {
   const weak = generateKeyPairSync('rsa', { modulusLength: 1_024 }).publicKey.export({ format: 'jwk' })
   const secret = newKey().privateKey.export({ format: 'jwk' })

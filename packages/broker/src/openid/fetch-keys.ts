@@ -56,12 +56,15 @@ function isUrl(value: unknown): value is string {
   return typeof value === 'string' && httpUrl(value)
 }
 
+/** Kubernetes answers 406 unless the type of key sets (RFC 7517, section 8.5) is among them. */
+const ACCEPT = 'application/json, application/jwk-set+json'
+
 /** Follows no redirect, which could lead to a place without TLS. */
 async function get<T>(url: string, options: RequestOptions, read: (answer: unknown) => T): Promise<T> {
   try {
     const target = new URL(url)
     // A connection that is kept for a minute may be closed by the provider just when it is used.
-    const headers = { ...options.headers, accept: 'application/json', connection: 'close', 'user-agent': 'millrace' }
+    const headers = { ...options.headers, accept: ACCEPT, connection: 'close', 'user-agent': 'millrace' }
     const request = (target.protocol === 'https:' ? httpsGet : httpGet)(target, { ...options, headers })
     // Later errors also end the response, which reports them.
     request.on('error', () => undefined)
