@@ -191,7 +191,7 @@ export class AppendStream {
       if (batch.isCommand === true) await scheduleCounted(this.#context, partition, batch, slot)
       else appendCounted(this.#context, partition, batch, slot)
     } catch (error) {
-      slot.failed(error)
+      slot.failed(retryableIfTokenEnded(error))
     }
   }
 
@@ -233,4 +233,10 @@ export class AppendStream {
     if (lane?.length === 0) this.#lanes.delete(key)
     if (this.#ready.length > 0) this.#changed.notify()
   }
+}
+
+/** The token counted when the request was read a moment ago. Its client may have a new one for the next stream. */
+function retryableIfTokenEnded(error: unknown): unknown {
+  if (!(error instanceof MillraceError && error.code === 'UNAUTHENTICATED')) return error
+  return new MillraceError(error.code, error.message, { details: error.details, retryable: true })
 }

@@ -24,7 +24,7 @@ beforeEach(async () => {
   requests = new PassThrough({ objectMode: true })
   const caller = { type: 'anyone', isNode: false } as const
   const call = {
-    access: { address: '', identity: '', caller, held: new HeldBytes(2 ** 28).of('member') },
+    access: { address: '', identity: '', caller, held: new HeldBytes(2 ** 28).of('member'), may: () => true },
     forwarded: false,
   }
   responses = consumeStream(context, requests, stop.signal, call)

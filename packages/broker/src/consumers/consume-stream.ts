@@ -71,8 +71,8 @@ export async function* consumeStream(
   const later = new LaterRequests(incoming)
   if (first.node !== 0 && first.node !== context.nodeId) {
     if (call.forwarded) throw new MillraceError('NOT_LEADER', `this is node ${context.nodeId}, not ${first.node}`)
-    yield* passOn(context, first, later, signal, call.access.held)
-    later.throwIfDenied()
+    yield* later.answeredBy(passOn(context, first, later, signal, call.access.held), call.access)
+    later.throwIfRefused()
     return
   }
   const topic = await findTopic(context, first.topic, first.topicId)
@@ -85,8 +85,8 @@ export async function* consumeStream(
     signal,
     isPatient: true,
   })
-  yield* new MemberStream(context, topic, group, first, signal, room).run(first, later)
-  later.throwIfDenied()
+  yield* later.answeredBy(new MemberStream(context, topic, group, first, signal, room).run(first, later), call.access)
+  later.throwIfRefused()
   if (context.stopping.aborted) throw new MillraceError('SHUTTING_DOWN', `node ${context.nodeId} is stopping`)
 }
 

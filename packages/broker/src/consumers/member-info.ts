@@ -8,7 +8,7 @@ import type { CallRights } from '../access/call-rights.ts'
 const NAME_CHARACTERS_MAX = 256
 
 export interface MemberCall {
-  readonly access: Pick<CallRights, 'address' | 'identity' | 'caller' | 'held'>
+  readonly access: Pick<CallRights, 'address' | 'identity' | 'caller' | 'held' | 'may'>
   /** Another node passes the call on. */
   readonly forwarded: boolean
 }

@@ -90,6 +90,8 @@ export function withCancels(run: Run<Calls['endFlow']>): Run<Calls['endFlow']> {
   return async (context, request, call) => {
     const { access, forwarded } = call
     const cancels = forwarded ? request.cancels : await cancelsOf(context, request, call)
+    // A token that has ended meanwhile would have left out all groups, and the flow would end without its jobs.
+    access?.recheck()
     // Any caller can say that it passes a call on.
     if (access !== undefined) for (const one of cancels) alsoRequire(access, Permission.CONSUME, one.topic, one.group)
     return run(context, { ...request, cancels }, call)
