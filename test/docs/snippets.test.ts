@@ -16,11 +16,13 @@ const URL_IN_DOCS = 'http://127.0.0.1:7070'
 
 /** These leave out imports and helpers; packages/client/src/scenarios/docs.test.ts runs them. */
 const CLIENT_PAGES = ['docs/concepts/append.md', 'docs/concepts/observables.md']
+/** Its programs need providers; service-accounts.test.ts runs them. */
+const ACCOUNTS_PAGE = 'docs/concepts/service-accounts.md'
 
 function pages(): readonly string[] {
   const docs = readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' })
   const files = docs.filter(file => file.endsWith('.md')).map(file => join('docs', file))
-  return ['README.md', ...files.filter(file => !CLIENT_PAGES.includes(file))]
+  return ['README.md', ...files.filter(file => !CLIENT_PAGES.includes(file) && file !== ACCOUNTS_PAGE)]
 }
 
 function programOf(page: string): string {
