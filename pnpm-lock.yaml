@@ -590,9 +590,6 @@ importers:
       '@millrace/certificates':
         specifier: workspace:*
         version: link:../certificates
-      '@millrace/test-provider':
-        specifier: workspace:*
-        version: link:../test-provider
       '@opentelemetry/api':
         specifier: 'catalog:'
         version: 1.9.1

@@ -10,7 +10,13 @@ import { takeRecords } from './take-records.ts'
 
 const signal = new AbortController().signal
 const held = new HeldBytes(2 ** 28).of('member')
-const access = { held, address: '127.0.0.1', identity: '', caller: { type: 'anyone', isNode: false } } as const
+const access = {
+  held,
+  address: '127.0.0.1',
+  identity: '',
+  caller: { type: 'anyone', isNode: false },
+  may: () => true,
+} as const
 let context: BrokerContext
 
 beforeEach(async () => {
