@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { APIS, type Api, type DraftOf, encodeBatch, KafkaError } from '@millrace/kafka'
 import type { ProtocolClient } from '@millrace/kafka/testing'
+import { TestProvider } from '@millrace/test-provider'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { assignment, commit, joinAlone, joinRequest, KafkaTeams, subscription } from '../testing/kafka-teams.ts'
 
@@ -146,15 +147,23 @@ const ROWS = Object.entries(REQUESTS).flatMap(([key, variants]) => {
 
 let teams: KafkaTeams
 let admin: ProtocolClient
+let provider: TestProvider
 const clients = new Map<Identity, ProtocolClient>()
+/** With the same permissions. An account that has none cannot log in. */
+const accounts = new Map<Identity, ProtocolClient>()
 
 beforeAll(async () => {
-  teams = await KafkaTeams.start()
+  provider = await TestProvider.start({ lifetimeSeconds: 3600 })
+  const granted = Object.entries(IDENTITIES).filter(([, allow]) => allow.length > 0)
+  const permissions = granted.map(([sub, allow]) => ({ when: { sub }, allow }))
+  const openid = { issuer: provider.issuer, audience: 'millrace', permissions }
+  teams = await KafkaTeams.start({ settings: { 'auth.openid': openid } })
   admin = await teams.connect()
   for (const [name, allowed] of Object.entries(IDENTITIES))
     clients.set(name as Identity, await teams.team(name.replace(' ', '-'), ...allowed))
+  for (const [sub] of granted) accounts.set(sub as Identity, await teams.connect(provider.token({ sub })))
 })
-afterAll(() => teams.close())
+afterAll(() => Promise.all([teams.close(), provider.close()]))
 
 function leave(groupId: string): Promise<unknown> {
   return admin.ask(APIS.leaveGroup, { groupId, members: [{ memberId: '', groupInstanceId: 'first' }] })
@@ -210,19 +219,26 @@ const SUBJECTS = [
   ['orders', 'payments'],
 ] as const
 
-test('every request by identities of each kind', { tags: ['slow'] }, async () => {
+async function cellOf(row: (typeof ROWS)[number], client: ProtocolClient): Promise<string> {
+  const outcomes: string[] = []
+  for (const [name, groupId] of SUBJECTS) {
+    const subject = await setUp(name, groupId)
+    if (row.label === 'of a tool') await leave(groupId)
+    outcomes.push(await measure(row, client, subject))
+    if (row.api === APIS.createPartitions && outcomes.at(-1) === 'yes') await teams.topics.deleteTopic({ name })
+  }
+  return new Set(outcomes).size === 1 ? outcomes[0]! : outcomes.join(', ')
+}
+
+test('every request by identities and accounts of each kind', { tags: ['slow'] }, async () => {
   const lines: string[] = []
   for (const row of ROWS) {
     const cells: string[] = []
-    for (const client of clients.values()) {
-      const outcomes: string[] = []
-      for (const [name, groupId] of SUBJECTS) {
-        const subject = await setUp(name, groupId)
-        if (row.label === 'of a tool') await leave(groupId)
-        outcomes.push(await measure(row, client, subject))
-        if (row.api === APIS.createPartitions && outcomes.at(-1) === 'yes') await teams.topics.deleteTopic({ name })
-      }
-      cells.push(new Set(outcomes).size === 1 ? outcomes[0]! : outcomes.join(', '))
+    for (const [identity, client] of clients) {
+      const cell = await cellOf(row, client)
+      const account = accounts.get(identity)
+      if (account !== undefined) expect(await cellOf(row, account), `${row.title}, an account: ${identity}`).toBe(cell)
+      cells.push(cell)
     }
     lines.push(line([row.title, ...cells]))
   }
@@ -236,6 +252,10 @@ test('what is closed is answered like what does not exist, in every version', { 
   await leave('mail')
   await teams.groups.deleteGroup({ topic: 'news', group: 'mail' })
   const sameName = await setUp('merger', 'mail')
+  const outsiders = [
+    ...clients,
+    ...Array.from(accounts, ([name, client]) => [`the account ${name}`, client] as const),
+  ].filter(([name]) => !name.endsWith('everything'))
   const answers = async (): Promise<Record<string, unknown>> => {
     const found: Record<string, unknown> = {}
     for (const { api, request, versions, title, claimsName = false } of ROWS) {
@@ -243,7 +263,7 @@ test('what is closed is answered like what does not exist, in every version', { 
       const withOwnTopic =
         isOfGroup && !claimsName ? [closed, sameName].map(group => ({ ...group, name: own.name })) : []
       for (const subject of [closed, sameName, ...withOwnTopic])
-        for (const [identity, client] of [...clients].filter(([name]) => name !== 'everything'))
+        for (const [identity, client] of outsiders)
           for (const version of versions) {
             const asked = `${title} ${version} of ${identity} about ${subject.name}/${subject.groupId}`
             found[asked] = await client.ask(api, request(subject), version)
@@ -278,7 +298,8 @@ function documentOf(lines: readonly string[]): string {
 
 Measured with \`auth.enabled\`: the answer to every request for identities with these
 [permissions](../operate/permissions.md#kafka-clients). \`one topic\` has all four for \`news\`, \`one group\` has
-\`consume:news/mail\`, and \`everything\` has all four for \`*\`.
+\`consume:news/mail\`, and \`everything\` has all four for \`*\`. An [account](../operate/accounts.md) with
+the same permissions gets the same answers; one that matches no line cannot log in.
 
 Each request is sent about three groups and their topics: \`news/mail\`, \`news/archive\` and \`orders/payments\`. Where the
 answers differ, they stand in this order. \`refused\` is \`TOPIC_AUTHORIZATION_FAILED\` or \`GROUP_AUTHORIZATION_FAILED\`;

@@ -38,6 +38,7 @@ import {
 } from '@millrace/proto'
 import { freePorts } from '@millrace/raft-node/testing'
 import { FEATURE_LEVEL } from '@millrace/record'
+import { TestProvider } from '@millrace/test-provider'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { needOf } from '../access/needs.ts'
 import { loadConfig } from '../config/load-config.ts'
@@ -45,6 +46,7 @@ import { ROUTES } from '../http/routes/route-table.ts'
 import { initNode } from '../node/init-node.ts'
 import type { RunningNode } from '../node/running-node.ts'
 import { serveNode } from '../node/serve-node.ts'
+import { KAFKA_REQUESTS, type KafkaCallName, TOPIC } from '../testing/kafka-needs.ts'
 
 const CALLERS = [
   'nobody',
@@ -55,26 +57,44 @@ const CALLERS = [
   'a node',
   'only stream',
   'signed token',
+  'account of no line',
 ] as const
 type CallerName = (typeof CALLERS)[number]
+/** These are measured a second time, with tokens of a provider. */
+const WITH_TOKENS: readonly CallerName[] = ['wrong token', 'without the permission', 'with it', 'only stream']
 type Outcome = 'yes' | '401' | '403' | 'refused'
 
-/** There is none with this name, so that nothing is changed or waited for. */
-const TOPIC = 'nothing'
-const GROUP = 'group'
 const STREAM = 'stream'
 const { APPEND, READ, CONSUME, MANAGE, MONITOR, ADMINISTER } = Permission
-const GRANTABLE = [APPEND, READ, CONSUME, MANAGE, MONITOR, ADMINISTER]
+/** What each permission is granted for. */
+const GRANTS = new Map<Permission, string>([
+  [APPEND, '*'],
+  [READ, '*'],
+  [CONSUME, '*'],
+  [MANAGE, '*'],
+  [MONITOR, ''],
+  [ADMINISTER, ''],
+  [Permission.STREAM, '*/*'],
+])
 
 const ca = await createAuthority('table', 10)
 const authority = await openAuthority(ca)
 const own = await createNodeCertificate(authority, { node: 1, hosts: ['127.0.0.1'] }, 5)
 const other = await createNodeCertificate(authority, { node: 2, hosts: ['127.0.0.1'] }, 5)
 const stranger = await createClientCertificate(await openAuthority(await createAuthority('other', 10)), 'x', 5)
-/** By the permission that each has, and no other. */
-const tokens = new Map<Permission, string>()
-/** Both are for writing {@link STREAM}. The signer may also read its topic and append to it. */
-const streamToken = newToken()
+const provider = await TestProvider.start({ lifetimeSeconds: 3600 })
+
+interface Tokens {
+  /** By the permission that each has, and no other. */
+  readonly only: Map<Permission, string>
+  readonly wrong: () => string
+}
+const ofIdentities: Tokens = { only: new Map(), wrong: newToken }
+const ofAccounts: Tokens = {
+  only: new Map(),
+  wrong: () => provider.token({ role: nameOf(ADMINISTER), aud: 'another' }),
+}
+/** For writing {@link STREAM}. The signer may also read its topic and append to it. */
 let signedToken = ''
 let node: RunningNode
 let peerUrl = ''
@@ -86,6 +106,10 @@ beforeAll(async () => {
   }
   const [peerPort] = await freePorts(1)
   peerUrl = `https://127.0.0.1:${peerPort}`
+  const permissions = Array.from(GRANTS, ([permission, topics]) => {
+    const role = nameOf(permission)
+    return { when: { role }, allow: [topics === '' ? role : `${role}:${topics}`] }
+  })
   const config = loadConfig({
     flags: {
       dataDir: join(dir, 'data'),
@@ -97,6 +121,7 @@ beforeAll(async () => {
       'tls.cert': join(dir, 'cert'),
       'tls.key': join(dir, 'key'),
       'auth.enabled': true,
+      'auth.openid': { issuer: provider.issuer, audience: 'millrace', clientId: 'millrace', permissions },
       'log.level': 'silent',
     },
   })
@@ -108,15 +133,13 @@ beforeAll(async () => {
   })
   await node.checksTokens
   const identities = createClient(AccessService, transport(createConnectTransport, { token: adminToken }))
-  for (const permission of GRANTABLE) {
+  for (const [permission, topics] of GRANTS) {
     const token = newToken()
-    const topics = permission === MONITOR || permission === ADMINISTER ? '' : '*'
     const identity = { name: `only-${permission}`, grants: [{ permission, topics }] }
     await identities.createIdentity({ identity, tokenHash: hashToken(token) })
-    tokens.set(permission, token)
+    ofIdentities.only.set(permission, token)
+    ofAccounts.only.set(permission, provider.token({ role: nameOf(permission) }))
   }
-  const streamsOnly = { name: 'streams', grants: [{ permission: Permission.STREAM, topics: '*/*' }] }
-  await identities.createIdentity({ identity: streamsOnly, tokenHash: hashToken(streamToken) })
   const { privateKey: key, publicKey } = generateKeyPairSync('ed25519')
   const grants = [READ, APPEND].map(permission => ({ permission, topics: '*' }))
   await identities.createIdentity({ identity: { name: 'signer', grants, signerKey: signerKeyBytes(publicKey) } })
@@ -124,6 +147,7 @@ beforeAll(async () => {
 })
 afterAll(async () => {
   await node?.close()
+  await provider.close()
   rmSync(dir, { recursive: true })
 })
 
@@ -136,24 +160,26 @@ interface Sent {
 }
 
 /** What a caller of each kind sends. */
-function sentBy(caller: CallerName, need: Permission): Sent {
+function sentBy(caller: CallerName, need: Permission, { only, wrong }: Tokens): Sent {
   switch (caller) {
     case 'nobody':
       return {}
     case 'wrong token':
-      return { token: newToken(), localAddress: anotherAddress() }
+      return { token: wrong(), localAddress: anotherAddress() }
     case 'wrong certificate':
       return { certificate: stranger, localAddress: anotherAddress() }
     case 'without the permission':
-      return { token: tokens.get(need === Permission.KNOW_TOPIC ? MONITOR : anotherThan(need)) }
+      return { token: only.get(need === Permission.KNOW_TOPIC ? MONITOR : anotherThan(need)) }
     case 'with it':
-      return { token: tokens.get(need) ?? tokens.get(READ) }
+      return { token: only.get(need) ?? only.get(READ) }
     case 'a node':
       return { certificate: own }
     case 'only stream':
-      return { token: streamToken }
+      return { token: only.get(Permission.STREAM) }
     case 'signed token':
       return { token: signedToken }
+    case 'account of no line':
+      return { token: provider.token({ role: 'guest' }) }
   }
 }
 
@@ -274,61 +300,6 @@ async function route(url: string, method: string, sent: Sent): Promise<Outcome> 
   return status === 401 || status === 403 ? `${status}` : 'yes'
 }
 
-type KafkaCallName = Exclude<keyof typeof APIS, 'saslHandshake' | 'saslAuthenticate'>
-
-/** What each request of a Kafka client needs, and one that names a topic or a group, of the newest version or another. */
-const KAFKA_REQUESTS: {
-  readonly [K in KafkaCallName]: readonly [
-    need: Permission | undefined,
-    request: Record<string, unknown>,
-    version?: number,
-  ]
-} = {
-  apiVersions: [undefined, { clientSoftwareName: 'a', clientSoftwareVersion: '1' }],
-  metadata: [Permission.KNOW_TOPIC, { topics: [{ name: TOPIC }] }],
-  describeCluster: [Permission.KNOWN, {}],
-  findCoordinator: [Permission.KNOWN, { coordinatorKeys: [GROUP] }],
-  initProducerId: [Permission.KNOWN, { transactionalId: null }],
-  produce: [
-    APPEND,
-    {
-      transactionalId: null,
-      acks: -1,
-      topicData: [{ name: TOPIC, partitionData: [{ index: 0, records: Buffer.of(1) }] }],
-    },
-  ],
-  // Later ones name topics by an id.
-  fetch: [READ, { topics: [{ topic: TOPIC, partitions: [{ partition: 0 }] }] }, 12],
-  listOffsets: [READ, { topics: [{ name: TOPIC, partitions: [{ partitionIndex: 0, timestamp: -1 }] }] }],
-  deleteRecords: [MANAGE, { topics: [{ name: TOPIC, partitions: [{ partitionIndex: 0, offset: 0 }] }] }],
-  createTopics: [MANAGE, { topics: [{ name: TOPIC, numPartitions: 1, replicationFactor: 1 }], validateOnly: true }],
-  deleteTopics: [MANAGE, { topics: [{ name: TOPIC }] }],
-  createPartitions: [MANAGE, { topics: [{ name: TOPIC, count: 2 }] }],
-  describeConfigs: [Permission.KNOW_TOPIC, { resources: [{ resourceType: 2, resourceName: TOPIC }] }],
-  alterConfigs: [MANAGE, { resources: [{ resourceType: 2, resourceName: TOPIC }] }],
-  incrementalAlterConfigs: [
-    MANAGE,
-    {
-      resources: [
-        { resourceType: 2, resourceName: TOPIC, configs: [{ name: 'retention.ms', configOperation: 0, value: '1' }] },
-      ],
-    },
-  ],
-  joinGroup: [CONSUME, { groupId: GROUP }],
-  syncGroup: [CONSUME, { groupId: GROUP }],
-  heartbeat: [CONSUME, { groupId: GROUP }],
-  leaveGroup: [CONSUME, { groupId: GROUP }],
-  offsetCommit: [
-    CONSUME,
-    { groupId: GROUP, topics: [{ name: TOPIC, partitions: [{ partitionIndex: 0, committedOffset: 0 }] }] },
-  ],
-  offsetFetch: [CONSUME, { groups: [{ groupId: GROUP, topics: [{ name: TOPIC, partitionIndexes: [0] }] }] }],
-  offsetDelete: [MANAGE, { groupId: GROUP, topics: [{ name: TOPIC, partitions: [{ partitionIndex: 0 }] }] }],
-  describeGroups: [Permission.KNOW_TOPIC, { groups: [GROUP] }],
-  listGroups: [Permission.KNOWN, {}],
-  deleteGroups: [MANAGE, { groupsNames: [GROUP] }],
-}
-
 const DENIED: ReadonlySet<unknown> = new Set([
   KafkaError.TOPIC_AUTHORIZATION_FAILED,
   KafkaError.GROUP_AUTHORIZATION_FAILED,
@@ -365,14 +336,23 @@ interface Row {
   readonly outcomes: readonly Outcome[]
 }
 
-async function row(
-  listener: string,
-  name: string,
+type Measure = (sent: Sent) => Promise<Outcome>
+
+async function outcomesOf(
+  callers: readonly CallerName[],
+  tokens: Tokens,
   need: Permission | undefined,
-  measure: (sent: Sent) => Promise<Outcome>,
-): Promise<Row> {
+  measure: Measure,
+): Promise<Outcome[]> {
   const outcomes: Outcome[] = []
-  for (const caller of CALLERS) outcomes.push(await measure(sentBy(caller, need ?? Permission.KNOWN)))
+  for (const caller of callers) outcomes.push(await measure(sentBy(caller, need ?? Permission.KNOWN, tokens)))
+  return outcomes
+}
+
+async function row(listener: string, name: string, need: Permission | undefined, measure: Measure): Promise<Row> {
+  const outcomes = await outcomesOf(CALLERS, ofIdentities, need, measure)
+  const withTokens = WITH_TOKENS.map(caller => outcomes[CALLERS.indexOf(caller)])
+  expect(await outcomesOf(WITH_TOKENS, ofAccounts, need, measure), `${name} by accounts`).toEqual(withTokens)
   return { listener, call: name, needs: need === undefined ? '' : nameOf(need), outcomes }
 }
 
@@ -426,6 +406,7 @@ test('every call and route of every listener', { tags: ['slow'] }, async () => {
   const isOfStreams = ({ call }: Row): boolean => /^StreamService\/(?!List|Find)| \/v1\/streams\//.test(call)
   const isPublic = ({ listener, needs }: Row): boolean => listener !== 'kafka' && needs === ''
   expect(openTo('signed token')).toEqual(rows.filter(row => isOfStreams(row) || isPublic(row)))
+  expect(openTo('account of no line')).toEqual(rows.filter(isPublic))
   expect(openTo('only stream').filter(({ needs }) => needs !== '' && needs !== 'known')).toEqual(
     rows.filter(row => isOfStreams(row) && !isPublic(row)),
   )
@@ -442,7 +423,7 @@ test.each([
       ({ methodKind }) => httpVersion === '2' || methodKind !== 'bidi_streaming',
     )
     const measure = async (method: DescMethod, way: (sent: Sent) => Transport) =>
-      [method.name, (await row('', '', needOf(method), sent => call(method, way(sent)))).outcomes] as const
+      [method.name, await outcomesOf(CALLERS, ofIdentities, needOf(method), sent => call(method, way(sent)))] as const
     const byThis = served.map(method => measure(method, sent => transport(make, sent, node.url, httpVersion)))
     const byConnect = served.map(method => measure(method, sent => transport(createConnectTransport, sent)))
     expect(await Promise.all(byThis)).toEqual(await Promise.all(byConnect))
@@ -465,8 +446,8 @@ function tableOf(rows: readonly Row[]): string {
 Measured with \`tls.cert\` and \`auth.enabled\`: the answer of every call and route to callers of each kind. 401 is
 \`UNAUTHENTICATED\`, 403 is \`PERMISSION_DENIED\`; \`refused\` is how nodes answer strangers. Most needs are
 [permissions](../operate/permissions.md). \`known\` is any identity, \`know topic\` any permission for the topic, and
-\`node\` and \`join\` are certificates of nodes. The last two callers have the permission \`stream\`, or a signed token, for
-the stream that is asked for.
+\`node\` and \`join\` are certificates of nodes. \`only stream\` and \`signed token\` are for the stream that is asked for.
+An [account](../operate/accounts.md) gets the same answers as a token with its permissions, unless it matches no line.
 
 ${[line(['Port', 'Needs', 'Calls', ...CALLERS]), line(Array(3 + CALLERS.length).fill('---')), ...lines].join('\n')}
 `
