@@ -1,4 +1,5 @@
 /** Ids of topics as Kafka clients know them: the first half of the cluster's id, and the number of the topic. */
+import { hash } from 'node:crypto'
 import type { TopicInfo } from '@millrace/topics'
 import type { BrokerContext } from '../../cluster/broker-context.ts'
 
@@ -7,7 +8,13 @@ type Context = Pick<BrokerContext, 'clusterId' | 'topics'>
 const HALF_DIGITS = 16
 
 export function topicUuid({ clusterId }: Pick<Context, 'clusterId'>, id: number | bigint): string {
-  return clusterId.replaceAll('-', '').slice(0, HALF_DIGITS) + id.toString(16).padStart(HALF_DIGITS, '0')
+  return digitsOf(clusterId) + id.toString(16).padStart(HALF_DIGITS, '0')
+}
+
+/** A generated id begins with a UUID. One that an operator has chosen may be any text, and is hashed. */
+function digitsOf(clusterId: string): string {
+  const digits = clusterId.replaceAll('-', '').toLowerCase()
+  return (/^[0-9a-f]{16}/.test(digits) ? digits : hash('sha256', clusterId)).slice(0, HALF_DIGITS)
 }
 
 /** The number of the topic; −1 for an id of another cluster. */
