@@ -317,6 +317,11 @@ export class AccessControl {
     return caller.type === 'account' ? caller.name : (this.#identityOf(caller)?.name ?? '')
   }
 
+  /** When the token of an account expires, or another identity ends; undefined: never. */
+  expireTimeOf(caller: Caller): number | undefined {
+    return (caller.type === 'account' ? caller : this.#identityOf(caller))?.expireTimeMs
+  }
+
   #identityOf(caller: Caller): IdentityInfo | undefined {
     const { identities } = this.#options
     if (caller.type === 'token') return identities.withToken(caller.hash)

@@ -91,6 +91,10 @@ export class CallAccess implements CallRights {
     return this.#control.nameOf(this.caller)
   }
 
+  get expireTimeMs(): number | undefined {
+    return this.#control.expireTimeOf(this.caller)
+  }
+
   get topic(): string {
     return this.#target.topic
   }

@@ -8,6 +8,8 @@ export interface CallRights {
   readonly address: string
   /** Name of the identity; '' where there is none. */
   readonly identity: string
+  /** When the token of an account expires, or another identity ends; undefined: never. */
+  readonly expireTimeMs: number | undefined
   /** The topic that was checked last. */
   readonly topic: string
   /** Whether the identity has limits, so that its records are counted. */

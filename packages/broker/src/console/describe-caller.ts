@@ -25,6 +25,7 @@ export const describeCaller: Handler<typeof ConsoleService.method.describeCaller
     label,
     traceUrl,
     now: BigInt(wallMs()),
+    expireTime: BigInt(access?.expireTimeMs ?? 0),
     node: nodeId,
     version,
     clientUrls: directory.nodes.map(({ clientUrl }) => clientUrl),

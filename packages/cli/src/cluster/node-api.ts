@@ -140,7 +140,7 @@ async function onAny<T>(target: ClusterTarget, make: (node: NodeTarget) => Promi
     let problem: string | undefined
     for (const url of urls) {
       try {
-        return await make({ url, credentials: await currentCredentials(target) })
+        return await withCurrentToken(target, credentials => make({ url, credentials }))
       } catch (error) {
         if (!(error instanceof MillraceError) || !error.retryable || error.outcome !== 'not_stored') throw error
         if (error.code !== 'UNREACHABLE') refusal = error
@@ -150,6 +150,20 @@ async function onAny<T>(target: ClusterTarget, make: (node: NodeTarget) => Promi
     if (refusal === undefined) throw unreachable(urls, problem)
     if (performance.now() > deadline) throw refusal
     await sleep(100)
+  }
+}
+
+/** A token may end on its way. If there is a newer one by then, the call is made again with that, as in the SDK. */
+async function withCurrentToken<T>(target: ClusterTarget, make: (credentials: Credentials) => Promise<T>): Promise<T> {
+  const sent = await currentCredentials(target)
+  try {
+    return await make(sent)
+  } catch (error) {
+    const isRefused =
+      error instanceof MillraceError && error.code === 'UNAUTHENTICATED' && error.outcome === 'not_stored'
+    const newer = isRefused ? await currentCredentials(target) : sent
+    if (newer.headers.authorization === sent.headers.authorization) throw error
+    return await make(newer)
   }
 }
 

@@ -3,11 +3,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { createAuthority, createClientCertificate, openAuthority } from '@millrace/certificates'
-import { afterAll, afterEach, expect, test, vi } from 'vitest'
+import { afterAll, afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { currentCredentials } from '../cluster/cluster-target.ts'
 import { runProgram } from '../program.ts'
+import { closeLogins } from '../sign-in/command-logins.ts'
+import { prepareLoginFile, writeLogin } from '../sign-in/login-file.ts'
 import { streamTerminal } from '../terminal/terminal.ts'
-import { clusterOf } from './common-options.ts'
+import { type ClusterFlags, clusterOf } from './common-options.ts'
 
 const dir = mkdtempSync(join(tmpdir(), 'millrace-options-'))
 afterAll(() => rmSync(dir, { recursive: true }))
@@ -41,7 +43,31 @@ test('certificates come from files, and a token from a file or as it is', async 
     expect((await currentCredentials(clusterOf({ token }))).headers).toEqual({ authorization: 'Bearer secret' })
 })
 
-test('without them, and with empty variables, nobody in particular calls over plain HTTP', () => {
+test('a token file is read for each call, and the last token counts while it is empty or missing', async () => {
+  const cluster = clusterOf({ token: `@${file('pod', 'first')}` })
+  const sent = async () => (await currentCredentials(cluster)).headers.authorization
+  file('pod', 'second')
+  expect(await sent()).toBe('Bearer second')
+  file('pod', '')
+  expect(await sent()).toBe('Bearer second')
+  rmSync(join(dir, 'pod'))
+  expect(await sent()).toBe('Bearer second')
+})
+
+test('a client certificate counts instead of a login', async () => {
+  vi.stubEnv('MILLRACE_LOGIN_DIR', dir)
+  onTestFinished(async () => void (await closeLogins()))
+  const urls = ['https://n1:7070']
+  const provider = { issuer: '', clientId: '', tokenUrl: '', plaintext: false }
+  const tokens = { accessToken: 'of-login', renewTimeMs: Number.MAX_VALUE, endTimeMs: Number.MAX_VALUE }
+  await writeLogin({ file: await prepareLoginFile(dir, urls), urls, provider, tokens })
+  const headers = async (flags: ClusterFlags) => (await currentCredentials(clusterOf(flags))).headers
+  expect(await headers({ url: 'N1:7070', ca })).toEqual({ authorization: 'Bearer of-login' })
+  expect(await headers({ url: 'n1:7070', ca, cert, certKey })).toEqual({})
+  expect(await headers({ url: 'http://n1:7070' })).toEqual({})
+})
+
+test('without certificates and tokens, and with empty variables, nobody in particular calls over plain HTTP', () => {
   for (const flags of [{ url: 'n1' }, { url: 'n1', ca: '', cert: '', certKey: '', token: '' }]) {
     const { urls, clientOptions, credentials } = clusterOf(flags)
     expect({ urls, clientOptions, headers: credentials.headers }).toEqual({

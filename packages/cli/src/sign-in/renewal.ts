@@ -3,7 +3,7 @@
  * commands one asks the provider, and the others find its result.
  */
 import { wallMs } from '@millrace/record/real-timers'
-import { stopSignal } from '../process/stop-signal.ts'
+import { type StopSignal, stopSignal } from '../process/stop-signal.ts'
 import { CliError } from '../terminal/cli-error.ts'
 import { readLogin, type StoredLogin, type Tokens, writeLogin } from './login-file.ts'
 import { lockLogin } from './login-lock.ts'
@@ -12,12 +12,13 @@ import { ProviderClient, ProviderRefusal } from './provider-client.ts'
 const ENDED = 'your login has ended: run millrace login'
 
 /**
- * @param unlessSent gives up while the provider has not got the request
+ * @param closing gives up while the provider has not got the request
  * @returns the tokens to go on with
  * @throws CliError with what to do
  */
-export async function renewLogin(file: string, unlessSent: AbortSignal): Promise<Tokens> {
-  using _signals = deferStop()
+export async function renewLogin(file: string, closing: AbortSignal): Promise<Tokens> {
+  using stop = deferStop()
+  const unlessSent = AbortSignal.any([closing, stop.signal])
   await using _lock = await lockLogin(file, unlessSent)
   const login = readLogin(file)
   if (login === undefined) throw new CliError(ENDED)
@@ -46,19 +47,18 @@ function postponeRenewal(login: StoredLogin): Promise<void> {
 }
 
 /** Delays a signal that would end the process at once, since the answer with the next refresh token would be lost. */
-function deferStop(): Disposable {
-  let deferred: NodeJS.Signals | undefined
+function deferStop(): StopSignal {
+  const deferred = new AbortController()
   const stop = stopSignal(() => {
-    if (deferred !== undefined) raise()
+    if (deferred.signal.aborted) raise()
   })
   const raise = (): void => {
     stop[Symbol.dispose]()
-    if (deferred !== undefined) process.kill(process.pid, deferred)
+    if (deferred.signal.aborted) process.kill(process.pid, stop.signal.reason as NodeJS.Signals)
   }
   stop.signal.addEventListener('abort', () => {
-    const name = stop.signal.reason as NodeJS.Signals
     // A command that listens, too, ends in its own way, and waits for the renewal then.
-    if (process.listenerCount(name) === 1) deferred = name
+    if (process.listenerCount(stop.signal.reason as NodeJS.Signals) === 1) deferred.abort()
   })
-  return { [Symbol.dispose]: raise }
+  return { signal: deferred.signal, [Symbol.dispose]: raise }
 }
