@@ -71,9 +71,11 @@ test('of many commands at once one renews, and all get its token', async () => {
   await company.logIn()
   await company.age('ended')
   const before = provider.requests.token
+  const ended = company.login!.tokens.accessToken
   const logins = Array.from({ length: 6 }, () => new OpenLogin(company.login!))
   const tokens = await Promise.all(logins.map(login => login.token()))
   await Promise.all(logins.map(login => login.close()))
+  expect(tokens).not.toContain(ended)
   expect(new Set(tokens)).toEqual(new Set([company.login!.tokens.accessToken]))
   expect([provider.requests.token - before, provider.sessions.count]).toEqual([1, 1])
   expect(readdirSync(company.folder)).toHaveLength(1)
