@@ -805,9 +805,6 @@ importers:
         specifier: workspace:*
         version: link:../topics
     devDependencies:
-      '@millrace/test-provider':
-        specifier: workspace:*
-        version: link:../test-provider
       '@types/node':
         specifier: 'catalog:'
         version: 24.19.2

@@ -57,7 +57,6 @@ const FOR_TESTS: Readonly<Record<string, readonly string[]>> = {
   broker: ['certificates', 'test-provider'],
   client: ['broker', 'certificates', 'test-provider', 'testkit'],
   cli: ['test-provider'],
-  testkit: ['test-provider'],
 }
 
 /**
