@@ -93,6 +93,18 @@ export default defineConfig({
           expect: { poll: { timeout: 60_000 } },
         },
       },
+      {
+        test: {
+          name: 'keycloak',
+          include: ['test/keycloak/**/*.test.ts'],
+          globalSetup: 'test/end-to-end/build.ts',
+          // Keycloak needs a processor of its own.
+          sequence: { groupOrder: 2 },
+          testTimeout: 300_000,
+          hookTimeout: 900_000,
+          expect: { poll: { timeout: 120_000, interval: 250 } },
+        },
+      },
     ],
   },
 })

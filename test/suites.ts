@@ -60,6 +60,8 @@ export const SUITES: readonly Suite[] = [
   { ...counted('mutants', 'slow', [MUTANTS, '--rotate', '3']), room: 'takes' },
 
   endToEnd('end-to-end-secure', 'secure'),
+  // Its tests have no tag, so `quick` selects all of them.
+  { ...vitest('keycloak', 'keycloak', 'quick'), run: 'all' },
 
   counted('simulation-long', 'night', [SIMULATION, '--seeds', String(NIGHT_SEEDS)]),
   counted('partitions-long', 'night', [SIMULATION, '--only', 'partitions', '--seeds', '10000']),

@@ -1,19 +1,13 @@
 // @module-tag slow
 // @module-tag one-mode
 /** Follows docs/operate/production.md: its files and commands, as they are written there. */
-import { copyFileSync, readFileSync, writeFileSync } from 'node:fs'
+import { appendFileSync, copyFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { it } from 'vitest'
+import { ACCOUNT_STEPS, commandsOf, filesOf, settingsOf, TITLES } from '../docs/production-page.ts'
 import { canStartMachines, type Machines, startMachines } from './machines.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
-const PAGE = readFileSync(join(ROOT, 'docs/operate/production.md'), 'utf8')
-/** By their headings. */
-const SECTIONS: ReadonlyMap<string, string> = new Map(
-  PAGE.split(/^## /m)
-    .slice(1)
-    .map(text => [text.slice(0, text.indexOf('\n')), text]),
-)
 const CHANGE_TO_TLS = 'Change a plain cluster to TLS'
 
 const page = it.runIf(canStartMachines())
@@ -21,18 +15,6 @@ const page = it.runIf(canStartMachines())
  * Both tests run at the same time: commands follow one another, and nodes mostly wait. So each needs an `expect` of its own.
  */
 const OPTIONS = { concurrent: true, timeout: 900_000 }
-
-/** The blocks of commands of a section. */
-function commandsOf(title: string): readonly string[] {
-  const prose = SECTIONS.get(title)!.replace(/^```.*?^```$/gms, '')
-  return [...prose.matchAll(/(?:^ {4}.*\n)+/gm)].map(([block]) => block)
-}
-
-/** The files that a section tells to save, by their names. */
-function filesOf(title: string): ReadonlyMap<string, string> {
-  const blocks = SECTIONS.get(title)!.matchAll(/^Save this as `([^`]+)`.*?^```\w+\n(.*?)^```$/gms)
-  return new Map([...blocks].map(([, name, text]) => [name!, text!]))
-}
 
 function save({ folder }: Machines, files: ReadonlyMap<string, string>): void {
   for (const [name, text] of files) writeFileSync(join(folder, name), text)
@@ -47,7 +29,7 @@ function bringFiles({ folder }: Machines): void {
 page('leads from empty machines to a secure cluster, and through its maintenance', OPTIONS, async ({ expect }) => {
   await using machines = startMachines()
   bringFiles(machines)
-  const left = new Set([...SECTIONS.keys()].filter(title => commandsOf(title).length > 0))
+  const left = new Set(TITLES.filter(title => commandsOf(title).length > 0))
   const follow = async (title: string): Promise<string> => {
     left.delete(title)
     save(machines, filesOf(title))
@@ -76,7 +58,15 @@ page('leads from empty machines to a secure cluster, and through its maintenance
   )
   expect(await machines.run('millrace tokens list --token @admin-2.token')).toMatch(/^admin-2 .*\nshop-2 /m)
 
+  // test/keycloak signs in. Here the provider is away, and the restart of the next section is that of this one, too.
+  const withProvider = settingsOf('Tell the nodes').replace('login.example.com', 'localhost')
+  appendFileSync(join(machines.folder, 'millrace.yaml'), withProvider)
+  await machines.run('cp old-ca.crt certs/provider-ca.crt')
+  await machines.run(commandsOf('Tell the nodes')[0]!.replace('sh restart.sh', ''))
   await follow('Restart or upgrade')
+  expect(
+    await machines.run('curl --no-progress-meter --cacert certs/ca.crt https://10.0.0.1:7070/v1/sign-in'),
+  ).toContain('"millrace-login"')
   const lost = '/root/millrace.tgz /etc/millrace /etc/systemd/system/millrace.service /var/lib/millrace'
   await machines.run(`ssh root@10.0.0.2 'systemctl stop millrace; userdel millrace; rm -r ${lost}'`)
   await follow('Replace a lost machine')
@@ -85,7 +75,7 @@ page('leads from empty machines to a secure cluster, and through its maintenance
     'millrace cluster status --wait; millrace tail orders --no-follow --token @shop-2.token',
   )
   expect(records.split('\n')).toEqual(expect.arrayContaining(['from a program', 'from curl', 'from the command']))
-  expect([...left]).toEqual([CHANGE_TO_TLS])
+  expect([...left]).toEqual([...ACCOUNT_STEPS, CHANGE_TO_TLS])
 })
 
 /** Appends until SIGTERM, and then prints how many records were acknowledged. */
@@ -128,7 +118,7 @@ page('changes a plain cluster to TLS while it takes appends', OPTIONS, async ({ 
     node application.mjs http://10.0.0. &`)
 
   const [certificates, accept, dial, tokens, require] = commandsOf(CHANGE_TO_TLS)
-  const added = /^```yaml\n(.*?)^```$/ms.exec(SECTIONS.get(CHANGE_TO_TLS)!)![1]!
+  const added = settingsOf(CHANGE_TO_TLS)
   await machines.run(certificates!)
   write(secure + added)
   await machines.run(accept!)
