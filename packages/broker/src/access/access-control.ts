@@ -15,7 +15,7 @@ import type { Logger } from 'pino'
 import type { Account } from '../openid/account.ts'
 import type { Providers } from '../openid/providers.ts'
 import { CallerLog } from '../support/caller-log.ts'
-import { connectionOf, presentedOn, remoteAddressOf } from '../support/connection.ts'
+import { type Connection, connectionOf, presentedOn, remoteAddressOf } from '../support/connection.ts'
 import { header, type NodeRequest } from '../support/node-http.ts'
 import type { Allowance } from './allowance.ts'
 import { CallAccess } from './call-access.ts'
@@ -71,8 +71,7 @@ export interface Sender {
   readonly authorization: string | undefined
   /** A token that came in the URL. */
   readonly urlToken?: string | undefined
-  /** Emits `close`. */
-  readonly connection: NodeJS.EventEmitter
+  readonly connection: Connection
   readonly onWrong?: (() => void) | undefined
 }
 
@@ -160,7 +159,13 @@ export class AccessControl {
     const caller =
       claimed.type === 'jwt' ? this.#bearerOf(claimed, address, onWrong) : this.#lookUp(claimed, address, onWrong)
     const access = (found: Caller): CallAccess => new CallAccess(this, found, address, connection)
-    return caller instanceof Promise ? caller.then(access) : access(caller)
+    return caller instanceof Promise ? caller.catch(error => this.#failed(error, address)).then(access) : access(caller)
+  }
+
+  /** Strangers choose what is looked up, so a fault in a look-up must not end the process. */
+  #failed(error: unknown, address: string): Caller {
+    this.log.warn({ from: address, reason: String(error) }, 'a token or a certificate could not be checked')
+    return { type: 'unknown', reason: 'this node has failed to check who calls: its log says why', isAttempt: true }
   }
 
   #lookUp(caller: Caller, address: string, onWrong: Sender['onWrong']): Caller | Promise<Caller> {

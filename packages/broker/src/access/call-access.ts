@@ -7,6 +7,7 @@ import { withoutTokens } from '@millrace/credentials'
 import { Permission } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { performance, sleep } from '@millrace/record/real-timers'
+import type { Connection } from '../support/connection.ts'
 import { shortened } from '../support/shortened.ts'
 import type { AccessControl } from './access-control.ts'
 import type { Allowance } from './allowance.ts'
@@ -38,12 +39,13 @@ export class CallAccess implements CallRights {
   #isCounted = false
   #isAudited = false
 
-  constructor(control: AccessControl, caller: Caller, address: string, connection?: NodeJS.EventEmitter) {
+  constructor(control: AccessControl, caller: Caller, address: string, connection?: Connection) {
     this.#control = control
     this.caller = caller
     this.address = address
     this.#use = control.useOf(caller)
-    if (this.#use === undefined || connection === undefined) return
+    // One that was closed while its token was checked would count indefinitely.
+    if (this.#use === undefined || connection === undefined || connection.destroyed === true) return
     try {
       this.#use.connect(connection, closed => connection.once('close', closed))
     } catch (error) {

@@ -97,6 +97,15 @@ test('an answer that stalls in the middle ends with the signal', async () => {
   await expect(kidsOf({ issuer: url, keysUrl: url }, late.signal)).rejects.toThrow('no answer in time')
 })
 
+test('an answer that switches protocols ends with the signal', async () => {
+  const late = new AbortController()
+  const url = await serve(({ socket }) => {
+    socket.once('close', () => late.abort())
+    socket.write('HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: other\r\n\r\n')
+  })
+  await expect(kidsOf({ issuer: url, keysUrl: url }, late.signal)).rejects.toThrow('no answer in time')
+})
+
 test('discovery does not lead from TLS to plain HTTP', async () => {
   const { ca, cert, key } = await nodeFiles(await testAuthority('company'), 1)
   const jwksUri = await serve((_, response) => response.end(JSON.stringify({ keys: [jwk] })))

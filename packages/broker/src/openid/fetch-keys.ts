@@ -68,7 +68,8 @@ async function get<T>(url: string, options: RequestOptions, read: (answer: unkno
     const request = (target.protocol === 'https:' ? httpsGet : httpGet)(target, { ...options, headers })
     // Later errors also end the response, which reports them.
     request.on('error', () => undefined)
-    const [response] = (await once(request, 'response')) as [IncomingMessage]
+    // After status 101 a request emits neither a response nor an error, whatever its own signal does.
+    const [response] = (await once(request, 'response', { signal: options.signal })) as [IncomingMessage]
     return read(await jsonOf(response))
   } catch (error) {
     throw new Error(`${url}: ${options.signal?.aborted === true ? 'no answer in time' : reasonOf(error)}`)

@@ -10,7 +10,7 @@ import type { NotesFile } from '@millrace/topics'
 import type { Logger } from 'pino'
 import type { ProviderConfig } from '../config/node-config.ts'
 import { isExposed } from '../config/openid-settings.ts'
-import { decodedJwt, JWT_CHARS_MAX } from '../support/jwt.ts'
+import { type DecodedJwt, decodedJwt, JWT_CHARS_MAX } from '../support/jwt.ts'
 import { StartError } from '../support/start-error.ts'
 import { within } from '../support/timing.ts'
 import { VerifiedTokens } from '../support/verified-tokens.ts'
@@ -39,9 +39,14 @@ export interface ProviderState {
 interface Provider {
   readonly config: ProviderConfig
   readonly keys: ProviderKeys
+  /** Calls that wait for a fetch. */
+  waiting: number
 }
 
 type Log = Pick<Logger, 'info' | 'warn'>
+
+/** Calls that wait for the keys of one provider. More are refused at once: each takes memory, also after its caller has left. */
+const WAITING_MAX = 512
 
 export class Providers {
   /** By issuer. */
@@ -72,7 +77,7 @@ export class Providers {
       if (isExposed(keysUrl))
         log.warn({ issuer }, 'keys are fetched without TLS: whoever is on the way can sign in as anybody')
       const keys = new ProviderKeys({ issuer, renewMs, fetch: signal => fetchKeys(config, signal), kept, log })
-      this.#providers.set(issuer, { config, keys })
+      this.#providers.set(issuer, { config, keys, waiting: 0 })
     }
   }
 
@@ -99,7 +104,7 @@ export class Providers {
     }
     const problem = headerProblem(header)
     if (problem !== undefined) return invalid(problem)
-    const key = await keyOf(provider, token, header.kid)
+    const key = await keyOf(provider, token, header)
     if ('reason' in key) return key
     const account = accountOf(provider.config, claims, key.fingerprint, wallMs())
     if (typeof account === 'string') return invalid(account)
@@ -136,26 +141,44 @@ export class Providers {
 }
 
 /** Asks the provider only if no key fits: it may have a new one, also under the same `kid`. */
-async function keyOf({ config, keys }: Provider, token: string, kid: unknown): Promise<SigningKey | NoAccount> {
-  await keys.started
-  const known = await signerIn(keys.keys, token)
-  if (known !== undefined) return known
-  const hasAsked = await within(KEYS_TIMING.pauseMs + KEYS_TIMING.answerMs, keys.refresh())
-  const renewed = await signerIn(keys.keys, token)
-  if (renewed !== undefined) return renewed
+async function keyOf(provider: Provider, token: string, header: DecodedJwt['header']): Promise<SigningKey | NoAccount> {
+  const { config, keys } = provider
   const { issuer } = config
+  if (keys.keys.length === 0) await waitFor(provider, keys.started)
+  const known = await signerIn(keys.keys, token, header)
+  if (known !== undefined) return known
+  const fetched = await waitFor(provider, keys.refresh())
+  if (fetched === 'crowded') {
+    const reason = `this node does not know the key of the token, and ${WAITING_MAX} calls wait for the keys of ${issuer} already: try again`
+    return { type: 'undecided', reason }
+  }
+  const renewed = await signerIn(keys.keys, token, header)
+  if (renewed !== undefined) return renewed
+  const { kid } = header
   const { awaySinceMs } = keys
   if (kid !== undefined && keys.keys.some(({ jwk }) => jwk.kid === kid))
     return invalid(`its signature does not fit key ${shown(kid)} of ${issuer}: the token was changed, or the key was`)
-  if (hasAsked && awaySinceMs === undefined)
+  if (fetched === 'ended' && awaySinceMs === undefined)
     return invalid(`no key of ${issuer} signed it: its key (kid) is ${shown(kid)}, which is unknown or was withdrawn`)
   const since = awaySinceMs === undefined ? '' : ` since ${new Date(awaySinceMs).toISOString()}`
   const reason = `this node does not know the key of the token, and gets no keys from ${issuer}${since}: its log says why. Try again, or use another node`
   return { type: 'undecided', reason }
 }
 
-async function signerIn(keys: readonly SigningKey[], token: string): Promise<SigningKey | undefined> {
-  for (const key of keys) if (await key.hasSigned(token)) return key
+async function waitFor(provider: Provider, fetch: Promise<void>): Promise<'ended' | 'late' | 'crowded'> {
+  if (provider.waiting >= WAITING_MAX) return 'crowded'
+  provider.waiting++
+  const hasEnded = await within(KEYS_TIMING.pauseMs + KEYS_TIMING.answerMs, fetch)
+  provider.waiting--
+  return hasEnded ? 'ended' : 'late'
+}
+
+async function signerIn(
+  keys: readonly SigningKey[],
+  token: string,
+  header: DecodedJwt['header'],
+): Promise<SigningKey | undefined> {
+  for (const key of keys) if (await key.hasSigned(token, header)) return key
   return undefined
 }
 

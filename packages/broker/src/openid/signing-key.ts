@@ -1,6 +1,6 @@
 /** The keys in a provider's key set (RFC 7517) that can have signed a token. */
 import { createPublicKey, hash } from 'node:crypto'
-import type { JWK } from 'jose'
+import type { JWK, JWSHeaderParameters } from 'jose'
 import { createLocalJWKSet } from 'jose/jwks/local'
 import { isSignedBy } from '../support/jwt.ts'
 import { ALGORITHMS } from './token-checks.ts'
@@ -9,7 +9,8 @@ export interface SigningKey {
   /** Changes with the key, also where the provider keeps its `kid`. */
   readonly fingerprint: string
   readonly jwk: JWK
-  hasSigned(token: string): Promise<boolean>
+  /** @param header that of the token */
+  hasSigned(token: string, header: JWSHeaderParameters): Promise<boolean>
 }
 
 /** A token without `kid` is tried with each. */
@@ -43,7 +44,7 @@ function signingKey(listed: JWK | null): SigningKey | undefined {
   return {
     fingerprint: hash('sha256', JSON.stringify(material), 'base64'),
     jwk,
-    hasSigned: token => isSignedBy(token, key, ALGORITHMS),
+    hasSigned: (token, header) => isSignedBy(token, () => key(header), ALGORITHMS),
   }
 }
 

@@ -9,23 +9,21 @@ import type { AccessControl } from '../access/access-control.ts'
 import type { CallAccess } from '../access/call-access.ts'
 import { Crowd, type StrangerConnections } from '../access/strangers.ts'
 import { connectionOf, remoteAddressOf, socketOf } from '../support/connection.ts'
-import { STREAM_WINDOW_BYTES } from '../support/http2-limits.ts'
-import { announcedBytes, breakOff, isClosed, type NodeRequest, type NodeResponse } from '../support/node-http.ts'
+import { breakOff, isClosed, type NodeRequest, type NodeResponse } from '../support/node-http.ts'
+import { type Doubt, DoubtedBodies } from './doubted-bodies.ts'
 
 /** Open calls of strangers, including those whose token is being looked up. */
 const CALLS_MAX = 2_048
 const CALLS_PER_ADDRESS_MAX = 1_024
 /** Time for a stranger to send its request and take the answer, including the delay for a wrong token. */
 const CALL_MS_MAX = 60_000
-/** Bodies that may arrive while the leader of the catalogue is asked about their tokens. */
-const DOUBTED_BYTES_MAX = 8 * STREAM_WINDOW_BYTES
 
 export class PortEntrance {
   readonly #control: AccessControl
   readonly #connections: StrangerConnections | undefined
   readonly #calls = new Crowd(CALLS_MAX, CALLS_PER_ADDRESS_MAX)
   readonly #known = new WeakSet<object>()
-  #doubtedBytes = 0
+  readonly #doubted = new DoubtedBodies()
 
   /** @param connections of the port; undefined without authentication */
   constructor(control: AccessControl, connections: StrangerConnections | undefined) {
@@ -41,7 +39,7 @@ export class PortEntrance {
     let doubt: Doubt | undefined
     const found = this.#control.of(request, () => doubt?.discard())
     if (found instanceof Promise) {
-      const doubted = this.#doubt(request)
+      const doubted = this.#doubted.add(request)
       doubt = doubted
       const forget = this.#count(request, response)
       void found.then(access => {
@@ -87,31 +85,4 @@ export class PortEntrance {
     response.once('close', forget)
     return forget
   }
-
-  /** HTTP/1.1 stops a sender whose body is not read. A stream of HTTP/2 first takes as much as its window allows. */
-  #doubt(request: NodeRequest): Doubt {
-    const wanted = 'stream' in request ? Math.min(announcedBytes(request) ?? Infinity, STREAM_WINDOW_BYTES) : 0
-    let reserved = wanted
-    let isKept = true
-    const end = (): boolean => {
-      this.#doubtedBytes -= reserved
-      reserved = 0
-      return isKept
-    }
-    const discard = (): void => {
-      end()
-      isKept = false
-      request.resume()
-    }
-    this.#doubtedBytes += reserved
-    if (this.#doubtedBytes > DOUBTED_BYTES_MAX) discard()
-    return { discard, end }
-  }
-}
-
-/** The body of a request whose token is being looked up. */
-interface Doubt {
-  discard(): void
-  /** @returns whether the body was kept */
-  end(): boolean
 }

@@ -8,8 +8,11 @@ import type { NodeRequest } from './node-http.ts'
 const known = new WeakMap<object, Presented>()
 const NOTHING: Presented = { type: 'none' }
 
-/** The same object for all requests of a connection. Emits `close`. */
-export function connectionOf(request: NodeRequest): EventEmitter {
+/** Emits `close`, and may have done so if it is `destroyed`. */
+export type Connection = EventEmitter & { readonly destroyed?: boolean }
+
+/** The same object for all requests of a connection. */
+export function connectionOf(request: NodeRequest): Connection {
   if (!('stream' in request)) return request.socket
   return request.stream.session ?? request.stream
 }

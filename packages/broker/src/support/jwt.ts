@@ -1,7 +1,8 @@
 /** What signed tokens for streams and the tokens of OpenID providers share. */
+import type { KeyInput } from 'jose'
 import { decodeProtectedHeader } from 'jose/decode/protected_header'
 import { JOSEError } from 'jose/errors'
-import { type CompactVerifyGetKey, compactVerify } from 'jose/jws/compact/verify'
+import { compactVerify } from 'jose/jws/compact/verify'
 import { decodeJwt } from 'jose/jwt/decode'
 
 /** What a token says, before anything is verified. */
@@ -10,7 +11,7 @@ export interface DecodedJwt {
   readonly claims: Readonly<Record<string, unknown>>
 }
 
-/** Just below what Node accepts of all headers of a request together. Some providers put many groups into a token. */
+/** Half of what a port accepts of all headers of a request together. Some providers put many groups into a token. */
 export const JWT_CHARS_MAX = 16_000
 
 /** Whether a text has the form of a JWT, whose first part begins with a brace. The tokens of identities have no dots. */
@@ -28,10 +29,17 @@ export function decodedJwt(token: string): DecodedJwt | undefined {
   }
 }
 
-/** @param key may throw a `JOSEError` if it does not fit the header */
-export async function isSignedBy(token: string, key: CompactVerifyGetKey, algorithms: string[]): Promise<boolean> {
+/**
+ * @param key may throw a `JOSEError` if there is none for the token. jose does not get this function: it would copy the
+ *   header for it, and overflow the stack with one that is nested deeply
+ */
+export async function isSignedBy(
+  token: string,
+  key: () => KeyInput | Promise<KeyInput>,
+  algorithms: string[],
+): Promise<boolean> {
   try {
-    await compactVerify(token, key, { algorithms })
+    await compactVerify(token, await key(), { algorithms })
     return true
   } catch (error) {
     if (error instanceof JOSEError) return false
