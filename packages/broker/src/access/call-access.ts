@@ -13,7 +13,7 @@ import type { AccessControl } from './access-control.ts'
 import type { Allowance } from './allowance.ts'
 import { CallHolds } from './call-holds.ts'
 import type { CallRights } from './call-rights.ts'
-import { type Caller, hasExpired } from './caller.ts'
+import { type Caller, hasExpired, isOfProvider } from './caller.ts'
 import type { IdentityUse } from './identity-use.ts'
 import { described, NO_TARGET, type Target } from './permissions.ts'
 
@@ -225,8 +225,7 @@ export class CallAccess implements CallRights {
     }
     this.#refused.add(what)
     // Those who can fix the provider's settings or the node's often do not see the answer.
-    const isOfProvider = caller.type === 'account' || (caller.type === 'unknown' && caller.providerToken !== undefined)
-    const reason = isOfProvider && !isKnown ? { reason: error.message } : {}
+    const reason = isOfProvider(caller) && !isKnown ? { reason: error.message } : {}
     log.warn(
       { audit: 'refusal', ...this.#who(), what, from: this.address, code, ...reason },
       'a caller was refused',

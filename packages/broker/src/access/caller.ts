@@ -95,6 +95,11 @@ export function hasExpired(caller: Caller): boolean {
   return (caller.type === 'signed' || caller.type === 'account') && caller.endMs <= wallMs()
 }
 
+/** Whether its token is one of a provider, or was taken for one. */
+export function isOfProvider(caller: Caller): boolean {
+  return caller.type === 'account' || (caller.type === 'unknown' && caller.providerToken !== undefined)
+}
+
 /** What the provider of an account calls its user; '' for other callers. */
 export function usernameOf(caller: Caller): string {
   return caller.type === 'account' ? caller.username : ''

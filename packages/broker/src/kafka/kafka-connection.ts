@@ -66,6 +66,11 @@ export class KafkaConnection {
   readonly #signal: AbortSignal
   readonly #openedMs = performance.now()
   #strangerRequests = 0
+  #hasAppended = false
+  /** Whether a request may be under way that ends the connection if its token ends. */
+  #mayLoseAnswers = false
+  /** Since when all was sent, and the client has to close its side. */
+  #finishedMs: number | undefined
 
   constructor(socket: Socket, node: KafkaNode, login: Login, logs: ConnectionLogs) {
     this.#socket = socket
@@ -78,7 +83,7 @@ export class KafkaConnection {
     socket.once('end', () => ended.abort())
     socket.once('close', () => this.#closed.abort())
     this.#intake = new RequestIntake(socket)
-    this.#answers = new AnswerQueue(socket, settings.limits.streamInflightBytesMax, error => this.#logEnd(error))
+    this.#answers = new AnswerQueue(socket, settings.limits.streamInflightBytesMax, error => this.#end(error))
     this.#serve().catch((error: unknown) => this.#answers.fail(error))
   }
 
@@ -89,6 +94,7 @@ export class KafkaConnection {
 
   /** Ends the connection if it has passed one of its time limits. */
   checkProgress(nowMs: number): void {
+    if (nowMs - (this.#finishedMs ?? nowMs) > TIME_LIMITS.closeMs) this.#socket.destroy()
     const reason = this.#lateness(nowMs)
     if (reason === undefined || this.#socket.destroyed) return
     this.#logEnd(new ConnectionEnd(reason))
@@ -175,6 +181,8 @@ export class KafkaConnection {
     if (newer !== undefined) return this.#answerAtOnce(newer)
     const api = servedApi(head)
     const access = await login.access()
+    if (api === APIS.produce) await this.#beforeAppend(access)
+    else if (!PIPELINED.has(api.key)) this.#mayLoseAnswers = true
     // A client asks for the versions before it logs in.
     if (api !== APIS.apiVersions || login.isKnown) login.require(access)
     try {
@@ -187,6 +195,14 @@ export class KafkaConnection {
       if (refusal === undefined) throw error
       return this.#answerAtOnce(refusal)
     }
+  }
+
+  /** The append of an account is not stored behind a request that would take its answer along when the token ends. */
+  #beforeAppend({ caller }: CallAccess): Promise<unknown> | undefined {
+    const waits = this.#mayLoseAnswers && caller.type === 'account'
+    this.#mayLoseAnswers = false
+    this.#hasAppended = this.#login.isKnown
+    return waits ? this.#answers.untilEmpty() : undefined
   }
 
   #answerAtOnce(parts: readonly Uint8Array[]): false {
@@ -228,9 +244,9 @@ export class KafkaConnection {
     }
     if (PIPELINED.has(api.key)) room.acceptAnswer()
     const parts = await answerOf(api, head, call, request)
-    // If the token has ended meanwhile, topics and positions are missing in the answer as if there were none. That to an append
-    // must arrive all the same, or the client stores its records again.
-    if (api !== APIS.produce && api !== APIS.apiVersions) access.require(Permission.KNOWN)
+    // If the token has ended meanwhile, topics and positions are missing in the answer as if there were none. Appends and
+    // requests of members say what was done, and have codes for the rest that clients retry.
+    if (!PIPELINED.has(api.key) && api !== APIS.apiVersions) access.require(Permission.KNOWN)
     const answerBytes = parts.reduce((sum, part) => sum + part.length, 0)
     room.checkAnswer(answerBytes)
     room.countAnswer(answerBytes)
@@ -241,6 +257,22 @@ export class KafkaConnection {
     // An answer may repeat its request without having asked for room. Those that are not taken must hold up further ones.
     if (answerBytes <= SMALL_ANSWER_BYTES) room.releaseRequest()
     return parts
+  }
+
+  /**
+   * To close a socket on which requests still come resets it, and the client loses answers that it has not read. A producer
+   * would store those records again, so it gets time to close first.
+   */
+  #end(error: unknown): void {
+    this.#logEnd(error)
+    if (!this.#hasAppended) {
+      this.#socket.destroySoon()
+      return
+    }
+    this.#intake.discard()
+    this.#socket.end(() => {
+      this.#finishedMs = performance.now()
+    })
   }
 
   #logEnd(error: unknown): void {

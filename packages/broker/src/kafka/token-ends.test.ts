@@ -4,7 +4,9 @@ import type { ProtocolClient } from '@millrace/kafka/testing'
 import { Kafka, logLevel } from 'kafkajs'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { logIn, startKafkaAccounts } from '../testing/kafka-accounts.ts'
+import type { KafkaCaller } from '../testing/kafka-port.ts'
 import { commit, JOIN_AT_ONCE, joinAlone, joinRequest, type Member, subscription } from '../testing/kafka-teams.ts'
+import { TIME_LIMITS } from './connection/time-limits.ts'
 import { CoordinatedGroup } from './groups/coordinated-group.ts'
 import { NamedTopics } from './handlers/named-topics.ts'
 
@@ -14,7 +16,7 @@ vi.mock('@millrace/record/real-timers', async original => ({
   wallMs: () => Date.now() + clock.aheadMs,
 }))
 
-const { NONE, REQUEST_TIMED_OUT, UNKNOWN_MEMBER_ID, GROUP_AUTHORIZATION_FAILED } = KafkaError
+const { NONE, COORDINATOR_NOT_AVAILABLE, REQUEST_TIMED_OUT, UNKNOWN_MEMBER_ID, GROUP_AUTHORIZATION_FAILED } = KafkaError
 const LIFETIME_MS = 300_000
 const POLL = { timeout: 20_000, interval: 10 }
 const ORDERS = ['append:orders', 'consume:orders']
@@ -48,6 +50,11 @@ async function append(client: ProtocolClient): Promise<number> {
   const topicData = [{ name: 'orders', partitionData: [{ index: 0, records }] }]
   const { responses } = await client.ask(APIS.produce, { acks: -1, timeoutMs: 20_000, topicData })
   return responses[0]!.partitionResponses[0]!.errorCode
+}
+
+async function endOfOrders(client: ProtocolClient): Promise<number> {
+  const topics = [{ name: 'orders', partitions: [{ partitionIndex: 0, timestamp: -1 }] }]
+  return (await client.ask(APIS.listOffsets, { topics })).topics[0]!.partitions[0]!.offset
 }
 
 /** Resolves when the coordinator has looked for members that have to go. */
@@ -105,18 +112,57 @@ test('a fetch that waits ends with its token, and gets no later record', async (
   await Promise.all([expect(fetching).rejects.toThrow('closed'), append(admin)])
 })
 
-test('a join that outlasts its token ends the connection, and the member goes on in that generation', async () => {
+test('an append behind a fetch is not stored if the end of the token takes its answer along', async () => {
+  const { connectAs, token, pass, admin } = await start()
+  const { client, socket } = await connectAs(token())
+  socket.setNoDelay()
+  using opened = vi.spyOn(NamedTopics.prototype, 'partition')
+  const topics = [{ topic: 'orders', partitions: [{ partition: 0, partitionMaxBytes: 1_000 }] }]
+  const fetching = client.ask(APIS.fetch, { maxWaitMs: 60_000, minBytes: 1_000, maxBytes: 1_000, topics }, 12)
+  const answers = Promise.allSettled([fetching, append(client)])
+  await vi.waitUntil(() => opened.mock.calls.length > 0, POLL)
+  // Takes longer than the append would.
+  await joinAlone(admin, 'billing', 'orders')
+  pass()
+  expect(await answers).toMatchObject([{ status: 'rejected' }, { status: 'rejected' }])
+  expect(await endOfOrders(admin)).toBe(0)
+})
+
+test('a producer that goes on sending after the end of its token gets the answers so far, for a time', async () => {
+  const { connectAs, token, pass, admin, lines } = await start()
+  const [slow, deaf] = [await connectAs(token()), await connectAs(token())]
+  for (const { socket } of [slow, deaf]) socket.pause()
+  const stored = Promise.allSettled([append(slow.client), append(deaf.client)])
+  await vi.waitUntil(async () => (await endOfOrders(admin)) === 2, POLL)
+  pass()
+  const late = Promise.allSettled([append(slow.client), append(deaf.client)])
+  await vi.waitUntil(() => lines.filter(line => line.includes('was ended')).length === 2, POLL)
+  const sendMore = ({ socket }: KafkaCaller) => new Promise(resolve => socket.write(Buffer.alloc(1_048_576), resolve))
+  for (let i = 0; i < 16; i++) await sendMore(slow)
+  slow.socket.resume()
+  await slow.closed
+
+  const before = { ...TIME_LIMITS }
+  onTestFinished(() => void Object.assign(TIME_LIMITS, before))
+  TIME_LIMITS.closeMs = 0
+  await vi.waitUntil(() => sendMore(deaf), POLL)
+  expect(await stored).toMatchObject([{ value: NONE }, { status: 'rejected' }])
+  expect(await late).toMatchObject([{ status: 'rejected' }, { status: 'rejected' }])
+})
+
+test('a join that outlasts its token is to be repeated, and an append behind it is answered', async () => {
   const { clientOf, pass, admin, membersOf } = await start()
   const leader = await joinAlone(admin, 'billing', 'orders')
   const [first, other] = [await clientOf(), await clientOf()]
   const { memberId } = await other.ask(APIS.joinGroup, joinRequest('billing', subscription('orders')))
   const request = joinRequest('billing', subscription('orders'), { memberId })
-  const joining = expect(first.ask(APIS.joinGroup, request)).rejects.toThrow('closed')
+  const answers = Promise.all([first.ask(APIS.joinGroup, request), append(first)])
+  await vi.waitUntil(async () => (await endOfOrders(admin)) === 1, POLL)
   await vi.waitUntil(async () => (await membersOf('billing')) === 2, POLL)
   pass()
   await untilChecked()
   const { generationId } = await admin.ask(APIS.joinGroup, { ...request, memberId: leader.memberId })
-  await joining
+  expect(await answers).toMatchObject([{ errorCode: COORDINATOR_NOT_AVAILABLE }, NONE])
   expect(await (await clientOf()).ask(APIS.joinGroup, request)).toMatchObject({ errorCode: NONE, generationId })
 })
 

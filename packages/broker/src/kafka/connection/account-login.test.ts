@@ -1,5 +1,6 @@
 /** How accounts log in, and what a refusal says. kafka/token-ends.test.ts has what happens later. */
 import { APIS, KafkaError } from '@millrace/kafka'
+import { Permission } from '@millrace/proto'
 import { newKey } from '@millrace/test-provider'
 import { Kafka, logLevel } from 'kafkajs'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -17,7 +18,7 @@ test('an account is told when to log in again, and other identities are not', as
   expect(await lifetimeOf(broker.adminToken!)).toBe(0)
 })
 
-test('a connection cannot go on as another identity', async () => {
+test('a connection cannot change to or from an account', async () => {
   const { provider, connectAs, broker } = await startKafkaAccounts()
   const [ada, bob, admin] = [provider.token({ may }), provider.token({ may, sub: 'bob' }), broker.adminToken!]
   for (const [first, second] of [
@@ -33,6 +34,12 @@ test('a connection cannot go on as another identity', async () => {
     })
     await closed
   }
+})
+
+test('a connection may change between other identities', async () => {
+  const { connectAs, grant, broker } = await startKafkaAccounts()
+  const { client } = await connectAs(await grant('shop', Permission.READ, 'orders'))
+  expect(await logIn(client, broker.adminToken!)).toMatchObject({ errorCode: NONE })
 })
 
 test('an account may name itself and nobody else, and extensions are ignored', async () => {

@@ -36,7 +36,7 @@ export class AnswerQueue {
 
   /**
    * @param requestBytesMax of the requests that are not answered yet
-   * @param failed called when a failure ends the connection, after the answers before it were written
+   * @param failed must end the connection; called after the answers before the failure were written
    */
   constructor(socket: Socket, requestBytesMax: number, failed: (error: unknown) => void) {
     this.#socket = socket
@@ -137,7 +137,6 @@ export class AnswerQueue {
     place.room?.release()
     this.#dropWaiting()
     this.#failed(error)
-    this.#socket.destroySoon()
   }
 
   /** Requests that are still being worked on release their room when they are done. */

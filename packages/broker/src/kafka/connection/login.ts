@@ -2,8 +2,8 @@
  * Who is at the other end of a Kafka connection: by a token as the password, or as a bearer token, or by a client certificate.
  * What it may do is looked up again for each request.
  *
- * A client may log in again at any time, also after its token has ended, but only as the same identity (KIP-368). Its
- * earlier token counts until then.
+ * A client may log in again at any time, also after its token has ended, and its earlier token counts until then. An
+ * account stays the same one (KIP-368).
  */
 import { APIS, answerTo, KafkaError, type RequestHead } from '@millrace/kafka'
 import { Permission } from '@millrace/proto'
@@ -13,16 +13,16 @@ import { parseAccountName } from '@millrace/topics'
 import type { AccessControl, Sender } from '../../access/access-control.ts'
 import { type Allowance, SMALL_BYTES_MAX } from '../../access/allowance.ts'
 import { CallAccess } from '../../access/call-access.ts'
-import type { Caller } from '../../access/caller.ts'
+import { type Caller, isOfProvider } from '../../access/caller.ts'
 import { toMillraceError } from '../../support/connect-error.ts'
-import { LOGIN_BYTES_MAX, MECHANISMS, readLogin } from './login-message.ts'
+import { LOGIN_BYTES_MAX, type LoginMessage, MECHANISMS, readLogin } from './login-message.ts'
 import { sessionLifetimeMs } from './session-lifetime.ts'
 
 /** Since when the rest of the login has requests of its own, instead of plain bytes. */
 const AUTHENTICATE_VERSION = 1
 /**
  * The version of SaslAuthenticate that kafkajs uses. It gives up for good if the connection ends before the answer, and
- * connects again if it ends afterwards.
+ * connects again if it ends afterwards. Accounts log in all the time, so theirs is answered first.
  */
 const KAFKAJS_VERSION = 1
 
@@ -113,8 +113,11 @@ export class Login {
       })
     if (this.#mechanism === '')
       return refused(KafkaError.ILLEGAL_SASL_STATE, refusal('a handshake has to name the mechanism first'))
+    const message = readLogin(this.#mechanism, bytes)
+    const access = await this.#accessBy(message)
+    const { caller } = access
     try {
-      const caller = await this.#logIn(bytes)
+      this.#logIn(message, access)
       return {
         answer: accepted(caller.type === 'account' ? sessionLifetimeMs(caller, wallMs()) : 0),
         failure: undefined,
@@ -122,32 +125,34 @@ export class Login {
     } catch (error) {
       const failure = toMillraceError(error)
       if (isFinal(failure)) return refused(KafkaError.SASL_AUTHENTICATION_FAILED, failure)
-      return { answer: head.version === KAFKAJS_VERSION ? accepted(0) : undefined, failure }
+      return { answer: head.version === KAFKAJS_VERSION && isOfProvider(caller) ? accepted(0) : undefined, failure }
     }
   }
 
   /** @throws where the token does not count: there is no other answer */
   async authenticatePlain(bytes: Uint8Array): Promise<readonly Uint8Array[]> {
     this.isPlain = false
-    await this.#logIn(bytes)
+    const message = readLogin(this.#mechanism, bytes)
+    this.#logIn(message, await this.#accessBy(message))
     return [new Uint8Array(4)]
   }
 
+  #accessBy({ token }: LoginMessage): CallAccess | Promise<CallAccess> {
+    return this.#control.ofSender({ ...this.#sender, authorization: `Bearer ${token}` })
+  }
+
   /** @throws as `CallRights.require` */
-  async #logIn(bytes: Uint8Array): Promise<Caller> {
-    const { token, actsAs } = readLogin(this.#mechanism, bytes)
-    const access = await this.#control.ofSender({ ...this.#sender, authorization: `Bearer ${token}` })
+  #logIn({ token, actsAs }: LoginMessage, access: CallAccess): void {
     const { caller, identity } = access
     if (token === '' && caller.type === 'unknown') throw refusal(NO_TOKEN)
     access.require(Permission.KNOWN)
     if (!mayActAs(caller, actsAs))
       throw refusal(`the login asks to act as somebody other than ${identity}: leave the authorization identity out`)
-    const before = this.#session?.identity ?? identity
-    if (before !== identity)
-      throw refusal(`this connection belongs to ${before}, and cannot go on as ${identity}: open another one`)
+    const before = this.#session ?? { caller, identity }
+    if (before.identity !== identity && (isOfProvider(before.caller) || isOfProvider(caller)))
+      throw refusal(`this connection belongs to ${before.identity}, and cannot go on as ${identity}: open another one`)
     this.#session = { caller, identity }
     this.#know(access)
-    return caller
   }
 }
 

@@ -10,7 +10,7 @@ export class RequestIntake {
   /** Since when the request that is coming has not gone on. Undefined: none is coming. */
   stalledSinceMs: number | undefined
   readonly #socket: Socket
-  readonly #splitter = new MessageSplitter()
+  #splitter = new MessageSplitter()
   /** Ends the wait for bytes if there are enough. Undefined: nobody waits. */
   #look: (() => void) | undefined
   #newBytes = 0
@@ -38,6 +38,13 @@ export class RequestIntake {
     return this.#until(() => this.#splitter.take())
   }
 
+  /** Reads whatever still comes, and keeps none of it. */
+  discard(): void {
+    this.#splitter = new MessageSplitter()
+    this.#end()
+    this.#socket.resume()
+  }
+
   #until<T>(find: () => T | undefined): Promise<T | undefined> {
     const { promise, resolve, reject } = Promise.withResolvers<T | undefined>()
     this.#look = () => {
@@ -57,6 +64,7 @@ export class RequestIntake {
   }
 
   #add(bytes: Uint8Array): void {
+    if (this.#hasEnded) return
     this.#splitter.add(bytes)
     this.#newBytes += bytes.length
     if (this.stalledSinceMs !== undefined && this.#newBytes >= PROGRESS_BYTES) this.#noteProgress()

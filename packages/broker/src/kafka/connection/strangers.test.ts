@@ -32,14 +32,16 @@ test('a stranger may send few and small requests, and one wrong token', async ()
   await Promise.all([many.closed, large.closed, wrong.closed])
 })
 
-test('a node that cannot check tokens closes the connection, since clients take a refusal for final', async () => {
+test.for([1, 2])('a node that cannot check a token closes without an answer to SaslAuthenticate v%i', async version => {
   const port = await startKafkaPort({ settings })
   const token = await port.grant('shop', Permission.READ, 'orders')
   const { client, closed } = await port.connect()
   await client.ask(APIS.saslHandshake, { mechanism: 'PLAIN' })
   const isCurrent = vi.spyOn(CatalogueContact.prototype, 'isCurrent', 'get').mockReturnValue(false)
   onTestFinished(() => isCurrent.mockRestore())
-  await expect(client.ask(APIS.saslAuthenticate, { authBytes: Buffer.from(`\0x\0${token}`) })).rejects.toThrow()
+  await expect(
+    client.ask(APIS.saslAuthenticate, { authBytes: Buffer.from(`\0x\0${token}`) }, version),
+  ).rejects.toThrow()
   await closed
   expect(port.lines.join()).toContain('has lost touch with the leader of the catalogue')
 
