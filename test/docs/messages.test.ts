@@ -11,7 +11,7 @@ const VARIES = /…|\b(?:[A-Z]+|TOPIC\/P|\d[\d,.]*)\b/
 /** Commands, settings, routes and code are in backticks too; a message has three words or more, and none of these signs. */
 const MESSAGE = /^(?:…|[a-zA-Z]+)(?: \S+){2,}$/
 const NO_MESSAGE =
-  /^(?:millrace|pnpm|npx|curl|journalctl|systemctl|kubectl|init|tail|bench|expect|command|GET|POST|DELETE) |--|[{}[\]=|#]/
+  /^(?:millrace|pnpm|npm|npx|curl|journalctl|systemctl|kubectl|init|tail|bench|expect|command|GET|POST|DELETE) |--|[{}[\]=|#]/
 
 const sources = globSync('packages/*/src/**/*.ts', {
   cwd: ROOT,
