@@ -135,6 +135,21 @@ describe.runIf(hasChromium)('accounts in the console (needs Chromium)', () => {
     expect(seen.complaints).toEqual([])
   })
 
+  test.each([
+    ['millrace', false],
+    ['another', true],
+  ])('where the audience of the cluster is %s, signing out puts the ID token into a URL: %s', async (name, isSent) => {
+    // The audience of an ID token is the client, millrace.
+    const offer = (await (await cluster.fetch('/v1/sign-in')).json()) as object
+    if (isSent) await page.route('**/v1/sign-in', route => route.fulfill({ json: { ...offer, audience: [name] } }))
+    await signIn()
+    const [request] = await Promise.all([
+      page.waitForRequest(`${provider.urlOf('logout')}?*`),
+      page.getByRole('button', { name: /sign out/ }).click(),
+    ])
+    expect(new URL(request.url()).searchParams.has('id_token_hint')).toBe(isSent)
+  })
+
   test('an account that is revoked is told so', async () => {
     provider.settings.users.eve = { groups: ['admins'] }
     provider.settings.signIn = { user: 'eve' }

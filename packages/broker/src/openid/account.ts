@@ -27,6 +27,8 @@ export interface SignIn {
   readonly issuer: string
   readonly clientId: string
   readonly scopes: readonly string[]
+  /** Tells the console whether an ID token would count here. */
+  readonly audience: readonly string[]
   /** Those that the console has to call. */
   readonly origins: readonly string[]
 }

@@ -115,11 +115,11 @@ export class Providers {
   /** Undefined where no provider has a `clientId`. */
   get signIn(): SignIn | undefined {
     for (const { config, keys } of this.#providers.values()) {
-      const { issuer, clientId, scopes } = config
+      const { issuer, clientId, scopes, audience } = config
       if (clientId === undefined) continue
       // A host may have characters that would end a rule of the page's policy.
       const origins = [new URL(issuer).origin, ...keys.origins].filter(origin => /^[\w.:/[\]-]+$/.test(origin))
-      return { issuer, clientId, scopes, origins: [...new Set(origins)] }
+      return { issuer, clientId, scopes, audience, origins: [...new Set(origins)] }
     }
     return undefined
   }

@@ -6,6 +6,8 @@ export interface ProviderSettings {
   readonly issuer: string
   readonly clientId: string
   readonly scopes: readonly string[]
+  /** Tokens for one of these count at the cluster. */
+  readonly audience: readonly string[]
 }
 
 export interface Provider extends ProviderSettings {
@@ -89,7 +91,8 @@ export function redeem(provider: Provider, answer: URLSearchParams, secrets: Sec
       verifier,
       options,
     )
-    return oauth.processAuthorizationCodeResponse(metadata, client, response, { expectedNonce: nonce })
+    const tokens = await oauth.processAuthorizationCodeResponse(metadata, client, response, { expectedNonce: nonce })
+    return withoutUsableIdToken(provider, tokens)
   })
 }
 
@@ -98,8 +101,15 @@ export function refresh(provider: Provider, refreshToken: string): Promise<Token
   const client = clientOf(provider)
   return ask(provider, async options => {
     const response = await oauth.refreshTokenGrantRequest(metadata, client, oauth.None(), refreshToken, options)
-    return oauth.processRefreshTokenResponse(metadata, client, response)
+    return withoutUsableIdToken(provider, await oauth.processRefreshTokenResponse(metadata, client, response))
   })
+}
+
+/** Signing out puts the ID token into a URL, and so into histories and logs. One that may count at the cluster is not kept. */
+function withoutUsableIdToken({ audience }: Provider, tokens: Tokens): Tokens {
+  const { aud = [] } = oauth.getValidatedIdTokenClaims(tokens) ?? {}
+  const { id_token: _, ...others } = tokens
+  return [aud].flat().some(one => audience.includes(one)) ? others : tokens
 }
 
 /** Does nothing at a provider that cannot revoke tokens. */
