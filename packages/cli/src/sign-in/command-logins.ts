@@ -10,8 +10,9 @@ export const commandLogins: Set<ClosableLogin> = new Set()
 /** Before the process exits. @returns why a token has ended without a successor; undefined: none has */
 export async function closeLogins(): Promise<string | undefined> {
   const logins = [...commandLogins]
-  commandLogins.clear()
   const problem = logins.find(login => login.problem !== undefined)?.problem
   await Promise.all(logins.map(login => login.close()))
+  // Only now, so that a second caller waits, too.
+  for (const login of logins) commandLogins.delete(login)
   return problem
 }

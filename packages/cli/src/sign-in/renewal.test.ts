@@ -8,11 +8,14 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { createBackup } from '@millrace/broker'
+import { sleep } from '@millrace/record/real-timers'
 import { expect, onTestFinished, test } from 'vitest'
 import { clusterTarget } from '../cluster/cluster-target.ts'
 import { describeCluster } from '../cluster/node-api.ts'
 import { writeLogin } from './login-file.ts'
+import { lockLogin } from './login-lock.ts'
 import { OpenLogin } from './open-login.ts'
+import { renewLogin } from './renewal.ts'
 import { Company, failure, pageOf, run, start } from './testing/company.ts'
 import { claimsOf } from './token-times.ts'
 
@@ -157,6 +160,28 @@ test('a command goes on beside a slow renewal, and stores its answer before it e
   release()
   await whoami.result
   expect(company.login!.tokens.refreshToken).not.toBe(refreshToken)
+})
+
+test('a command whose reader has left stores the answer of its renewal, too', { tags: ['slow'] }, async () => {
+  await company.logIn()
+  await company.age('due')
+  const { answered, release } = await slowRenewal()
+  const { refreshToken } = company.login!.tokens
+  const list = spawnCommand('topics', 'list', '--json')
+  list.child.stdout.destroy()
+  await answered
+  // The command waits a second for the provider, prints, and finds the pipe closed. Nothing shows when it has.
+  await Promise.race([list.ended, sleep(2_500)])
+  release()
+  expect(await list.ended).toBe(0)
+  expect(company.login!.tokens.refreshToken).not.toBe(refreshToken)
+})
+
+test('a token that another command has renewed is taken without the lock, as in a read-only folder', async () => {
+  await company.logIn()
+  const { file, tokens } = company.login!
+  await using _lock = await lockLogin(file)
+  expect(await renewLogin(file, AbortSignal.abort())).toEqual(tokens)
 })
 
 test('Ctrl-C ends a login, and a renewal only when its answer is stored', { tags: ['slow'] }, async () => {

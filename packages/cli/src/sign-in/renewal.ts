@@ -17,6 +17,9 @@ const ENDED = 'your login has ended: run millrace login'
  * @throws CliError with what to do
  */
 export async function renewLogin(file: string, closing: AbortSignal): Promise<Tokens> {
+  // Without the lock, which a command cannot take where the folder is mounted read-only and renewed from outside.
+  const stored = readLogin(file)?.tokens
+  if (stored !== undefined && wallMs() < stored.renewTimeMs) return stored
   using stop = deferStop()
   const unlessSent = AbortSignal.any([closing, stop.signal])
   await using _lock = await lockLogin(file, unlessSent)

@@ -29,17 +29,27 @@ export interface Terminal {
   flush(): Promise<void>
 }
 
-/** The terminal of this process. Call once: it takes over the streams' error events. */
-export function processTerminal(): Terminal {
-  for (const stream of [process.stdout, process.stderr]) stream.on('error', endOnFailedOutput)
-  return streamTerminal(process.stdout, process.stderr)
-}
-
-function endOnFailedOutput(error: NodeJS.ErrnoException): void {
-  if (error.code === 'EPIPE') process.exit(EXIT.done)
-  // As where the output goes to a file on a full disk.
-  process.stderr.write(`millrace: cannot write the output: ${error.message}\n`)
-  process.exit(EXIT.failed)
+/**
+ * The terminal of this process. Call once: it takes over the streams' error events.
+ *
+ * @param beforeExit what has to be completed before a failed output ends the process
+ */
+export function processTerminal(beforeExit: () => Promise<unknown> = async () => {}): Terminal {
+  let hasFailed = false
+  const end = (error: NodeJS.ErrnoException): void => {
+    if (hasFailed) return
+    hasFailed = true
+    const isClosed = error.code === 'EPIPE'
+    // As where the output goes to a file on a full disk.
+    if (!isClosed) process.stderr.write(`millrace: cannot write the output: ${error.message}\n`)
+    void beforeExit().finally(() => process.exit(isClosed ? EXIT.done : EXIT.failed))
+  }
+  for (const stream of [process.stdout, process.stderr]) stream.on('error', end)
+  const terminal = streamTerminal(process.stdout, process.stderr)
+  const { write } = terminal
+  // Meanwhile nothing may count as written: `consume` would acknowledge it.
+  terminal.write = chunk => (hasFailed ? new Promise(() => {}) : write(chunk))
+  return terminal
 }
 
 /** A terminal over any two streams; tests pass their own. */
