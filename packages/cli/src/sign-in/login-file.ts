@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
-import { chmod, mkdir, open, rename, rm } from 'node:fs/promises'
+import { access, constants, mkdir, open, rename, rm } from 'node:fs/promises'
 import { isAbsolute, join, resolve } from 'node:path'
 import { CliError, describeError, errorCodeOf } from '../terminal/cli-error.ts'
 import { EXIT } from '../terminal/exit-code.ts'
@@ -48,8 +48,6 @@ export interface StoredLogin extends Login {
 }
 
 const FORMAT = 1
-/** A home folder that is missing, or somebody else's, has no logins of this user. */
-const NO_FOLDER: ReadonlySet<string | undefined> = new Set(['ENOENT', 'ENOTDIR', 'EACCES', 'EPERM'])
 
 /** @returns undefined if the environment names no folder of the user */
 export function loginFolder(
@@ -71,12 +69,26 @@ export function canonicalUrl(url: string): string {
   return new URL(url).href.replace(/\/+$/, '')
 }
 
-/** The logins that are for at least one of these addresses. @throws CliError */
-export function loginsAt(folder: string, urls: readonly string[]): StoredLogin[] {
+/**
+ * The files of the logins that are for at least one of these addresses. A file that cannot be read is among them only if it is
+ * named after exactly these, so that it does not stop the commands for other clusters.
+ *
+ * @throws the error of a folder that exists and cannot be read
+ */
+export function loginFilesAt(folder: string, urls: readonly string[]): string[] {
+  const isWanted = (file: string): boolean => {
+    try {
+      const known = readLogin(file)?.urls ?? []
+      return urls.some(url => known.includes(canonicalUrl(url)))
+    } catch (error) {
+      if (!(error instanceof CliError)) throw error
+      return file === fileOf(folder, urls)
+    }
+  }
   return namesIn(folder)
     .filter(name => /^login-\w+\.json$/.test(name))
-    .flatMap(name => readLogin(join(folder, name)) ?? [])
-    .filter(login => urls.some(url => login.urls.includes(canonicalUrl(url))))
+    .map(name => join(folder, name))
+    .filter(isWanted)
 }
 
 /**
@@ -85,7 +97,14 @@ export function loginsAt(folder: string, urls: readonly string[]): StoredLogin[]
  * @throws CliError if there is a login for only some of them
  */
 export function loginFor(folder: string, urls: readonly string[]): StoredLogin | undefined {
-  const [login] = loginsAt(folder, urls)
+  let file: string | undefined
+  try {
+    file = loginFilesAt(folder, urls)[0]
+  } catch (error) {
+    // Most users never log in, and must not depend on a home folder that is somebody else's, or on a mount that fails.
+    if (errorCodeOf(error) === undefined) throw error
+  }
+  const login = file === undefined ? undefined : readLogin(file)
   if (login === undefined) return undefined
   const others = urls.filter(url => !login.urls.includes(canonicalUrl(url)))
   if (others.length === 0) return login
@@ -96,12 +115,17 @@ export function loginFor(folder: string, urls: readonly string[]): StoredLogin |
 /** The file for a login at these addresses, in a folder that exists from now on. @throws CliError */
 export async function prepareLoginFile(folder: string, urls: readonly string[]): Promise<string> {
   try {
+    // One that exists keeps its mode, since it may serve others, too.
     await mkdir(folder, { recursive: true, mode: 0o700 })
-    await chmod(folder, 0o700)
+    await access(folder, constants.R_OK | constants.W_OK)
   } catch (cause) {
     const message = `cannot keep a login: ${describeError(cause)}; MILLRACE_LOGIN_DIR names another folder`
     throw new CliError(message, EXIT.failed, { cause })
   }
+  return fileOf(folder, urls)
+}
+
+function fileOf(folder: string, urls: readonly string[]): string {
   const hash = createHash('sha256').update(urls.map(canonicalUrl).sort().join()).digest('hex')
   return join(folder, `login-${hash.slice(0, 16)}.json`)
 }
@@ -140,14 +164,14 @@ export function readLogin(file: string): StoredLogin | undefined {
 }
 
 function unreadable(file: string, reason: string): CliError {
-  return new CliError(`the login in ${file} cannot be read (${reason}): remove the file, and run millrace login`)
+  return new CliError(`the login in ${file} cannot be read (${reason}): run millrace login`)
 }
 
 function namesIn(folder: string): readonly string[] {
   try {
     return readdirSync(folder)
   } catch (error) {
-    if (NO_FOLDER.has(errorCodeOf(error))) return []
+    if (['ENOENT', 'ENOTDIR'].includes(errorCodeOf(error) ?? '')) return []
     throw error
   }
 }

@@ -7,6 +7,7 @@ import { request as secureRequest } from 'node:https'
 import { getCACertificates } from 'node:tls'
 import { dialProblem } from '@millrace/credentials'
 import { CliError, describeError, errorCodeOf } from '../terminal/cli-error.ts'
+import type { ExitCode } from '../terminal/exit-code.ts'
 import { printable } from '../terminal/printable.ts'
 import type { ProviderTrust } from './login-file.ts'
 
@@ -35,13 +36,24 @@ export interface Cancellation {
  *
  * @throws CliError
  */
-export function providerUrl(text: string, { plaintext }: ProviderTrust): URL {
+export function providerUrl(text: string, trust: ProviderTrust): URL {
   const url = URL.parse(text)
   if (url?.protocol !== 'https:' && url?.protocol !== 'http:')
     throw new CliError(`the provider's address "${printable(text)}" is not an http:// or https:// URL`)
-  if (url.protocol === 'https:' || plaintext || LOOPBACK.test(url.hostname)) return url
-  const risk = 'others on the network could read your password and tokens'
-  throw new CliError(`the provider at ${url.origin} does not use TLS, so ${risk}; --plaintext accepts that`)
+  requireTls('provider', url, trust)
+  return url
+}
+
+/** @throws CliError for http:// beyond this machine, unless the user has accepted that */
+export function requireTls(
+  what: 'provider' | 'node',
+  url: URL,
+  { plaintext }: ProviderTrust,
+  exitCode?: ExitCode,
+): void {
+  if (url.protocol === 'https:' || plaintext || LOOPBACK.test(url.hostname)) return
+  const risk = `others on the network could read your ${what === 'provider' ? 'password and tokens' : 'token'}`
+  throw new CliError(`the ${what} at ${url.origin} does not use TLS, so ${risk}; --plaintext accepts that`, exitCode)
 }
 
 /** @throws ProviderAway; CliError for an address that is not allowed */

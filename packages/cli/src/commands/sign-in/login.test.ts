@@ -1,6 +1,15 @@
 /** `login`, `logout`, `whoami` and `tokens print` against a provider and a node in this process. */
 import { once } from 'node:events'
-import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
@@ -31,10 +40,16 @@ describe('a login with a browser', () => {
   })
 
   test.skipIf(process.platform === 'win32')('is kept where only its user can read it', async () => {
-    mkdirSync(company.folder, { mode: 0o755 })
     await company.logIn()
     const paths = [company.folder, ...readdirSync(company.folder).map(name => join(company.folder, name))]
     expect(paths.map(path => statSync(path).mode & 0o777)).toEqual([0o700, 0o600])
+  })
+
+  test.skipIf(process.platform === 'win32')('leaves the mode of a folder alone that others may use', async () => {
+    mkdirSync(company.folder)
+    chmodSync(company.folder, 0o1777)
+    await company.logIn()
+    expect([company.folder, company.login!.file].map(path => statSync(path).mode & 0o7777)).toEqual([0o1777, 0o600])
   })
 
   test('ignores stray requests and another state, and closes its port afterwards', async () => {
@@ -157,6 +172,13 @@ describe('a login that fails says why', () => {
     expect(await login.result).toMatchObject({ exitCode: 0 })
   })
 
+  test('a cluster without TLS on another machine, which --plaintext allows', async () => {
+    // This spelling reaches the server, and is not known as loopback.
+    const url = (await serve((_, response) => response.writeHead(404).end())).replace('127.0.0.1', '[::ffff:127.0.0.1]')
+    expect(await run('login', '--url', url)).toMatchObject(failure('does not use TLS', 2))
+    expect((await run('login', '--url', url, '--plaintext')).stderr).toMatch(/offers no login|no node answers/)
+  })
+
   test('a cluster that offers none', async () => {
     const url = await serve((_, response) => response.writeHead(404).end())
     expect(await run('login', '--url', url)).toMatchObject(failure('it has no auth.openid.clientId'))
@@ -204,6 +226,37 @@ describe('the token of a login', () => {
     const result = await run('topics', 'list')
     expect(result).toMatchObject(failure(`the login in ${file} cannot be read`))
     expect(result.stderr).not.toContain('secret')
+  })
+})
+
+describe('a login that cannot be read', () => {
+  const damage = async (): Promise<void> => {
+    await company.logIn()
+    writeFileSync(company.login!.file, '')
+  }
+  const listElsewhere = async () => run('topics', 'list', '--url', await serve((_, response) => response.end('{}')))
+
+  test('does not stop commands for other clusters', async () => {
+    await damage()
+    expect(await listElsewhere()).toMatchObject({ exitCode: 0 })
+  })
+
+  test.skipIf(process.platform === 'win32')('nor does a folder that fails, but logout says so', async () => {
+    symlinkSync(company.folder, company.folder)
+    expect(await listElsewhere()).toMatchObject({ exitCode: 0 })
+    expect(await run('logout')).toMatchObject(failure('ELOOP'))
+  })
+
+  test('is replaced by a new one', async () => {
+    await damage()
+    expect(await company.logIn()).toMatchObject({ exitCode: 0 })
+    expect(await run('whoami')).toMatchObject({ exitCode: 0 })
+  })
+
+  test('is removed by logout, which says that it is not revoked', async () => {
+    await damage()
+    expect(await run('logout')).toMatchObject(failure('removed from this machine, but not revoked'))
+    expect(readdirSync(company.folder)).toEqual([])
   })
 })
 

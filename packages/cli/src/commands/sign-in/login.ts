@@ -9,14 +9,15 @@ import { type AddressFlags, addAddressOptions, addressOf, jsonOption } from '../
 import { stopSignal } from '../../process/stop-signal.ts'
 import {
   canonicalUrl,
+  loginFilesAt,
   loginFolder,
-  loginsAt,
   type ProviderTrust,
   prepareLoginFile,
   removeLogin,
   writeLogin,
 } from '../../sign-in/login-file.ts'
 import { lockLogin } from '../../sign-in/login-lock.ts'
+import { requireTls } from '../../sign-in/provider-http.ts'
 import { claimsOf } from '../../sign-in/token-times.ts'
 import type { UserLogin } from '../../sign-in/user-login.ts'
 import { CliError, describeError, exitCodeOf, Interrupted } from '../../terminal/cli-error.ts'
@@ -49,7 +50,7 @@ export function loginCommand(terminal: Terminal): Command {
         .env('MILLRACE_PROVIDER_CA')
         .argParser(text => variableText(text)),
     )
-    .option('--plaintext', 'accept a provider with http:// that is not on this machine')
+    .option('--plaintext', 'accept a cluster or provider with http:// that is not on this machine')
     .addOption(
       new Option('--timeout <DURATION>', 'how long to wait for you')
         .argParser(text => parseQuantity(text, { kind: 'duration', min: 1, max: 86_400_000 }, '--timeout'))
@@ -66,6 +67,8 @@ async function login(terminal: Terminal, flags: LoginFlags): Promise<void> {
   if (folder === undefined)
     throw new CliError('there is no home folder to keep a login in: set MILLRACE_LOGIN_DIR', EXIT.usage)
   const trust = { ca: providerCaOf(flags), plaintext: flags.plaintext === true }
+  // Whoever is on the way could name the provider, and would get the token.
+  for (const url of urls) requireTls('node', new URL(url), trust, EXIT.usage)
   const offer = await signInOffer(clusterTarget(urls, address))
   if (offer === undefined)
     throw new CliError('this cluster offers no login, since it has no auth.openid.clientId: use --token or --cert')
@@ -77,9 +80,9 @@ async function login(terminal: Terminal, flags: LoginFlags): Promise<void> {
     throw new CliError(`the provider has issued an opaque access token, which no cluster can verify: ${remedy}`)
   }
   // An address has one login.
-  for (const earlier of loginsAt(folder, urls).filter(each => each.file !== file)) {
-    await using _lock = await lockLogin(earlier.file)
-    await removeLogin(earlier.file)
+  for (const earlier of loginFilesAt(folder, urls).filter(each => each !== file)) {
+    await using _lock = await lockLogin(earlier)
+    await removeLogin(earlier)
   }
   {
     await using _lock = await lockLogin(file)

@@ -1,7 +1,7 @@
 /** `millrace logout`: removes a login from this machine, and revokes it at its provider. */
 import { Command } from 'commander'
 import { type AddressFlags, addAddressOptions, addressOf } from '../../options/common-options.ts'
-import { type Login, loginFolder, loginsAt, readLogin, removeLogin } from '../../sign-in/login-file.ts'
+import { type Login, loginFilesAt, loginFolder, readLogin, removeLogin } from '../../sign-in/login-file.ts'
 import { lockLogin } from '../../sign-in/login-lock.ts'
 import { CliError, describeError } from '../../terminal/cli-error.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
@@ -16,22 +16,31 @@ export function logoutCommand(terminal: Terminal): Command {
 async function logout(terminal: Terminal, flags: AddressFlags): Promise<void> {
   const { urls } = addressOf(flags)
   const folder = loginFolder()
-  const removed: Login[] = []
-  for (const { file } of folder === undefined ? [] : loginsAt(folder, urls)) {
+  const revocations: (() => Promise<void>)[] = []
+  for (const file of folder === undefined ? [] : loginFilesAt(folder, urls)) {
     await using _lock = await lockLogin(file)
     // Another command may have renewed it meanwhile.
-    const login = readLogin(file)
+    revocations.push(revocationOf(terminal, file))
     await removeLogin(file)
-    if (login !== undefined) removed.push(login)
   }
-  if (removed.length === 0) terminal.note(`you are not logged in at ${urls.join(', ')}`)
-  const outcomes = await Promise.allSettled(removed.map(login => revoke(terminal, login)))
+  if (revocations.length === 0) terminal.note(`you are not logged in at ${urls.join(', ')}`)
+  const outcomes = await Promise.allSettled(revocations.map(start => start()))
   const failure = outcomes.find(outcome => outcome.status === 'rejected')
   if (failure === undefined) return
   const problem = describeError(failure.reason)
   throw new CliError(
     `the login is removed from this machine, but not revoked: ${problem}; end the session at the provider`,
   )
+}
+
+/** Reads the file now, and revokes its login later. */
+function revocationOf(terminal: Terminal, file: string): () => Promise<void> {
+  try {
+    const login = readLogin(file)
+    return async () => login && (await revoke(terminal, login))
+  } catch (cause) {
+    return () => Promise.reject(new CliError('its file could not be read', undefined, { cause }))
+  }
 }
 
 async function revoke(terminal: Terminal, { urls, provider, tokens }: Login): Promise<void> {
