@@ -1,5 +1,5 @@
 /** Moves a consumer group to another position, releases its parked records, and takes records from its members. */
-import { GroupService, type OpenRecord, OpenRecordState } from '@millrace/proto'
+import { GroupService, type OpenRecord, OpenRecordState, Permission } from '@millrace/proto'
 import { MillraceError, reasonMatcher } from '@millrace/record'
 import type { Partition, TopicInfo } from '@millrace/topics'
 import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
@@ -7,6 +7,7 @@ import { checkPartition } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { CallOptions, PartitionMethod, RequestOf, Run } from '../cluster/node-call.ts'
 import { fromWirePosition, startOffset } from '../read/start-position.ts'
+import { toMillraceError } from '../support/connect-error.ts'
 import { findGroup } from './group-admin.ts'
 
 type Calls = typeof GroupService.method
@@ -68,12 +69,24 @@ export const releaseMatching: Run<Calls['releaseMatching']> = async (context, re
     else offsets.push(record!.offset)
     count++
   }
+  // The last check of the caller. Clients repeat a call that was refused for its token, and would get more than `recordsMax`.
+  access?.require(Permission.MANAGE, topic, group)
   let released = 0
-  for (const [partition, offsets] of found) {
-    const release = { topic, group, partition, offsets, drop }
-    released += (await context.call(GroupService.method.releaseParked, release, options)).released
+  try {
+    for (const [partition, offsets] of found) {
+      const release = { topic, group, partition, offsets, drop }
+      released += (await context.call(GroupService.method.releaseParked, release, { signal })).released
+    }
+  } catch (error) {
+    throw released === 0 ? error : partlyReleased(toMillraceError(error), released)
   }
   return { released, more }
+}
+
+/** Its outcome keeps clients from repeating the call at another node. */
+function partlyReleased(error: MillraceError, records: number): MillraceError {
+  const message = `${error.message} (records that are not parked any more: ${records}; call again for the others)`
+  return new MillraceError(error.code, message, { cause: error, outcome: 'unknown', details: error.details })
 }
 
 /** @throws MillraceError NO_LEADER where a partition cannot be asked */
