@@ -8,6 +8,7 @@ import { ERRORS, MillraceError } from '@millrace/record'
 import { toCaller } from '../base/caller-error.ts'
 import { cancelled, untilAborted } from '../base/cancellation.ts'
 import { runningMs } from '../base/running-clock.ts'
+import { withOutcome } from '../base/with-outcome.ts'
 import { lacksToken } from '../transport/client-token.ts'
 import type { Connection, ConnectionPool } from '../transport/connection.ts'
 import { NotProcessedError } from '../transport/not-processed-error.ts'
@@ -256,7 +257,7 @@ export class ClusterDirectory {
       } catch (reason) {
         last = rpcError(reason, sent)
         if (signal.aborted) throw cancelled(signal, last.outcome)
-        if (this.#closed !== undefined) throw this.#closed
+        if (this.#closed !== undefined) throw withOutcome(this.#closed, last.outcome)
         if (isRefusal(last) && !lacksToken(last)) this.#answered()
         if (!ERRORS[last.code].otherNodeMayHelp) throw last
         if (sent === 'sent' && last.outcome === 'unknown') throw last

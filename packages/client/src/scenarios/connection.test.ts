@@ -106,6 +106,11 @@ test('an IPv6 address stands in brackets, as nodes want it', async context => {
   expect(hosts).toEqual([host])
 })
 
+test('of a call that is under way when the client is closed nobody can tell', async () => {
+  const closing = await serve(() => void closing.close())
+  await expect(closing.topics.delete('t')).rejects.toMatchObject({ code: 'SHUTTING_DOWN', outcome: 'unknown' })
+})
+
 test('of a call that is cut off nobody can tell', async () => {
   const cut = await serve(stream => stream.session?.destroy())
   await expect(cut.topics.create('t')).rejects.toMatchObject({ code: 'CONNECTION_LOST', outcome: 'unknown' })
