@@ -113,6 +113,7 @@ export class GroupMember implements PlaceUser, RoomUser {
     this.#check = new StreamCheck({
       ask: ({ groups }, signal) =>
         groups.createGroup({ topic, group, options: created }, { signal, timeoutMs: CALL_MS }),
+      isHeldBack: () => [...this.#links.values()].some(link => !link.hasBegun),
       refused: url => this.#fail(noStreams(url, topic, group)),
     })
     const { timeoutMs = Number.POSITIVE_INFINITY } = options

@@ -63,6 +63,8 @@ export class NodeLink {
   isWaitingChecked = false
   /** Whether it has sent all records for which it had room. */
   isUsedUp = false
+  /** Whether the transport has asked for the first request. */
+  hasBegun = false
   readonly #lease: ReadLease
   readonly #events: NodeLinkEvents
   readonly #abort = new AbortController()
@@ -268,6 +270,7 @@ export class NodeLink {
   }
 
   async *#requests(): AsyncGenerator<ConsumeRequest> {
+    this.hasBegun = true
     const mayGoOn = (): boolean => (this.#hasRequest ? !this.#isGathering : this.#isOver)
     for (;;) {
       if (!mayGoOn()) await this.#change.until(mayGoOn)

@@ -26,19 +26,20 @@ function nodeError(code: string): ConnectError {
 }
 
 /** Asks with these answers, and with the last one from then on. @returns the second in which streams count as refused */
-async function refusedAfter(answers: readonly ('ok' | Error)[], secondsMax = 60): Promise<number | undefined> {
+async function refusedAfter(answers: readonly ('ok' | Error)[], heldBackMs = 0): Promise<number | undefined> {
   let asked = 0
   nowMs = 0
   return await new Promise(resolve => {
     const check = new StreamCheck({
       ask: async () => {
-        if (asked >= secondsMax) {
+        if (asked >= 60) {
           check.stop()
           resolve(undefined)
         }
         const answer = answers[Math.min(asked++, answers.length - 1)]!
         if (answer !== 'ok') throw answer
       },
+      isHeldBack: () => nowMs <= heldBackMs,
       refused: () => resolve(nowMs / 1_000),
     })
     check.opening(CONNECTION)
@@ -56,13 +57,17 @@ test('a node that is down, starts or stops refuses nothing', async () => {
   expect(await refusedAfter(['ok', 'ok', 'ok', LOST, 'ok'])).toBe(10)
 })
 
+test('the time in which a stream waits for its token does not count', async () => {
+  expect(await refusedAfter(['ok'], 20_000)).toBe(26)
+})
+
 test('one stream that gets through is enough, also if the node ends it with an error', async () => {
   nowMs = 0
   const refused = vi.fn<(url: string) => void>()
   const ask = async (): Promise<void> => {
     if (nowMs === 3_000) check.ended(new Error('a node says no', { cause: nodeError('THROTTLED') }))
   }
-  const check = new StreamCheck({ ask, refused })
+  const check = new StreamCheck({ ask, isHeldBack: () => false, refused })
   check.opening(CONNECTION)
   for (let i = 0; i < 20; i++) await new Promise(resolve => setImmediate(resolve))
   expect(refused).not.toHaveBeenCalled()

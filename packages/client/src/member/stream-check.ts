@@ -11,6 +11,8 @@ import { isFromBroker, rpcError } from '../transport/rpc-error.ts'
 export interface StreamCheckOptions {
   /** Makes a call for which the node does what it does first for a stream. */
   readonly ask: (connection: Connection, signal: AbortSignal) => Promise<unknown>
+  /** Whether a stream has not left this program yet, as while it waits for its token. */
+  readonly isHeldBack: () => boolean
   /** No stream gets through to this address. */
   readonly refused: (url: string) => void
 }
@@ -56,7 +58,7 @@ export class StreamCheck {
         return
       }
       const connection = this.#connection!
-      const isAnswered = await this.#isAnswered(connection)
+      const isAnswered = !this.#options.isHeldBack() && (await this.#isAnswered(connection))
       if (signal.aborted) return
       if (connection !== this.#connection) continue
       this.#answeredSinceMs = isAnswered ? (this.#answeredSinceMs ?? runningMs()) : undefined
