@@ -32,6 +32,9 @@ export function tokenProblem(token: string): string | undefined {
   return 'contains spaces, line breaks or other characters that no token has'
 }
 
+/** What the token of an identity begins with. */
+export const TOKEN_PREFIX = 'millrace_'
+
 /** That of an identity, or a JWT, whose first two parts are JSON objects in base64url. */
 const TOKEN = /millrace_[\w-]{32,}|eyJ[\w-]{8,512}\.eyJ[\w.-]+/g
 /** Letters and digits in such a number come from a key. Names are shorter, and most paths have dots or hyphens. */

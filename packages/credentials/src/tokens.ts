@@ -1,11 +1,10 @@
 /** Tokens: 32 random bytes each, so a plain hash is enough to store them safely. */
 import { createHash, randomBytes } from 'node:crypto'
-
-const PREFIX = 'millrace_'
+import { TOKEN_PREFIX } from './secret-text.ts'
 
 /** Shown to its owner once. The prefix lets scanners for leaked secrets find it. */
 export function newToken(): string {
-  return PREFIX + randomBytes(32).toString('base64url')
+  return TOKEN_PREFIX + randomBytes(32).toString('base64url')
 }
 
 /** SHA-256: what the cluster keeps. */
@@ -15,5 +14,5 @@ export function hashToken(token: string): Buffer {
 
 /** Whether a text begins as the tokens of `newToken` do. */
 export function looksLikeToken(text: string): boolean {
-  return text.startsWith(PREFIX)
+  return text.startsWith(TOKEN_PREFIX)
 }

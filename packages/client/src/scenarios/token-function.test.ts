@@ -172,6 +172,12 @@ describe.each([
     expect(asked).toBe(1)
   })
 
+  test('nor is one with the token of an identity, which older nodes may refuse after its effect', async () => {
+    const tokens = [`millrace_${'a'.repeat(43)}`, 'first']
+    token = async () => tokens.shift()!
+    await expect(open().topics.list()).rejects.toMatchObject({ message: 'it has ended' })
+  })
+
   test('a batch that meets the end of the token is not stored', async () => {
     const topic = orders(open())
     await topic.append({ value: 'a' })

@@ -3,6 +3,7 @@
  * repeated only if a node says that it had no effect.
  */
 import type { Transport } from '@connectrpc/connect'
+import { TOKEN_PREFIX } from '@millrace/credentials/secret-text'
 import { MillraceError } from '@millrace/record'
 import type { ClientToken, Token } from './client-token.ts'
 import { isFromBroker, rpcError } from './rpc-error.ts'
@@ -17,7 +18,7 @@ export function authorizedTransport(transport: Transport, tokens: ClientToken): 
       try {
         return await send(sent)
       } catch (reason) {
-        if (tokens.isFixed || !isTokenRefused(reason)) throw reason
+        if (tokens.isFixed || isOfIdentity(sent) || !isTokenRefused(reason)) throw reason
         const newer = await tokens.get(input, signal)
         if (newer === sent) throw reason
         return await send(newer)
@@ -58,6 +59,11 @@ function withToken(given: ConstructorParameters<typeof Headers>[0], token: Token
   const headers = new Headers(given)
   if (token !== undefined) headers.set('authorization', `Bearer ${token}`)
   return headers
+}
+
+/** Older nodes, which know no other tokens, also refuse a call after its effect if the identity ends meanwhile. */
+function isOfIdentity(token: Token): boolean {
+  return token?.startsWith(TOKEN_PREFIX) === true
 }
 
 function isTokenRefused(reason: unknown): boolean {
