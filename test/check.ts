@@ -10,6 +10,7 @@ import { join } from 'node:path'
 import { packageTrouble } from '../package/check.ts'
 import { brokenArrows } from './arrows.ts'
 import { defectMisfits } from './chaos/planted-defects.ts'
+import { GUARDS } from './guards/guards.ts'
 import { misfitsOf } from './simulation/mutant-copy.ts'
 import { MUTANTS } from './simulation/mutants/all.ts'
 
@@ -109,7 +110,9 @@ const importArrows: Step = {
 const mutantsFit: Step = {
   name: 'every mutant and every planted defect still applies',
   run() {
-    const ofMutants = MUTANTS.flatMap(mutant => misfitsOf(mutant).map(misfit => `${mutant.name}: ${misfit}`))
+    const ofMutants = [...MUTANTS, ...GUARDS].flatMap(mutant =>
+      misfitsOf(mutant).map(misfit => `${mutant.name}: ${misfit}`),
+    )
     const misfits = [...ofMutants, ...defectMisfits()]
     return misfits.length === 0 ? undefined : misfits.join('\n')
   },

@@ -69,4 +69,5 @@ export const SUITES: readonly Suite[] = [
   counted('results-long', 'night', [SIMULATION, '--only', 'results,flows', '--seeds', '10000']),
   counted('elections-long', 'night', [SIMULATION, '--only', 'elections', '--seeds', '24']),
   counted('mutants-all', 'night', [MUTANTS]),
+  counted('guards', 'night', ['test/guards/main.ts']),
 ]

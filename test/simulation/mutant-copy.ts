@@ -76,7 +76,7 @@ export class MutantCopy {
 }
 
 /** Checks the edits of a mutant against the sources of the checkout. Later edits of a file see the earlier ones. */
-export function misfitsOf({ edits }: Mutant): readonly string[] {
+export function misfitsOf({ edits }: Pick<Mutant, 'edits'>): readonly string[] {
   const texts = new Map<string, string>()
   const misplaced = edits.flatMap(({ file, from, to }) => {
     const path = pathIn(CHECKOUT, file)
@@ -100,7 +100,7 @@ function isTypeScript(text: string): boolean {
   }
 }
 
-function pathIn(sources: Sources, file: Edit['file']): string {
+export function pathIn(sources: Sources, file: Edit['file']): string {
   const [name = '', ...rest] = file.split('/')
   const folder = name === 'simulation' ? 'testkit/src/simulation' : `${name}/src`
   return join(sources, 'packages', folder, ...rest)

@@ -3,7 +3,7 @@ import type { SmallSimulation } from '../sources.ts'
 
 export interface Edit {
   /** Path below packages/PACKAGE/src; `simulation/…` is below packages/testkit/src. */
-  readonly file: `${'raft-core' | 'log-store' | 'raft-node' | 'topics' | 'client' | 'simulation'}/${string}`
+  readonly file: `${'raft-core' | 'log-store' | 'raft-node' | 'topics' | 'broker' | 'client' | 'simulation'}/${string}`
   /** The text to replace. It must occur exactly once. */
   readonly from: string
   readonly to: string

@@ -57,6 +57,17 @@ test('each token of an account has the permissions of its own claims, and the au
   for (const token of [operator, support, nobody]) node.hides(token, '')
 })
 
+test('a revoked account is refused with earlier and later tokens, until it is readmitted', async () => {
+  await using provider = await TestProvider.start()
+  await using node = await AccountNode.start(trusting(provider))
+  const [admin, name, earlier] = [node.client(AccessService, node.adminToken), provider.account(), provider.token()]
+  await node.accepts(earlier)
+  await admin.revokeIdentity({ name })
+  for (const token of [earlier, provider.token()]) await node.refuses(token, `account ${name} was revoked`)
+  await admin.readmitAccount({ name })
+  await node.accepts(earlier)
+})
+
 test('the audit does not name the account that a refused token only claims', async () => {
   await using provider = await TestProvider.start()
   await using node = await AccountNode.start(trusting(provider))
