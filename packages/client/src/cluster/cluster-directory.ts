@@ -212,12 +212,29 @@ export class ClusterDirectory {
   }
 
   /**
-   * Makes a call that any node answers, on the first one that does.
+   * Makes a call without an effect that any node answers, on the first one that does.
    *
    * @throws the broker's error; UNREACHABLE, naming the URLs, where none answers
    */
   call<T>(make: AnyCall<T>, signal?: AbortSignal): Promise<T> {
     return this.#callAny(make, 'not-sent', signal).catch(toCaller)
+  }
+
+  /**
+   * Makes a call that has an effect, and may be made twice.
+   *
+   * @throws as `call`; with outcome unknown where any attempt may have been processed
+   */
+  change<T>(make: AnyCall<T>, signal?: AbortSignal): Promise<T> {
+    let isInDoubt = false
+    const noted: AnyCall<T> = (connection, options) =>
+      make(connection, options).catch((reason: unknown) => {
+        isInDoubt ||= rpcError(reason, 'sent').outcome === 'unknown'
+        throw reason
+      })
+    return this.#callAny(noted, 'not-sent', signal).catch((error: unknown) =>
+      toCaller(isInDoubt && error instanceof MillraceError ? withOutcome(error, 'unknown') : error),
+    )
   }
 
   /**

@@ -152,7 +152,7 @@ export class GroupAdmin {
   async ensure(topic: string, group: string, options: NewGroupOptions & CallOptions = {}): Promise<boolean> {
     checkOptions('groups.ensure()', options, ['start', 'order', ...SETTINGS, 'signal'])
     const request = { topic, group: checkGroup(group), options: groupOptions(options) }
-    const answer = await this.#directory.call(({ groups }, call) => groups.createGroup(request, call), options.signal)
+    const answer = await this.#directory.change(({ groups }, call) => groups.createGroup(request, call), options.signal)
     if (answer.created) checkKnown(options, answer.group)
     else warnOfOtherSettings(described(present(answer.group)), options)
     return answer.created
@@ -248,7 +248,7 @@ export class GroupAdmin {
     checkOptions('groups.alter()', settings, [...SETTINGS, 'paused'])
     checkOptions('groups.alter()', options, SIGNAL)
     const request = { topic, group, settings: groupSettings(settings) }
-    const answer = await this.#directory.call(({ groups }, call) => groups.alterGroup(request, call), options.signal)
+    const answer = await this.#directory.change(({ groups }, call) => groups.alterGroup(request, call), options.signal)
     checkKnown(settings, answer.group)
     return described(present(answer.group))
   }
@@ -282,7 +282,7 @@ export class GroupAdmin {
     const { partitions = named, dryRun = false, signal } = options
     for (const partition of partitions) checkNumber('partition', partition)
     const request = { topic, group, to: seekPosition(to), partitions: [...partitions], dryRun }
-    const answer = await this.#directory.call(({ groups }, call) => groups.seekGroup(request, call), signal)
+    const answer = await this.#directory.change(({ groups }, call) => groups.seekGroup(request, call), signal)
     return answer.partitions.map(({ partition, from, to: now }) => ({ partition, from: Number(from), to: Number(now) }))
   }
 
@@ -375,7 +375,7 @@ export class GroupAdmin {
     const request = { ...what, ...wireRecords(options) }
     // On the wire, an empty list means all.
     if (offsets?.length === 0) return 0
-    const answer = await this.#directory.call(({ groups }, call) => groups.releaseParked(request, call), signal)
+    const answer = await this.#directory.change(({ groups }, call) => groups.releaseParked(request, call), signal)
     return answer.released
   }
 

@@ -134,7 +134,7 @@ export class TopicAdmin {
     const request = { name, config: wireConfig(config) }
     const alter: AnyCall<AlterTopicResponse> = ({ topics }, call) =>
       topics.alterTopic(request, { ...call, timeoutMs: Math.max(call.timeoutMs, CREATE_TIMEOUT_MS) })
-    const answer = this.#directory.call(alter, options.signal).finally(() => this.#directory.forget(name))
+    const answer = this.#directory.change(alter, options.signal).finally(() => this.#directory.forget(name))
     const { topic } = await withKnownSettings(request, config, answer)
     return described(present(topic))
   }
@@ -168,7 +168,7 @@ export class TopicAdmin {
       topics.createTopic(request, { ...call, timeoutMs: Math.max(call.timeoutMs, CREATE_TIMEOUT_MS) })
     // Asked twice, `create` would find its own topic in the way.
     const answer = ifNotExists
-      ? this.#directory.call(create, options.signal)
+      ? this.#directory.change(create, options.signal)
       : this.#directory.callOnce(create, options.signal)
     const { topic, created } = await withKnownSettings(request, config, answer)
     this.#directory.forget(name)

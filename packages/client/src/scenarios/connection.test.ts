@@ -116,6 +116,13 @@ test('of a call that is cut off nobody can tell', async () => {
   await expect(cut.topics.create('t')).rejects.toMatchObject({ code: 'CONNECTION_LOST', outcome: 'unknown' })
 })
 
+test('of a change that may be repeated nobody can tell either, while a question has stored nothing', async () => {
+  const { groups, topics } = await serve(stream => stream.session?.destroy())
+  await expect(groups.alter('t', 'g', { paused: true })).rejects.toMatchObject({ outcome: 'unknown' })
+  await expect(topics.alter('t', { retentionMs: 1_000 })).rejects.toMatchObject({ outcome: 'unknown' })
+  await expect(topics.list()).rejects.toMatchObject({ outcome: 'not_stored' })
+})
+
 test('nothing is sent over a connection that ends as soon as it is used', async () => {
   const ending = await serve(stream => stream.session?.destroy(), false)
   await expect(ending.topics.create('t')).rejects.toMatchObject({ code: 'UNREACHABLE', outcome: 'not_stored' })
