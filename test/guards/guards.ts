@@ -17,7 +17,7 @@ const CHECKS = 'openid/token-checks.ts'
 const CONTROL = 'access/access-control.ts'
 
 export const GUARDS: readonly Guard[] = [
-  guard('signature', 'openid/providers.ts', 'if (await key.hasSigned(token)) return key', 'return key', TOKENS),
+  guard('signature', 'openid/providers.ts', 'if (await key.hasSigned(token, header)) return key', 'return key', TOKENS),
   guard('audience', CHECKS, ' ?? audienceProblem(provider, claims)', '', TOKENS),
   guard('id-token', CHECKS, 'useProblem(claims) ?? ', '', TOKENS),
   guard('beginning', CHECKS, 'earlyMs > clockToleranceMs', 'false', TOKENS),

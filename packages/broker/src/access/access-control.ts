@@ -39,6 +39,7 @@ import {
   outOfScope,
   shownAccount,
   signedTokenEnded,
+  unknownCaller,
   unknownIdentity,
 } from './refusals.ts'
 import { claimsOf, isForStreams, type SignedClaims } from './signed-token.ts'
@@ -267,8 +268,7 @@ export class AccessControl {
 
   /** @throws MillraceError UNAUTHENTICATED, PERMISSION_DENIED; NO_LEADER while this node cannot know */
   check(caller: Caller, need: Permission, target: Target): void {
-    if (caller.type === 'unknown')
-      throw new MillraceError(caller.providerToken === 'undecided' ? 'NO_LEADER' : 'UNAUTHENTICATED', caller.reason)
+    if (caller.type === 'unknown') throw unknownCaller(caller, this.#options.providers?.signIn !== undefined)
     if (caller.type === 'node') this.#checkNode(caller.node, need)
     if (caller.type === 'anyone' || caller.type === 'node') return
     if (caller.type === 'signed' && hasExpired(caller)) throw signedTokenEnded(caller)

@@ -4,12 +4,18 @@ import { Permission } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import type { Identities, IdentityInfo, RevokedAccount } from '@millrace/topics'
 import type { Account } from '../openid/account.ts'
-import type { Caller, SignedCaller } from './caller.ts'
+import type { Caller, SignedCaller, UnknownCaller } from './caller.ts'
 import { ANY, described, nameOf, type Target } from './permissions.ts'
 
 /** A new cluster gets its first administrator when all of its nodes run. */
 export const NO_IDENTITIES =
   'the cluster has no identities yet: a new one has its first administrator within seconds. If there is none, make one with the certificate of a node: millrace tokens create NAME --admin'
+
+/** @param canSignIn whether people sign in at a provider */
+export function unknownCaller({ reason, isAttempt, providerToken }: UnknownCaller, canSignIn: boolean): MillraceError {
+  if (providerToken === 'undecided') return new MillraceError('NO_LEADER', reason)
+  return new MillraceError('UNAUTHENTICATED', canSignIn && !isAttempt ? `${reason}, or run millrace login` : reason)
+}
 
 export function unknownIdentity(caller: Caller, identities: Identities): string {
   if (caller.type === 'signed') return notSignedBy(caller.signer)

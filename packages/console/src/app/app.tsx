@@ -27,6 +27,7 @@ export function App({ firstNotice }: { readonly firstNotice: Notice }): VNode {
   const polled = usePoll(signal => describeCaller('', '', signal), 'caller', CALLER_POLL_MS)
   const [utc, setUtc] = useState(showsUtc)
   const [notice, setNotice] = useState(firstNotice)
+  const [isLeaving, setLeaving] = useState(false)
   const { data: caller, error, atMs, reload } = polled
   useEffect(() => {
     // It is out of date once the node has let the caller in.
@@ -40,6 +41,13 @@ export function App({ firstNotice }: { readonly firstNotice: Notice }): VNode {
       isAsked = true
     })
   }, [caller, reload])
+  // A sign-in that began now would be cut off by the visit to the provider.
+  if (isLeaving)
+    return (
+      <main class="sign-in">
+        <p role="status">Signing out…</p>
+      </main>
+    )
   if (error !== undefined && needsSignIn(error, caller))
     return <SignIn error={error} notice={notice} onNotice={setNotice} onSignedIn={reload} />
   if (caller === undefined) return error === undefined ? <main /> : <NoAnswer error={error} onAgain={reload} />
@@ -48,7 +56,10 @@ export function App({ firstNotice }: { readonly firstNotice: Notice }): VNode {
     setUtc(!utc)
   }
   const leave = (): void => {
-    void signOut().then(setNotice)
+    setLeaving(true)
+    void signOut()
+      .then(setNotice)
+      .finally(() => setLeaving(false))
     reload()
   }
   return (

@@ -68,6 +68,19 @@ test('a revoked account is refused with earlier and later tokens, until it is re
   await node.accepts(earlier)
 })
 
+test.each([{ clientId: 'millrace' }, { clientId: undefined }])(
+  'a caller without a token hears whether it can log in: %j',
+  async more => {
+    await using provider = await TestProvider.start()
+    await using node = await AccountNode.start(trusting(provider, more))
+    const answer = await (await fetch(`${node.url}/v1/topics`)).text()
+    expect([answer.includes('needs a token'), answer.includes('millrace login')]).toEqual([
+      true,
+      more.clientId !== undefined,
+    ])
+  },
+)
+
 test('the audit does not name the account that a refused token only claims', async () => {
   await using provider = await TestProvider.start()
   await using node = await AccountNode.start(trusting(provider))
