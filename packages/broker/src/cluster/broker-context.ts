@@ -3,7 +3,7 @@ import type { LogStore } from '@millrace/log-store'
 import type { ClusterMembers, Topics } from '@millrace/topics'
 import type { Logger } from 'pino'
 import type { ConsoleConfig, LimitsConfig } from '../config/node-config.ts'
-import type { SignIn } from '../openid/account.ts'
+import type { ProvidersView } from '../openid/account.ts'
 import type { BrokerCounters } from '../support/counters.ts'
 import type { Forwarder } from './forwarder.ts'
 import type { NodeCall } from './node-call.ts'
@@ -56,7 +56,7 @@ export interface BrokerContext {
   /** Undefined without `tls.cert`. */
   readonly tls: { readonly problem: string | undefined; readonly certificateEndMs: number } | undefined
   /** Those of `auth.openid`; undefined where there is none. */
-  readonly providers?: { readonly signIn: SignIn | undefined } | undefined
+  readonly providers?: ProvidersView | undefined
   readonly settings: BrokerSettings
   readonly counters: BrokerCounters
   readonly log: Logger

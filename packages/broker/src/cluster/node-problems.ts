@@ -21,6 +21,7 @@ const SOURCES: readonly ProblemSource[] = [
   unreadableRecords,
   stuckDisk,
   outOfTouch,
+  providersAway,
   certificateEnds,
   unreachablePeers,
   clockInDoubt,
@@ -70,6 +71,26 @@ function outOfTouch({ isOutOfTouch }: BrokerContext): readonly NodeProblem[] {
   const message =
     'it does not hear from a leader of the catalogue, and accepts tokens only for the state of the cluster'
   return [{ code: 'OUT_OF_TOUCH', message }]
+}
+
+function providersAway({ providers }: BrokerContext): readonly NodeProblem[] {
+  return (providers?.states() ?? []).flatMap(({ issuer, keys, awaySinceMs, reason }) => {
+    if (awaySinceMs === undefined) return []
+    if (keys === 0)
+      return [
+        {
+          code: 'PROVIDER_KEYS_MISSING',
+          message: `it has no keys of ${issuer}, and accepts none of its tokens: ${reason}`,
+        },
+      ]
+    const since = new Date(awaySinceMs).toISOString()
+    return [
+      {
+        code: 'PROVIDER_AWAY',
+        message: `it has got no keys from ${issuer} since ${since}, and goes on with those that it knows: ${reason}`,
+      },
+    ]
+  })
 }
 
 function certificateEnds({ tls }: BrokerContext): readonly NodeProblem[] {

@@ -11,6 +11,7 @@ import { catchUp } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { HandledCall, Handler } from '../cluster/node-call.ts'
 import { isLoopbackHost } from '../config/address.ts'
+import { accountHints } from './seen-accounts.ts'
 
 type Calls = typeof AccessService.method
 
@@ -35,12 +36,13 @@ export const listIdentities: Handler<Calls['listIdentities']> = async context =>
   await catchUp(context)
   const { identities } = context.topics
   const usesSinceMs = identities.usesSinceMs()
+  const hintFor = accountHints(context.providers?.seen() ?? [])
   return {
     identities: identities.list().map(identityMessage),
     ...(usesSinceMs !== undefined && { usesSinceTime: BigInt(usesSinceMs) }),
     revokedAccounts: identities
       .revokedAccounts()
-      .map(({ name, revokeTimeMs }) => ({ name, revokeTime: BigInt(revokeTimeMs) })),
+      .map(({ name, revokeTimeMs }) => ({ name, revokeTime: BigInt(revokeTimeMs), ...hintFor(name) })),
     issuers: [...context.settings.issuers],
   }
 }

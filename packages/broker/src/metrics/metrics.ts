@@ -11,7 +11,7 @@ import { Gauge, Registry } from 'prom-client'
 import type { AccessControl } from '../access/access-control.ts'
 import { type PartitionSources, type SeenReplica, seeReplicas } from '../cluster/seen-replicas.ts'
 import type { NodeTls } from '../config/node-tls.ts'
-import type { Providers } from '../openid/providers.ts'
+import type { ProvidersView } from '../openid/account.ts'
 import type { BrokerCounters } from '../support/counters.ts'
 import { VERSION } from '../support/version.ts'
 import { GroupMetrics } from './group-metrics.ts'
@@ -31,7 +31,7 @@ export interface MetricSources extends Omit<PartitionSources, 'topics' | 'seen'>
   readonly node: Pick<RaftNode, 'snapshots' | 'repairs' | 'elections'>
   readonly access?: Pick<AccessControl, 'refused' | 'held'> | undefined
   readonly logStore?: Pick<LogStore, 'stats' | 'acceptsAppends'>
-  readonly providers?: Pick<Providers, 'states'> | undefined
+  readonly providers?: Pick<ProvidersView, 'states'> | undefined
   readonly tls?: Pick<NodeTls, 'files'> | undefined
 }
 

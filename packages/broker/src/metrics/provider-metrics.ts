@@ -1,6 +1,6 @@
 /** The metrics of OpenID providers, with a row for each. */
 import { Gauge, type Registry } from 'prom-client'
-import type { ProviderState, Providers } from '../openid/providers.ts'
+import type { ProviderState, ProvidersView } from '../openid/account.ts'
 
 type Label = 'issuer' | 'digest'
 
@@ -20,7 +20,7 @@ const GAUGES: readonly (readonly [string, string, readonly Label[], (state: Prov
   ],
 ]
 
-export function addProviderMetrics(registry: Registry, providers: Pick<Providers, 'states'>): void {
+export function addProviderMetrics(registry: Registry, providers: Pick<ProvidersView, 'states'>): void {
   for (const [name, help, labelNames, read] of GAUGES) {
     new Gauge({
       name,

@@ -32,3 +32,23 @@ export interface SignIn {
   /** Those that the console has to call. */
   readonly origins: readonly string[]
 }
+
+export interface ProviderState {
+  readonly issuer: string
+  readonly keys: number
+  /** Milliseconds since 1970; undefined: it answers. */
+  readonly awaySinceMs: number | undefined
+  /** Why it is away; '' while it answers. */
+  readonly reason: string
+  /** Of the settings that decide who may do what. All nodes should have the same. */
+  readonly digest: string
+}
+
+/** What handlers see of the providers. */
+export interface ProvidersView {
+  /** Undefined where no provider has a `clientId`. */
+  readonly signIn: SignIn | undefined
+  states(): readonly ProviderState[]
+  /** The bearers of the tokens that this node has verified last. */
+  seen(): Iterable<Account>
+}

@@ -64,6 +64,11 @@ export class ProviderKeys {
     return this.#awaySinceMs
   }
 
+  /** Why the last fetch has failed; '' if it has not. */
+  get reason(): string {
+    return this.#warned.reason
+  }
+
   /** Resolves after a fetch that began after the call, whether or not it succeeded. All who wait share one. */
   refresh(): Promise<void> {
     this.#next ??= this.#current.then(async () => {

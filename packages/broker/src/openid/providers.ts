@@ -14,7 +14,7 @@ import { type DecodedJwt, decodedJwt, JWT_CHARS_MAX } from '../support/jwt.ts'
 import { StartError } from '../support/start-error.ts'
 import { within } from '../support/timing.ts'
 import { VerifiedTokens } from '../support/verified-tokens.ts'
-import type { Account, SignIn } from './account.ts'
+import type { Account, ProviderState, ProvidersView, SignIn } from './account.ts'
 import { fetchKeys, trustOf } from './fetch-keys.ts'
 import { KeptKeys } from './kept-keys.ts'
 import { KEYS_TIMING, ProviderKeys } from './provider-keys.ts'
@@ -25,15 +25,6 @@ import { accountOf, headerProblem, shown } from './token-checks.ts'
 export interface NoAccount {
   readonly type: 'invalid' | 'undecided'
   readonly reason: string
-}
-
-export interface ProviderState {
-  readonly issuer: string
-  readonly keys: number
-  /** Milliseconds since 1970; undefined: it answers. */
-  readonly awaySinceMs: number | undefined
-  /** Of the settings that decide who may do what. All nodes should have the same. */
-  readonly digest: string
 }
 
 interface Provider {
@@ -48,7 +39,7 @@ type Log = Pick<Logger, 'info' | 'warn'>
 /** Calls that wait for the keys of one provider. More are refused at once: each takes memory, also after its caller has left. */
 const WAITING_MAX = 512
 
-export class Providers {
+export class Providers implements ProvidersView {
   /** By issuer. */
   readonly #providers = new Map<string, Provider>()
   readonly #verified = new VerifiedTokens<Account>()
@@ -112,7 +103,10 @@ export class Providers {
     return account
   }
 
-  /** Undefined where no provider has a `clientId`. */
+  seen(): Iterable<Account> {
+    return this.#verified.values()
+  }
+
   get signIn(): SignIn | undefined {
     for (const { config, keys } of this.#providers.values()) {
       const { issuer, clientId, scopes, audience } = config
@@ -129,6 +123,7 @@ export class Providers {
       issuer,
       keys: keys.keys.length,
       awaySinceMs: keys.awaySinceMs,
+      reason: keys.reason,
       digest: hash('sha256', JSON.stringify([audience, permissions])).slice(0, 12),
     }))
   }

@@ -17,6 +17,10 @@ export class VerifiedTokens<T> {
     return this.#found.get(hashOf(token))
   }
 
+  values(): Iterable<T> {
+    return this.#found.values()
+  }
+
   set(token: string, found: T): void {
     this.#found.set(hashOf(token), found)
     for (const oldest of this.#found.keys()) {

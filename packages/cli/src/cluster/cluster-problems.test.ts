@@ -47,11 +47,11 @@ test('what a node knows of itself counts', () => {
   expect(problemsOf(summarize(nodes), expected())).toEqual(['node 2: its clock is a day ahead'])
 })
 
-test('a certificate that ends soon is a warning, and no problem', () => {
-  const problems = [{ code: 'CERTIFICATE_ENDS', message: 'its certificate ends in 20 days' }]
+test.each(['CERTIFICATE_ENDS', 'PROVIDER_AWAY'])('%s is a warning, and no problem', code => {
+  const problems = [{ code, message: 'look at it' }]
   const summary = summarize([WHOLE[0]!, report(2, { problems }), report(3)])
   expect(problemsOf(summary, expected())).toEqual([])
-  expect(warningsOf(summary)).toEqual(['node 2: its certificate ends in 20 days'])
+  expect(warningsOf(summary)).toEqual(['node 2: look at it'])
 })
 
 test('a member that another one cannot reach is named once', () => {

@@ -6,7 +6,7 @@ import type { NodeStatusResponse, Topic } from '@millrace/proto'
 import type { ClusterSummary, NodeReport, PartitionSummary } from './cluster-summary.ts'
 import { lagText } from './lag-text.ts'
 
-const WARNING = 'CERTIFICATE_ENDS'
+const WARNINGS: readonly string[] = ['CERTIFICATE_ENDS', 'PROVIDER_AWAY']
 
 /** A node that another one cannot reach. */
 export interface UnreachableNode {
@@ -36,7 +36,9 @@ export function problemsOf(summary: ClusterSummary, { topics, unreachable }: Clu
 /** What somebody has to do some day, though everything works: no waiting ends it. */
 export function warningsOf({ nodes }: ClusterSummary): string[] {
   return nodes.flatMap(({ node, status }) =>
-    (status?.problems ?? []).flatMap(({ code, message }) => (code === WARNING ? [`node ${node}: ${message}`] : [])),
+    (status?.problems ?? []).flatMap(({ code, message }) =>
+      WARNINGS.includes(code) ? [`node ${node}: ${message}`] : [],
+    ),
   )
 }
 
@@ -59,7 +61,7 @@ function nodeProblems({ node, url, status, isConnected }: NodeReport): string[] 
 
 /** What a node says of itself, without warnings and closed replicas: these stand among the refused groups. */
 function reported({ problems }: NodeStatusResponse): NodeStatusResponse['problems'] {
-  return problems.filter(({ code }) => code !== 'REPLICA_CLOSED' && code !== WARNING)
+  return problems.filter(({ code }) => code !== 'REPLICA_CLOSED' && !WARNINGS.includes(code))
 }
 
 /** For nodes of the first release, which do not report it themselves. */

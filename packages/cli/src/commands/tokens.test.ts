@@ -217,13 +217,26 @@ test('identities are listed, and revoked', async () => {
 test('an account is revoked and readmitted, with a note on what the cluster cannot check', async () => {
   const body = JSON.stringify({ name: ACCOUNT })
   const { exitCode, stderr } = await tokens('revoke', ACCOUNT)
-  expect([exitCode, asked.at(-1)]).toMatchObject([0, { method: 'RevokeIdentity', body }])
+  expect([exitCode, asked.at(-2)]).toMatchObject([0, { method: 'RevokeIdentity', body }])
   expect(stderr).toMatch(/is revoked\n.*the claim sub.*not a user name\n.*have not ended count again\n$/)
   expect(JSON.parse((await tokens('revoke', ACCOUNT, '--json')).stdout)).toEqual({ revoked: ACCOUNT })
 
   expect(await tokens('readmit', ACCOUNT)).toMatchObject({ exitCode: 0, stderr: expect.stringContaining('not ended') })
   expect(asked.at(-1)).toMatchObject({ method: 'ReadmitAccount', body })
   expect(JSON.parse((await tokens('readmit', ACCOUNT, '--json')).stdout)).toEqual({ readmitted: ACCOUNT })
+})
+
+test('revoking a user name fails, and names the account; one that the node has seen gets no warning', async () => {
+  revokedAccounts = [{ name: ACCOUNT, likelyMeant: `${ACCOUNT}-id` }]
+  expect(await tokens('revoke', ACCOUNT)).toMatchObject({
+    exitCode: 1,
+    stderr: expect.stringContaining(`user name of ${ACCOUNT}-id`),
+  })
+  revokedAccounts = [{ name: ACCOUNT, isSeen: true }]
+  expect(await tokens('revoke', ACCOUNT)).toMatchObject({
+    exitCode: 0,
+    stderr: expect.not.stringContaining('user name'),
+  })
 })
 
 test('revoked accounts are listed below the identities, and in JSON apart from them', async () => {

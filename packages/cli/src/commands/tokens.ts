@@ -15,7 +15,7 @@ import {
   parseIdentityName,
   parseIdentityOrAccountName,
 } from '../options/identity-name.ts'
-import { CliError } from '../terminal/cli-error.ts'
+import { CliError, describeError } from '../terminal/cli-error.ts'
 import { EXIT } from '../terminal/exit-code.ts'
 import { formatBytes, parseDuration } from '../terminal/quantities.ts'
 import { left, tableLines } from '../terminal/table.ts'
@@ -181,11 +181,27 @@ function revokeCommand(terminal: Terminal): Command {
     await change(target, revokeIdentity, { name })
     if (flags.json === true) terminal.print(JSON.stringify({ revoked: name }))
     else terminal.note(`${name} is revoked`)
-    // The cluster has no list of accounts, so it cannot refuse a wrong SUB.
     if (!namesAccount(name)) return
-    terminal.note('check the part after #: it must be the claim sub, as in "who" of the audit log, and not a user name')
-    terminal.note('after millrace tokens readmit, its tokens that have not ended count again')
+    await ask(target, listIdentities, {}).then(
+      ({ revokedAccounts }) => checkRevoked(terminal, name, revokedAccounts),
+      // As after somebody has revoked their own account.
+      (error: unknown) => terminal.note(`the name cannot be checked: ${describeError(error)}`),
+    )
   })
+}
+
+/** The cluster has no list of accounts, so it cannot refuse a wrong SUB. @throws CliError where it is a user name */
+function checkRevoked(terminal: Terminal, name: string, revoked: readonly RevokedAccount[]): void {
+  const { isSeen = false, likelyMeant = '' } = revoked.find(account => account.name === name) ?? {}
+  if (likelyMeant !== '' && !revoked.some(account => account.name === likelyMeant))
+    throw new CliError(
+      `that probably locks nobody out: the part after # is the user name of ${likelyMeant}, which is not revoked`,
+    )
+  if (!isSeen)
+    terminal.note(
+      'this node has not seen it lately: the part after # must be the claim sub, as in "who" of the audit log, and not a user name',
+    )
+  terminal.note('after millrace tokens readmit, its tokens that have not ended count again')
 }
 
 function readmitCommand(terminal: Terminal): Command {

@@ -29,7 +29,10 @@ export async function logInUser(
   const showPage = async (page: URL): Promise<boolean> => {
     const advice = 'open the address yourself, or use --device'
     const isOpen = await openBrowser(browserCommands(), page, problem => note(`${problem}: ${advice}`))
-    if (!isOpen && device === undefined && offersDeviceFlow(client)) return false
+    if (!isOpen && device === undefined && offersDeviceFlow(client)) {
+      note('No browser can be opened here; --no-device shows an address for one on this machine.')
+      return false
+    }
     note(isOpen ? 'Log in with the browser that has opened, or open:' : 'To log in, open in a browser on this machine:')
     note(`  ${page.href}`)
     return true

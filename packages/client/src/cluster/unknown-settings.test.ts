@@ -6,7 +6,7 @@ import type { ClusterDirectory } from './cluster-directory.ts'
 import { GroupAdmin } from './group-admin.ts'
 
 const group = create(ConsumerGroupSchema, { topic: 'jobs', group: 'g', settings: { attemptsMax: 5, ratePerSecond: 0 } })
-const admin = new GroupAdmin({ call: async () => ({ group, created: true }) } as unknown as ClusterDirectory)
+const admin = new GroupAdmin({ change: async () => ({ group, created: true }) } as unknown as ClusterDirectory)
 
 test.each(['keyConcurrency', 'keyRatePerSecond'])('%s fails there, and other settings do not', async name => {
   const error = { code: 'UNSUPPORTED', message: expect.stringMatching(`^${name}: .* upgrade all nodes`) }

@@ -14,7 +14,7 @@ export interface Problem {
 }
 
 /** Everything works, and somebody has to do something some day. */
-const WARNINGS: readonly string[] = ['CERTIFICATE_ENDS', 'DISK_FILLS']
+const WARNINGS: readonly string[] = ['CERTIFICATE_ENDS', 'DISK_FILLS', 'PROVIDER_AWAY']
 /** The others say that a node cannot be reached; the page asks it itself. */
 const SAID_OTHERWISE = 'PEER_UNREACHABLE'
 

@@ -81,6 +81,19 @@ test.each([{ clientId: 'millrace' }, { clientId: undefined }])(
   },
 )
 
+test('the list of revoked accounts shows where a user name was taken for the sub', async () => {
+  await using provider = await TestProvider.start()
+  await using node = await AccountNode.start(trusting(provider))
+  await node.accepts(provider.token({ preferred_username: 'lovelace' }))
+  const admin = node.client(AccessService, node.adminToken)
+  for (const sub of ['ada', 'bob', 'lovelace']) await admin.revokeIdentity({ name: provider.account(sub) })
+  expect((await admin.listIdentities({})).revokedAccounts).toMatchObject([
+    { isSeen: true, likelyMeant: '' },
+    { isSeen: false, likelyMeant: '' },
+    { isSeen: false, likelyMeant: provider.account('ada') },
+  ])
+})
+
 test('the audit does not name the account that a refused token only claims', async () => {
   await using provider = await TestProvider.start()
   await using node = await AccountNode.start(trusting(provider))

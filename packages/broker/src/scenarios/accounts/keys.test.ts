@@ -74,6 +74,7 @@ describe('keys', { concurrent: true, tags: ['slow'] }, () => {
     provider.keys.add()
     const token = provider.token()
     await node.defers(token, `gets no keys from ${provider.issuer} since`)
+    expect(await (await node.fetch('/v1/cluster', node.adminToken)).text()).toContain('PROVIDER_AWAY')
     await provider.comeBack()
     await node.accepts(token)
   })
@@ -86,8 +87,11 @@ describe('keys', { concurrent: true, tags: ['slow'] }, () => {
     const token = provider.token()
     await node.defers(token, 'gets no keys from')
     expect(linesAbout(node, 'none of its tokens count')).toHaveLength(1)
+    const status = async (): Promise<string> => (await node.fetch('/v1/cluster', node.adminToken)).text()
+    expect(await status()).toMatch(/PROVIDER_KEYS_MISSING.*openid-configuration/)
     await provider.comeBack()
     await node.accepts(token)
+    expect(await status()).not.toContain('PROVIDER_')
   })
 
   test('a node that restarts while the provider is away knows its last keys, and no earlier ones', async () => {
