@@ -58,15 +58,7 @@ page('leads from empty machines to a secure cluster, and through its maintenance
   )
   expect(await machines.run('millrace tokens list --token @admin-2.token')).toMatch(/^admin-2 .*\nshop-2 /m)
 
-  // test/keycloak signs in. Here the provider is away, and the restart of the next section is that of this one, too.
-  const withProvider = settingsOf('Tell the nodes').replace('login.example.com', 'localhost')
-  appendFileSync(join(machines.folder, 'millrace.yaml'), withProvider)
-  await machines.run('cp old-ca.crt certs/provider-ca.crt')
-  await machines.run(commandsOf('Tell the nodes')[0]!.replace('sh restart.sh', ''))
   await follow('Restart or upgrade')
-  expect(
-    await machines.run('curl --no-progress-meter --cacert certs/ca.crt https://10.0.0.1:7070/v1/sign-in'),
-  ).toContain('"millrace-login"')
   const lost = '/root/millrace.tgz /etc/millrace /etc/systemd/system/millrace.service /var/lib/millrace'
   await machines.run(`ssh root@10.0.0.2 'systemctl stop millrace; userdel millrace; rm -r ${lost}'`)
   await follow('Replace a lost machine')
@@ -75,6 +67,20 @@ page('leads from empty machines to a secure cluster, and through its maintenance
     'millrace cluster status --wait; millrace tail orders --no-follow --token @shop-2.token',
   )
   expect(records.split('\n')).toEqual(expect.arrayContaining(['from a program', 'from curl', 'from the command']))
+
+  // test/keycloak signs in. Here nothing answers at the provider's address, which the first restart has to show.
+  const withProvider = settingsOf('Tell the nodes').replace('login.example.com', 'localhost')
+  appendFileSync(join(machines.folder, 'millrace.yaml'), withProvider)
+  await machines.run('cp old-ca.crt certs/provider-ca.crt')
+  await machines.run(
+    commandsOf('Tell the nodes')[0]!.replace(
+      'sh restart.sh',
+      'ssh root@10.0.0.1 "systemctl stop millrace; systemctl start millrace"',
+    ),
+  )
+  await expect
+    .poll(() => machines.run('millrace cluster status || true'))
+    .toMatch(/node 1: it has no keys of https:\/\/localhost\/realms\/company.*ECONNREFUSED/)
   expect([...left]).toEqual([...ACCOUNT_STEPS, CHANGE_TO_TLS])
 })
 
