@@ -7,6 +7,9 @@ import { temporaryFolder } from './testkit.ts'
 
 const CHECKOUT = join(import.meta.dirname, '../..')
 
+/** Earlier versions refuse to start with a variable that they do not know. */
+export const EARLIER_ENV: NodeJS.ProcessEnv = { ...process.env, MILLRACE_LOGIN_DIR: undefined }
+
 /** A shallow clone lacks earlier commits. */
 export function hasCommit(commit: string): boolean {
   return spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: CHECKOUT }).status === 0
@@ -33,7 +36,7 @@ export class EarlierVersion implements Disposable {
   serve(configFile: string): AsyncDisposable {
     const main = join(this.#folder.path, 'packages/cli/src/main.ts')
     const args = ['--conditions=millrace-source', main, 'serve', '--config', configFile]
-    const child = spawn(process.execPath, args, { stdio: 'ignore' })
+    const child = spawn(process.execPath, args, { env: EARLIER_ENV, stdio: ['ignore', 'ignore', 'inherit'] })
     const exited = once(child, 'exit')
     return {
       async [Symbol.asyncDispose]() {

@@ -3,6 +3,7 @@
  * Every unary method answers on every node, whichever node leads, also while leaders move. With `OLD=CHECKOUT`, an installed
  * checkout of the first version with consumer groups, one node is of that version.
  */
+
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, openSync } from 'node:fs'
@@ -21,6 +22,7 @@ import {
   TopicService,
 } from '../../packages/proto/src/index.ts'
 import { encodeRecordSet } from '../../packages/record/src/index.ts'
+import { EARLIER_ENV } from './earlier-version.ts'
 import { configureCluster, startCluster, TestCluster, temporaryFolder, waitFor } from './testkit.ts'
 
 const isSecure = process.env.SECURE === '1'
@@ -240,7 +242,7 @@ it.skipIf(OLD === '')('the same beside a node of the version in OLD', async () =
   const { configFile, tls, logFile } = processes.layouts[2]!
   const args = ['--conditions=millrace-source', join(OLD, 'packages/cli/src/main.ts'), 'serve', '--config', configFile]
   const log = openSync(logFile, 'a')
-  const old = spawn(join(OLD, 'node_modules/.bin/node'), args, { stdio: ['ignore', log, log] })
+  const old = spawn(join(OLD, 'node_modules/.bin/node'), args, { env: EARLIER_ENV, stdio: ['ignore', log, log] })
   const ended = once(old, 'close')
   try {
     await Promise.all(processes.nodes.slice(0, 2).map(node => node.start()))
