@@ -13,7 +13,7 @@ import type { AccessControl } from './access-control.ts'
 import type { Allowance } from './allowance.ts'
 import { CallHolds } from './call-holds.ts'
 import type { CallRights } from './call-rights.ts'
-import { type Caller, hasExpired, isOfProvider } from './caller.ts'
+import { type Caller, hasExpired, isOfProvider, usernameOf } from './caller.ts'
 import type { IdentityUse } from './identity-use.ts'
 import { described, NO_TARGET, type Target } from './permissions.ts'
 
@@ -234,8 +234,8 @@ export class CallAccess implements CallRights {
   }
 
   #who(): { readonly who: string; readonly username?: string } {
-    const { caller, identity: who } = this
-    return caller.type === 'account' && caller.username !== '' ? { who, username: caller.username } : { who }
+    const username = usernameOf(this.caller)
+    return { who: this.identity, ...(username !== '' && { username }) }
   }
 }
 

@@ -17,6 +17,12 @@ export function nearestName(name: string, candidates: readonly string[]): string
   return best !== undefined && bestEdits <= Math.max(2, Math.ceil(best.length / 3)) ? best : undefined
 }
 
+/** Ends a message about an unknown name: the one that was probably meant, or all that there are. */
+export function hintFor(unknown: string, names: readonly string[]): string {
+  const nearest = nearestName(unknown, names)
+  return nearest === undefined ? `known are ${names.join(', ')}` : `did you mean ${nearest}?`
+}
+
 function editDistance(a: string, b: string): number {
   let previous = Array.from({ length: b.length + 1 }, (_, i) => i)
   for (let i = 1; i <= a.length; i++) {

@@ -4,7 +4,7 @@ import { IDENTITY_LIMITS, MillraceError, mapFields } from '@millrace/record'
 import { checkGrant, GRANTED_PERMISSIONS, type GrantInfo, ISSUER_RULE, isIssuer } from '@millrace/topics'
 import * as v from 'valibot'
 import { isLoopbackHost } from './address.ts'
-import { nearestName } from './nearest-name.ts'
+import { hintFor } from './nearest-name.ts'
 import type { ProviderConfig } from './node-config.ts'
 import { boolean, duration, httpUrl, quantity, type Schema, text } from './setting-rules.ts'
 
@@ -20,11 +20,6 @@ function closed(entries: v.ObjectEntries, example: string): Schema {
       return expected === 'Object' ? notMap : 'is missing'
     }),
   )
-}
-
-function hintFor(name: string, names: readonly string[]): string {
-  const nearest = nearestName(name, names)
-  return nearest === undefined ? `there are ${names.join(', ')}` : `did you mean ${nearest}?`
 }
 
 function oneOrMore(item: Schema): Schema {

@@ -16,7 +16,7 @@ import * as v from 'valibot'
 import type { CallRights } from '../access/call-rights.ts'
 import { itemsMaxOf, tooManyItems } from '../access/request-limits.ts'
 import { FEW_VALUES, roomForValues } from '../access/room-for-values.ts'
-import { nearestName } from '../config/nearest-name.ts'
+import { hintFor } from '../config/nearest-name.ts'
 import { inPieces } from '../pieces/in-pieces.ts'
 import { countJsonValues, parseJsonInPieces, quoteMembers } from '../pieces/json-pieces.ts'
 import { closedSignal, type NodeRequest, type NodeResponse } from '../support/node-http.ts'
@@ -81,11 +81,6 @@ export async function readObject<const Entries extends v.ObjectEntries>(
   const where = issue.path?.map(item => String(item.key)).join('.') ?? 'body'
   const isMissing = issue.path?.length === 1 && !Object.hasOwn(tree, where)
   throw new MillraceError('INVALID_ARGUMENT', `${where}: ${isMissing ? 'is missing' : issue.message}`)
-}
-
-function hintFor(unknown: string, names: readonly string[]): string {
-  const nearest = nearestName(unknown, names)
-  return nearest === undefined ? `known are ${names.join(', ')}` : `did you mean ${nearest}?`
 }
 
 /** An object in a body that has no other members than these. @param example as somebody would send it */

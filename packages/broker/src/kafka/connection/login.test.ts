@@ -1,30 +1,20 @@
 /** Kafka clients log in with the tokens of Millrace, and may do what these allow. */
-import { createClient } from '@connectrpc/connect'
-import { createConnectTransport } from '@connectrpc/connect-node'
 import { hashToken, newToken } from '@millrace/credentials'
-import { AccessService, Permission } from '@millrace/proto'
+import { Permission } from '@millrace/proto'
 import { Kafka, logLevel, type SASLOptions } from 'kafkajs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type Broker, startBroker } from '../../node/start-broker.ts'
+import type { Broker } from '../../node/start-broker.ts'
+import { KafkaTeams } from '../../testing/kafka-teams.ts'
 
 let broker: Broker
 let reader = ''
 beforeAll(async () => {
-  const settings = { 'auth.enabled': true }
-  broker = await startBroker({ kafka: true, settings, topics: { orders: { partitions: 1 }, other: { partitions: 1 } } })
+  const settings = { 'kafka.autoCreateTopics': true }
+  const teams = await KafkaTeams.start({ settings, topics: { orders: { partitions: 1 }, other: { partitions: 1 } } })
+  broker = teams.broker
   reader = newToken()
-  const transport = createConnectTransport({
-    baseUrl: broker.url,
-    httpVersion: '1.1',
-    interceptors: [
-      next => request => {
-        request.header.set('authorization', `Bearer ${broker.adminToken}`)
-        return next(request)
-      },
-    ],
-  })
   const grants = [{ permission: Permission.CONSUME, topics: 'orders/billing' }]
-  await createClient(AccessService, transport).createIdentity({
+  await teams.identities.createIdentity({
     identity: { name: 'reader', grants },
     tokenHash: hashToken(reader),
   })
