@@ -124,7 +124,7 @@ function providerRule({ issuer, keysUrl, bearerFile, plaintext }: ProviderConfig
   if (bearerFile !== undefined && keysUrl === undefined) return 'bearerFile is sent to keysUrl only: add keysUrl'
   const exposed = [issuer, keysUrl].find(url => url !== undefined && isExposed(url))
   if (exposed === undefined || plaintext) return undefined
-  return `whoever is on the way to ${exposed} could sign in as anybody: use https://, or add plaintext: true`
+  return `an attacker on the way to ${exposed} could sign in as anybody: use https://, or add plaintext: true`
 }
 
 /** Whether calls to a URL leave this machine without TLS. */

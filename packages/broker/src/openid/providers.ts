@@ -66,7 +66,7 @@ export class Providers implements ProvidersView {
     for (const config of configs) {
       const { issuer, keysUrl = issuer, renewKeysMs: renewMs } = config
       if (isExposed(keysUrl))
-        log.warn({ issuer }, 'keys are fetched without TLS: whoever is on the way can sign in as anybody')
+        log.warn({ issuer }, 'keys are fetched without TLS: an attacker on the network can sign in as anybody')
       const keys = new ProviderKeys({ issuer, renewMs, fetch: signal => fetchKeys(config, signal), kept, log })
       this.#providers.set(issuer, { config, keys, waiting: 0 })
     }
