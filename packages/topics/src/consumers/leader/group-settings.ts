@@ -1,8 +1,8 @@
 /** The settings of a consumer group, and what they make of a record that a member has not done. */
 
-import type { ConsumerOrder } from '../state/consumer-group-info.ts'
-import type { OpenRecord } from '../state/consumer-group-state.ts'
-import type { RecordEnd, Settlement } from './settlements.ts'
+import type { ConsumerOrder } from '../../catalogue/consumer-group-info.ts'
+import type { RecordEnd, Settlement } from '../../features/groups/dispatch/settlements.ts'
+import type { OpenRecord } from '../../features/groups/state/consumer-group-state.ts'
 
 /** Limits for each key. Absent or 0: none. */
 export interface KeyLimits {
