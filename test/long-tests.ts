@@ -21,7 +21,7 @@ export const TURNS: readonly (readonly string[])[] = [
     'test/end-to-end/refusals.test.ts',
     'test/console/revoked-accounts.test.ts',
     'test/end-to-end/kv-linearizable.test.ts',
-    'packages/broker/src/recovery/recover-node.test.ts',
+    'packages/broker/src/offline/recovery/recover-node.test.ts',
   ],
   [
     'test/console/causes.test.ts',
@@ -42,7 +42,7 @@ export const TURNS: readonly (readonly string[])[] = [
     'test/console/streams.test.ts',
     'test/end-to-end/example-chat.test.ts',
     'test/contracts/results-cluster.test.ts',
-    'packages/broker/src/backup/backup.test.ts',
+    'packages/broker/src/offline/backup/backup.test.ts',
   ],
   [
     'test/end-to-end/stream-sessions.test.ts',

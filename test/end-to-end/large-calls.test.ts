@@ -8,7 +8,7 @@
 import { once } from 'node:events'
 import { type ClientHttp2Session, connect } from 'node:http2'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
-import { ROUTES } from '../../packages/broker/src/http/routes/route-table.ts'
+import { ROUTES } from '../../packages/broker/src/ports/http/routes/route-table.ts'
 import {
   emptyRecords,
   LARGE,

@@ -1,5 +1,5 @@
 /** Large requests for the plain routes. A route names its parameters and members itself, when it gets an unknown one. */
-import type { Route } from '../../packages/broker/src/http/routes/route-table.ts'
+import type { Route } from '../../packages/broker/src/ports/http/routes/route-table.ts'
 import { LARGE } from '../../packages/broker/src/testing/large-requests.ts'
 import type { ClusterUser, HttpOptions } from './testkit.ts'
 

@@ -13,11 +13,17 @@ function guard(name: string, file: string, from: string, to: string, tests: stri
 const TOKENS = 'scenarios/accounts/tokens.test.ts'
 const OPEN_CALLS = 'scenarios/accounts/open-calls.test.ts'
 const IDENTITIES = 'scenarios/accounts/identities.test.ts'
-const CHECKS = 'openid/token-checks.ts'
+const CHECKS = 'access/openid/token-checks.ts'
 const CONTROL = 'access/access-control.ts'
 
 export const GUARDS: readonly Guard[] = [
-  guard('signature', 'openid/providers.ts', 'if (await key.hasSigned(token, header)) return key', 'return key', TOKENS),
+  guard(
+    'signature',
+    'access/openid/providers.ts',
+    'if (await key.hasSigned(token, header)) return key',
+    'return key',
+    TOKENS,
+  ),
   guard('audience', CHECKS, ' ?? audienceProblem(provider, claims)', '', TOKENS),
   guard('id-token', CHECKS, 'useProblem(claims) ?? ', '', TOKENS),
   guard('beginning', CHECKS, 'earlyMs > clockToleranceMs', 'false', TOKENS),
@@ -28,7 +34,19 @@ export const GUARDS: readonly Guard[] = [
   guard('withdrawn-key', CONTROL, 'providers?.hasKeyOf(account) !== true', 'false', OPEN_CALLS),
   guard('permission', CONTROL, '!isGranted(account.grants, need, target)', 'false', IDENTITIES),
   guard('revocation', CONTROL, 'identities.revokedAccount(account.name)', 'undefined', IDENTITIES),
-  guard('all-claims', 'openid/claim-grants.ts', '.every(fits)', '.some(fits)', 'openid/claim-grants.test.ts'),
-  guard('keys-by-tls', 'openid/fetch-keys.ts', 'isWeaker && !plaintext', 'false', 'openid/fetch-keys.test.ts'),
-  guard('weak-key', 'openid/signing-key.ts', 'bits < RSA_BITS_MIN', 'false', 'openid/fetch-keys.test.ts'),
+  guard(
+    'all-claims',
+    'access/openid/claim-grants.ts',
+    '.every(fits)',
+    '.some(fits)',
+    'access/openid/claim-grants.test.ts',
+  ),
+  guard(
+    'keys-by-tls',
+    'access/openid/fetch-keys.ts',
+    'isWeaker && !plaintext',
+    'false',
+    'access/openid/fetch-keys.test.ts',
+  ),
+  guard('weak-key', 'access/openid/signing-key.ts', 'bits < RSA_BITS_MIN', 'false', 'access/openid/fetch-keys.test.ts'),
 ]

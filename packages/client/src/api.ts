@@ -16,8 +16,9 @@ export {
 export type { ClientStatus } from './cluster/client-status.ts'
 export type { ClusterDescription, ClusterNode } from './cluster/cluster-admin.ts'
 export type { Routing } from './cluster/cluster-directory.ts'
-export type { GroupSettings, GroupStart, NewGroupOptions } from './cluster/consume-options.ts'
-export type { FoundRecord, RecordName } from './cluster/found-record.ts'
+export type { PartitionDescription, TopicConfig, TopicDescription } from './cluster/topic-admin.ts'
+export type { GroupSettings, GroupStart, NewGroupOptions } from './features/groups/admin/consume-options.ts'
+export type { FoundRecord, RecordName } from './features/groups/admin/found-record.ts'
 export type {
   ConsumerGroup,
   GroupDescription,
@@ -28,7 +29,7 @@ export type {
   SeekOptions,
   SoughtPartition,
   TakeBackOptions,
-} from './cluster/group-admin.ts'
+} from './features/groups/admin/group-admin.ts'
 export type {
   FailedRecord,
   GroupMember,
@@ -36,14 +37,37 @@ export type {
   OpenRecordsOptions,
   OpenRecordsPage,
   RecordReport,
-} from './cluster/open-records.ts'
-export type { PartitionDescription, TopicConfig, TopicDescription } from './cluster/topic-admin.ts'
-export type { Confirmation } from './consumer/confirmation.ts'
-export type { Consumption } from './consumer/consumption.ts'
-export type { GroupDelivery, LaterOptions, NackOptions } from './consumer/group-delivery.ts'
-export type { GroupHandler, GroupWorker, RunOptions } from './consumer/group-worker.ts'
-export type { ConsumeOptions, ConsumeTopicsOptions } from './consumer/join-topic.ts'
-export type { Report } from './member/report-queue.ts'
+} from './features/groups/admin/open-records.ts'
+export type { Confirmation } from './features/groups/consumer/confirmation.ts'
+export type { Consumption } from './features/groups/consumer/consumption.ts'
+export type { GroupDelivery, LaterOptions, NackOptions } from './features/groups/consumer/group-delivery.ts'
+export type { GroupHandler, GroupWorker, RunOptions } from './features/groups/consumer/group-worker.ts'
+export type { ConsumeOptions, ConsumeTopicsOptions } from './features/groups/consumer/join-topic.ts'
+export type { Report } from './features/groups/member/report-queue.ts'
+export type { AppendedTo } from './features/results/append-all-request.ts'
+export type {
+  Flow,
+  FlowCondition,
+  FlowInput,
+  FlowProgress,
+  FlowState,
+  JobCounts,
+  PartitionJobs,
+} from './features/results/flow.ts'
+export type { CancelFlowOptions, EndedFlow, Flows, ListFlowsOptions } from './features/results/flows.ts'
+export type { AckOptions, OutgoingInput, OutgoingRecord } from './features/results/outgoing-record.ts'
+export type { Stream } from './features/streams/stream.ts'
+export type { StreamItem } from './features/streams/stream-items.ts'
+export type { ListStreamsOptions } from './features/streams/stream-list.ts'
+export type {
+  CreateStreamOptions,
+  ForkStreamOptions,
+  StreamDescription,
+  StreamEnd,
+  StreamFrom,
+  StreamObserveOptions,
+  StreamReadOptions,
+} from './features/streams/stream-options.ts'
 export type { Delivery, Processable } from './observe/delivery.ts'
 export type { WindowLimits } from './observe/delivery-window.ts'
 export type { Observation } from './observe/observation.ts'
@@ -63,29 +87,5 @@ export type { ReadFrom } from './reader/read-position.ts'
 export type { ReceivedRecord } from './reader/received-record.ts'
 export type { RecordList } from './reader/record-list.ts'
 export type { ReadBatch } from './reader/topic-read.ts'
-export type { AppendedTo } from './results/append-all-request.ts'
-export type {
-  Flow,
-  FlowCondition,
-  FlowInput,
-  FlowProgress,
-  FlowState,
-  JobCounts,
-  PartitionJobs,
-} from './results/flow.ts'
-export type { CancelFlowOptions, EndedFlow, Flows, ListFlowsOptions } from './results/flows.ts'
-export type { AckOptions, OutgoingInput, OutgoingRecord } from './results/outgoing-record.ts'
-export type { Stream } from './streams/stream.ts'
-export type { StreamItem } from './streams/stream-items.ts'
-export type { ListStreamsOptions } from './streams/stream-list.ts'
-export type {
-  CreateStreamOptions,
-  ForkStreamOptions,
-  StreamDescription,
-  StreamEnd,
-  StreamFrom,
-  StreamObserveOptions,
-  StreamReadOptions,
-} from './streams/stream-options.ts'
 export type { LatestOptions, ObserveOptions, ReadOptions, StreamRecords, Topic, TopicOptions } from './topic.ts'
 export type { Dial, Wire } from './transport/connection.ts'

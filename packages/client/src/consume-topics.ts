@@ -1,6 +1,6 @@
 /** `topic.consume()`, and `client.consume()` for several topics. Browsers have no workers, and leave this out. */
 import { checkNumber, checkOptions, MillraceError } from '@millrace/record'
-import { Consumption } from './consumer/consumption.ts'
+import { Consumption } from './features/groups/consumer/consumption.ts'
 import {
   CONSUME_OPTIONS,
   type ConsumedTopic,
@@ -8,8 +8,8 @@ import {
   type ConsumerScope,
   type ConsumeTopicsOptions,
   joinTopic,
-} from './consumer/join-topic.ts'
-import { joinTopics } from './consumer/join-topics.ts'
+} from './features/groups/consumer/join-topic.ts'
+import { joinTopics } from './features/groups/consumer/join-topics.ts'
 import { Topic } from './topic.ts'
 
 /** @throws INVALID_NAME, INVALID_ARGUMENT naming the option */

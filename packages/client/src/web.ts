@@ -8,7 +8,7 @@ import { createConnectTransport } from '@connectrpc/connect-web'
 import { MillraceError } from '@millrace/record'
 import { Client } from './client.ts'
 import { type ConnectOptions, resolveOptions, type Target, targetOf } from './client-options.ts'
-import { noConsumption } from './consumer/no-consumption.ts'
+import { noConsumption } from './features/groups/consumer/no-consumption.ts'
 import type { Wire } from './transport/connection.ts'
 
 export * from './api.ts'

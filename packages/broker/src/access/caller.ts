@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto'
 import { looksLikeToken, type Presented } from '@millrace/credentials'
 import { wallMs } from '@millrace/record/real-timers'
-import type { Account } from '../openid/account.ts'
-import { isJwt } from '../support/jwt.ts'
+import { isJwt } from '../base/support/jwt.ts'
+import type { Account } from './openid/account.ts'
 import type { SignedClaims } from './signed-token.ts'
 
 export type Caller =

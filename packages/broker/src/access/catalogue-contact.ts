@@ -3,7 +3,7 @@
  * revoked, so it must not trust what it knows about identities.
  */
 import { clearTimeout, performance, setTimeout } from '@millrace/record/real-timers'
-import { within } from '../support/timing.ts'
+import { within } from '../base/support/timing.ts'
 
 export interface ContactTiming {
   /** A revoked identity is refused everywhere after this time, also by nodes that are cut off. */

@@ -2,7 +2,7 @@
 import { isWithinPrefix, type StreamScope } from '@millrace/credentials'
 import { Permission } from '@millrace/proto'
 import { type GrantInfo, grantedNames, grantedPermission, wirePermission } from '@millrace/topics'
-import { shortened } from '../support/shortened.ts'
+import { shortened } from '../base/support/shortened.ts'
 
 /** What a call is about. Empty: no topic, or the topic as a whole. */
 export interface Target {

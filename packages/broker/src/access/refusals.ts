@@ -3,8 +3,8 @@ import { withoutTokens } from '@millrace/credentials'
 import { Permission } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import type { Identities, IdentityInfo, RevokedAccount } from '@millrace/topics'
-import type { Account } from '../openid/account.ts'
 import type { Caller, SignedCaller, UnknownCaller } from './caller.ts'
+import type { Account } from './openid/account.ts'
 import { ANY, described, nameOf, type Target } from './permissions.ts'
 
 /** A new cluster gets its first administrator when all of its nodes run. */

@@ -5,7 +5,7 @@
 import type { KeyObject } from 'node:crypto'
 import { checkedScope, STREAM_TOKEN_HEADER, STREAM_TOKEN_TTL_MS_MAX, type StreamScope } from '@millrace/credentials'
 import { MillraceError } from '@millrace/record'
-import { decodedJwt, isSeconds, isSignedBy } from '../support/jwt.ts'
+import { decodedJwt, isSeconds, isSignedBy } from '../base/support/jwt.ts'
 
 /** What a token says. It counts only after {@link isSignedWith}. */
 export interface SignedClaims extends StreamScope {

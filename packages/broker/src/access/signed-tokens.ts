@@ -7,7 +7,7 @@
 import type { KeyObject } from 'node:crypto'
 import { signerKeyFrom } from '@millrace/credentials'
 import type { Identities, IdentityInfo } from '@millrace/topics'
-import { VerifiedTokens } from '../support/verified-tokens.ts'
+import { VerifiedTokens } from '../base/support/verified-tokens.ts'
 import type { SignedCaller } from './caller.ts'
 import { isSignedWith, type SignedClaims } from './signed-token.ts'
 

@@ -4,7 +4,7 @@
  */
 import { create, type DescMethodUnary } from '@bufbuild/protobuf'
 import { type OpenRecord, Permission } from '@millrace/proto'
-import type { AnswerOf } from '../cluster/node-call.ts'
+import type { AnswerOf } from '../core/cluster/node-call.ts'
 import type { Row } from './row.ts'
 
 /** Below it there may be nodes that do not know notes, and would pass them on to any caller. */

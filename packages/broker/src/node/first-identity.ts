@@ -7,8 +7,8 @@ import { AccessService, type CreateIdentityRequestSchema } from '@millrace/proto
 import { defaultsOf, IDENTITY_LIMITS } from '@millrace/record'
 import { sleep } from '@millrace/record/real-timers'
 import { identityMessage, type NotesFile } from '@millrace/topics'
-import type { BrokerContext } from '../cluster/broker-context.ts'
-import { toMillraceError } from '../support/connect-error.ts'
+import { toMillraceError } from '../base/support/connect-error.ts'
+import type { BrokerContext } from '../core/cluster/broker-context.ts'
 
 export const FIRST_IDENTITY = 'admin'
 

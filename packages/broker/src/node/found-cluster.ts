@@ -9,9 +9,9 @@
 import { FoundingError, type RaftNode } from '@millrace/raft-node'
 import { foundCatalogue } from '@millrace/topics'
 import type { Logger } from 'pino'
-import type { NodeIdentity } from '../storage/founding.ts'
-import { foundRestored } from '../storage/restored.ts'
-import { StartError } from '../support/start-error.ts'
+import { StartError } from '../base/support/start-error.ts'
+import type { NodeIdentity } from '../core/storage/founding.ts'
+import { foundRestored } from '../core/storage/restored.ts'
 
 export interface ClusterFounding {
   readonly node: Pick<RaftNode, 'bootstrap'>

@@ -3,9 +3,9 @@ import { checkNumber, checkOptions, ERRORS, MillraceError, validateGroupName } f
 import { performance, sleep } from '@millrace/record/real-timers'
 import { type OpenWork, openWorks, type TopicInfo, type WorkSource } from '@millrace/topics'
 import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
-import { findTopic } from '../catalogue/topic-lookup.ts'
-import type { BrokerContext } from '../cluster/broker-context.ts'
-import { within } from '../support/timing.ts'
+import { within } from '../base/support/timing.ts'
+import { findTopic } from '../core/catalogue/topic-lookup.ts'
+import type { BrokerContext } from '../core/cluster/broker-context.ts'
 import type { IdleOptions } from './idle-options.ts'
 
 /** Below the 5 s that Vitest and Jest give a test, so that the test shows what is open. */

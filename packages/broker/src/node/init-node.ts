@@ -8,9 +8,11 @@ import { randomUUID } from 'node:crypto'
 import { hashToken, newToken } from '@millrace/credentials'
 import { checkOptions } from '@millrace/record'
 import pino from 'pino'
-import type { NodeConfig } from '../config/node-config.ts'
-import { certifiedClusterId, NodeTls } from '../config/node-tls.ts'
-import { checkClusterId, mayBeFoundedBy, newClusterId } from '../storage/cluster-id.ts'
+import type { NodeConfig } from '../base/config/node-config.ts'
+import { certifiedClusterId, NodeTls } from '../base/config/node-tls.ts'
+import { writeDurably } from '../base/support/durable-file.ts'
+import { StartError } from '../base/support/start-error.ts'
+import { checkClusterId, mayBeFoundedBy, newClusterId } from '../core/storage/cluster-id.ts'
 import {
   type Founding,
   foundingNodes,
@@ -19,11 +21,9 @@ import {
   type NodeIdentity,
   writeIntent,
   writeJoining,
-} from '../storage/founding.ts'
-import { lockStorage, type StorageOptions } from '../storage/node-storage.ts'
-import { NOTES } from '../storage/notes-file.ts'
-import { writeDurably } from '../support/durable-file.ts'
-import { StartError } from '../support/start-error.ts'
+} from '../core/storage/founding.ts'
+import { lockStorage, type StorageOptions } from '../core/storage/node-storage.ts'
+import { NOTES } from '../core/storage/notes-file.ts'
 import { clusterIdAt, otherUrls, runningClusters } from './join-cluster.ts'
 
 const SILENT = pino({ level: 'silent' })

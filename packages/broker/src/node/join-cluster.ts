@@ -14,12 +14,12 @@ import { joinGroup } from '@millrace/raft-node'
 import { MillraceError } from '@millrace/record'
 import { sleep } from '@millrace/record/real-timers'
 import type { Logger } from 'pino'
-import { peerClient } from '../cluster/single-calls.ts'
-import type { ClusterNodeConfig, NodeConfig } from '../config/node-config.ts'
-import type { NodeTls } from '../config/node-tls.ts'
-import type { Joining, NodeIdentity } from '../storage/founding.ts'
-import { toMillraceError } from '../support/connect-error.ts'
-import { StartError } from '../support/start-error.ts'
+import type { ClusterNodeConfig, NodeConfig } from '../base/config/node-config.ts'
+import type { NodeTls } from '../base/config/node-tls.ts'
+import { toMillraceError } from '../base/support/connect-error.ts'
+import { StartError } from '../base/support/start-error.ts'
+import { peerClient } from '../core/cluster/single-calls.ts'
+import type { Joining, NodeIdentity } from '../core/storage/founding.ts'
 
 export interface ClusterJoining {
   readonly identity: NodeIdentity

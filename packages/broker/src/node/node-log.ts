@@ -1,8 +1,8 @@
 /** The structured log of a node: pino, on stdout by default. */
 import type { NodeEvent } from '@millrace/raft-node'
 import pino, { type DestinationStream, type Logger } from 'pino'
-import type { LogLevel } from '../config/node-config.ts'
-import { shortened } from '../support/shortened.ts'
+import type { LogLevel } from '../base/config/node-config.ts'
+import { shortened } from '../base/support/shortened.ts'
 
 /** Of a `reason`, and of the message of an `err`. Errors may repeat what a caller has sent. */
 const REASON_BYTES_MAX = 768

@@ -3,10 +3,10 @@
  */
 import pino from 'pino'
 import { afterEach, expect, test } from 'vitest'
-import type { NodeConfig } from '../config/node-config.ts'
+import type { NodeConfig } from '../base/config/node-config.ts'
 import type { RunningNode } from '../node/running-node.ts'
 import { serveNode } from '../node/serve-node.ts'
-import { recoverNode } from '../recovery/recover-node.ts'
+import { recoverNode } from '../offline/recovery/recover-node.ts'
 import { clusterConfigs, type DurableCluster, durableCluster, durableClusterOf } from '../testing/durable-cluster.ts'
 import { clusterClient, expectStoredOnce, hostOf, loseAndPrepare, PATIENCE, settled } from '../testing/membership.ts'
 import { logClient, ProducerLoad } from '../testing/producer-load.ts'

@@ -25,7 +25,7 @@ import {
 import { crc32, encodeRecordSet } from '@millrace/record'
 import fc from 'fast-check'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { SETTINGS } from '../config/settings.ts'
+import { SETTINGS } from '../base/config/settings.ts'
 import { type Broker, startBroker } from '../node/start-broker.ts'
 
 const NUMBERS = [-1, 'NaN', 0.5, 2 ** 31, 2 ** 32 - 1, 2 ** 32, 2 ** 53, 'Infinity'] as const

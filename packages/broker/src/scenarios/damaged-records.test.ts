@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { nodeStatus } from '../members/node-status.ts'
+import { nodeStatus } from '../core/members/node-status.ts'
 import { durableCluster } from '../testing/durable-cluster.ts'
 
 const RECORDS = 20

@@ -3,7 +3,7 @@ import { createClient } from '@connectrpc/connect'
 import { createConnectTransport } from '@connectrpc/connect-node'
 import { LogService, TopicService } from '@millrace/proto'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { toMillraceError } from '../support/connect-error.ts'
+import { toMillraceError } from '../base/support/connect-error.ts'
 import { type DurableCluster, durableCluster } from '../testing/durable-cluster.ts'
 
 const NODES = [1, 2, 3]

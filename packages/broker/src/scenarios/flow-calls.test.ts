@@ -15,9 +15,9 @@ import {
 import { encodeRecordSet, type FlowName, LIMITS, MillraceError } from '@millrace/record'
 import { RESULT_LIMITS } from '@millrace/topics/partitions'
 import { expect, onTestFinished, test } from 'vitest'
-import { FORWARDED_HEADER } from '../cluster/node-directory.ts'
+import { fromConnectError } from '../base/support/connect-error.ts'
+import { FORWARDED_HEADER } from '../core/cluster/node-directory.ts'
 import { startBroker } from '../node/start-broker.ts'
-import { fromConnectError } from '../support/connect-error.ts'
 import { type MemoryNode, startMemoryNodes } from '../testing/memory-nodes.ts'
 
 const { appendAll, describeOutbox } = ResultService.method

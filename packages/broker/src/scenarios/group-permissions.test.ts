@@ -4,8 +4,8 @@ import { createConnectTransport } from '@connectrpc/connect-node'
 import { hashToken, newToken } from '@millrace/credentials'
 import { AccessService, GroupService, LogService, Permission } from '@millrace/proto'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { fromConnectError } from '../base/support/connect-error.ts'
 import { type Broker, startBroker } from '../node/start-broker.ts'
-import { fromConnectError } from '../support/connect-error.ts'
 
 const clock = vi.hoisted(() => ({ aheadMs: 0 }))
 vi.mock('../../../record/src/base/real-timers.ts', async original => ({

@@ -7,8 +7,8 @@ import { AccessService, Format, GroupService, LogService, Permission, TopicServi
 import { crc32, encodeRecordSet } from '@millrace/record'
 import pino from 'pino'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { fromConnectError } from '../base/support/connect-error.ts'
 import { type Broker, startBroker } from '../node/start-broker.ts'
-import { fromConnectError } from '../support/connect-error.ts'
 
 const lines: string[] = []
 let broker: Broker

@@ -2,10 +2,10 @@
 // records, so it must not use its old replica id.
 import { rmSync } from 'node:fs'
 import { afterEach, expect, test } from 'vitest'
+import { StartError } from '../base/support/start-error.ts'
+import { newClusterId } from '../core/storage/cluster-id.ts'
+import { foundingOf } from '../core/storage/founding.ts'
 import { initNode, initOrJoin } from '../node/init-node.ts'
-import { newClusterId } from '../storage/cluster-id.ts'
-import { foundingOf } from '../storage/founding.ts'
-import { StartError } from '../support/start-error.ts'
 import { type DurableCluster, durableCluster } from '../testing/durable-cluster.ts'
 import { clusterClient, settled } from '../testing/membership.ts'
 

@@ -8,7 +8,7 @@ import { ClusterService } from '@millrace/proto'
 import { crc32, MillraceError } from '@millrace/record'
 import type { AppendBatch, Partition, TopicHost } from '@millrace/topics'
 import { afterEach, expect, test, vi } from 'vitest'
-import { isLeaderMoved } from '../cluster/not-leader.ts'
+import { isLeaderMoved } from '../core/cluster/not-leader.ts'
 import { clusterConfigs, type DurableCluster, durableClusterOf } from '../testing/durable-cluster.ts'
 
 const FLAGS = { 'raft.heartbeatMs': 50, 'raft.electionTimeoutMinMs': 500 }

@@ -41,11 +41,11 @@ import { FEATURE_LEVEL } from '@millrace/record'
 import { TestProvider } from '@millrace/test-provider'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { needOf } from '../access/needs.ts'
-import { loadConfig } from '../config/load-config.ts'
-import { ROUTES } from '../http/routes/route-table.ts'
+import { loadConfig } from '../base/config/load-config.ts'
 import { initNode } from '../node/init-node.ts'
 import type { RunningNode } from '../node/running-node.ts'
 import { serveNode } from '../node/serve-node.ts'
+import { ROUTES } from '../ports/http/routes/route-table.ts'
 import { KAFKA_REQUESTS, type KafkaCallName, TOPIC } from '../testing/kafka-needs.ts'
 
 const CALLERS = [

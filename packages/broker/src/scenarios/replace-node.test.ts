@@ -3,9 +3,9 @@ import { join } from 'node:path'
 import { Code, ConnectError } from '@connectrpc/connect'
 import pino from 'pino'
 import { afterEach, expect, test } from 'vitest'
-import { createBackup } from '../backup/create-backup.ts'
-import { restoreBackup } from '../backup/restore-backup.ts'
 import { serveNode } from '../node/serve-node.ts'
+import { createBackup } from '../offline/backup/create-backup.ts'
+import { restoreBackup } from '../offline/backup/restore-backup.ts'
 import { type DurableCluster, durableCluster } from '../testing/durable-cluster.ts'
 import {
   clusterClient,

@@ -5,7 +5,7 @@ import { createConnectTransport } from '@connectrpc/connect-node'
 import { AppendStreamRequestSchema, LogService, TopicService } from '@millrace/proto'
 import { crc32, encodeRecordSet } from '@millrace/record'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { toMillraceError } from '../support/connect-error.ts'
+import { toMillraceError } from '../base/support/connect-error.ts'
 import { type MemoryNode, startMemoryNodes } from '../testing/memory-nodes.ts'
 
 let node: MemoryNode

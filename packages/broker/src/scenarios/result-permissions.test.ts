@@ -16,8 +16,8 @@ import {
 } from '@millrace/proto'
 import { crc32, encodeRecordSet, FEATURE_LEVEL, type FlowName } from '@millrace/record'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { fromConnectError } from '../base/support/connect-error.ts'
 import { type Broker, startBroker } from '../node/start-broker.ts'
-import { fromConnectError } from '../support/connect-error.ts'
 
 const { APPEND, CONSUME } = Permission
 const DENIED = 'PERMISSION_DENIED'

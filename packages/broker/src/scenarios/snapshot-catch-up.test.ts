@@ -9,7 +9,7 @@ import { TcpProxy } from '@millrace/raft-node/testing'
 import { crc32, MillraceError } from '@millrace/record'
 import type { Appended, StartedGroup, TopicHost } from '@millrace/topics'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
-import type { NodeConfig } from '../config/node-config.ts'
+import type { NodeConfig } from '../base/config/node-config.ts'
 import { clusterConfigs, type DurableCluster, durableClusterOf } from '../testing/durable-cluster.ts'
 
 const FLAGS = {

@@ -10,8 +10,8 @@ import { type StreamTokenOptions, signStreamToken } from '@millrace/credentials/
 import { AccessService, Permission, StreamService } from '@millrace/proto'
 import pino from 'pino'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { fromConnectError } from '../base/support/connect-error.ts'
 import { type Broker, startBroker } from '../node/start-broker.ts'
-import { fromConnectError } from '../support/connect-error.ts'
 
 const lines: string[] = []
 let broker: Broker

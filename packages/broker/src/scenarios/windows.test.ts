@@ -3,9 +3,9 @@ import { closeSync, openSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { verifyDataFolder } from '@millrace/log-store/offline'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { createBackup } from '../backup/create-backup.ts'
+import { readIfExists, writeDurably } from '../base/support/durable-file.ts'
 import { startBroker } from '../node/start-broker.ts'
-import { readIfExists, writeDurably } from '../support/durable-file.ts'
+import { createBackup } from '../offline/backup/create-backup.ts'
 import { temporaryFolder } from '../testing/temporary-folder.ts'
 
 const windows = await vi.hoisted(async () => {

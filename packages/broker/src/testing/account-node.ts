@@ -16,12 +16,12 @@ import { freePorts } from '@millrace/raft-node/testing'
 import type { TestProvider } from '@millrace/test-provider'
 import { pino } from 'pino'
 import { expect } from 'vitest'
-import { loadConfig } from '../config/load-config.ts'
-import type { NodeConfig } from '../config/node-config.ts'
+import { loadConfig } from '../base/config/load-config.ts'
+import type { NodeConfig } from '../base/config/node-config.ts'
+import { fromConnectError } from '../base/support/connect-error.ts'
 import { initNode } from '../node/init-node.ts'
 import type { RunningNode } from '../node/running-node.ts'
 import { serveNode } from '../node/serve-node.ts'
-import { fromConnectError } from '../support/connect-error.ts'
 
 type Fields = Readonly<Record<string, unknown>>
 

@@ -2,7 +2,7 @@
 import { ResultService } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { expect, vi } from 'vitest'
-import type { BrokerContext } from '../cluster/broker-context.ts'
+import type { BrokerContext } from '../core/cluster/broker-context.ts'
 
 export class JobNode {
   readonly #url: string

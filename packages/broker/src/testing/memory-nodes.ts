@@ -2,8 +2,8 @@
 import type { CreateTopic } from '@millrace/topics'
 import { MemoryStateStore } from '@millrace/topics/memory'
 import { MemoryCluster, type MemoryClusterOptions } from '@millrace/topics/testing'
-import { loadConfig } from '../config/load-config.ts'
-import type { ClusterNodeConfig } from '../config/node-config.ts'
+import { loadConfig } from '../base/config/load-config.ts'
+import type { ClusterNodeConfig } from '../base/config/node-config.ts'
 import { type ServedTopics, serveTopics } from './serve-topics.ts'
 
 export interface MemoryNode extends ServedTopics {

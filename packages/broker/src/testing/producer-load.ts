@@ -7,7 +7,7 @@ import { Credentials } from '@millrace/credentials'
 import { LogService } from '@millrace/proto'
 import { encodeRecordSet, type MillraceError } from '@millrace/record'
 import { sleep } from '@millrace/record/real-timers'
-import { toMillraceError } from '../support/connect-error.ts'
+import { toMillraceError } from '../base/support/connect-error.ts'
 
 /** Pause between two batches of a producer, since the tested nodes run in the same process. */
 const PAUSE_MS = 3

@@ -8,7 +8,7 @@ import {
   type Issued,
   openAuthority,
 } from '@millrace/certificates'
-import type { TlsMode } from '../config/node-config.ts'
+import type { TlsMode } from '../base/config/node-config.ts'
 import { temporaryFolder } from './temporary-folder.ts'
 
 export interface TestAuthority {

@@ -2,8 +2,8 @@
 import { create } from '@bufbuild/protobuf'
 import { ConsumerGroupSchema } from '@millrace/proto'
 import { expect, test } from 'vitest'
+import { GroupAdmin } from '../features/groups/admin/group-admin.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
-import { GroupAdmin } from './group-admin.ts'
 
 const group = create(ConsumerGroupSchema, { topic: 'jobs', group: 'g', settings: { attemptsMax: 5, ratePerSecond: 0 } })
 const admin = new GroupAdmin({ change: async () => ({ group, created: true }) } as unknown as ClusterDirectory)

@@ -1,7 +1,7 @@
 /** One record on its way through a pipeline, settled exactly once by the operator that finishes it. */
 import { MillraceError } from '@millrace/record'
+import type { AckOptions } from '../features/results/outgoing-record.ts'
 import type { ReceivedRecord } from '../reader/received-record.ts'
-import type { AckOptions } from '../results/outgoing-record.ts'
 
 /** What an operator needs of a delivery to process it. */
 export interface Processable<T, K> {

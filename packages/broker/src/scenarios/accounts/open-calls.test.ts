@@ -13,7 +13,7 @@ import { crc32, encodeRecordSet } from '@millrace/record'
 import * as timers from '@millrace/record/real-timers'
 import { TestProvider } from '@millrace/test-provider'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { fromConnectError } from '../../support/connect-error.ts'
+import { fromConnectError } from '../../base/support/connect-error.ts'
 import { AccountNode, trusting } from '../../testing/account-node.ts'
 
 const topic = 'orders'

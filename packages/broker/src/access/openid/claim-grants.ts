@@ -1,0 +1,49 @@
+/** Looks the claims of a token up in the table of permissions. Pure. */
+import type { GrantInfo } from '@millrace/topics'
+import type { PermissionLine } from '../../base/config/node-config.ts'
+import { shortened } from '../../base/support/shortened.ts'
+
+/** Their text is a list with spaces between the items (RFC 8693, section 4.2; `scp` is another name for it). */
+const SPACED_CLAIMS: ReadonlySet<string> = new Set(['scope', 'scp'])
+const VALUES_BYTES_MAX = 120
+const MISMATCH_BYTES_MAX = 400
+
+/** Those of all lines that match. */
+export function grantsFor(lines: readonly PermissionLine[], claims: object): readonly GrantInfo[] {
+  const fits = ([path, patterns]: [string, readonly string[]]): boolean =>
+    valuesOf(claims, path).some(value => patterns.some(pattern => matches(pattern, value)))
+  return lines.flatMap(({ when, allow }) => (Object.entries(when).every(fits) ? allow : []))
+}
+
+/** For the bearer of a token that matches no line. Shows the names that the table asks about, and not its values. */
+export function mismatchOf(lines: readonly PermissionLine[], claims: object): string {
+  const paths = new Set(lines.flatMap(({ when }) => Object.keys(when)))
+  const found = [...paths].map(path => {
+    const values = valuesOf(claims, path)
+    return `${path} is ${values.length === 0 ? 'missing' : shortened(JSON.stringify(values), VALUES_BYTES_MAX)}`
+  })
+  return shortened(`its claim ${found.join(', ')}`, MISMATCH_BYTES_MAX)
+}
+
+function matches(pattern: string, value: string): boolean {
+  return pattern.endsWith('*') ? value.startsWith(pattern.slice(0, -1)) : pattern === value
+}
+
+function valuesOf(claims: object, path: string): readonly string[] {
+  const claim = claimAt(claims, path)
+  const items: readonly unknown[] =
+    typeof claim === 'string' && SPACED_CLAIMS.has(path) ? claim.split(' ') : [claim].flat()
+  return items.filter(item => item !== '' && item !== undefined && typeof item !== 'object').map(String)
+}
+
+/** A dot may lead into an object or belong to a name, as both do in `kubernetes.io.namespace`. The longest name counts. */
+function claimAt(tree: unknown, path: string): unknown {
+  if (typeof tree !== 'object' || tree === null || Array.isArray(tree)) return undefined
+  for (let end = path.length; end > 0; end = path.lastIndexOf('.', end - 1)) {
+    const name = path.slice(0, end)
+    if (!Object.hasOwn(tree, name)) continue
+    const value: unknown = Reflect.get(tree, name)
+    return end === path.length ? value : claimAt(value, path.slice(end + 1))
+  }
+  return undefined
+}

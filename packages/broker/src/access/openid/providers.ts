@@ -1,0 +1,182 @@
+/**
+ * The OpenID providers of a node: finds the account behind a token.
+ *
+ * What is kept of a token says only which key signed which claims, and that never changes. Whether the token has ended,
+ * the key was withdrawn or the account revoked is checked for each use by `AccessControl`.
+ */
+import { hash } from 'node:crypto'
+import { wallMs } from '@millrace/record/real-timers'
+import type { NotesFile } from '@millrace/topics'
+import type { Logger } from 'pino'
+import type { ProviderConfig } from '../../base/config/node-config.ts'
+import { isExposed } from '../../base/config/openid-settings.ts'
+import { type DecodedJwt, decodedJwt, JWT_CHARS_MAX } from '../../base/support/jwt.ts'
+import { StartError } from '../../base/support/start-error.ts'
+import { within } from '../../base/support/timing.ts'
+import { VerifiedTokens } from '../../base/support/verified-tokens.ts'
+import type { Account, ProviderState, ProvidersView, SignIn } from './account.ts'
+import { fetchKeys, trustOf } from './fetch-keys.ts'
+import { KeptKeys } from './kept-keys.ts'
+import { KEYS_TIMING, ProviderKeys } from './provider-keys.ts'
+import type { SigningKey } from './signing-key.ts'
+import { accountOf, headerProblem, shown } from './token-checks.ts'
+
+/** `undecided`: the token may be valid, and its key cannot be fetched now. */
+export interface NoAccount {
+  readonly type: 'invalid' | 'undecided'
+  readonly reason: string
+}
+
+interface Provider {
+  readonly config: ProviderConfig
+  readonly keys: ProviderKeys
+  /** Calls that wait for a fetch. */
+  waiting: number
+}
+
+type Log = Pick<Logger, 'info' | 'warn'>
+
+/** Calls that wait for the keys of one provider. More are refused at once: each takes memory, also after its caller has left. */
+const WAITING_MAX = 512
+
+export class Providers implements ProvidersView {
+  /** By issuer. */
+  readonly #providers = new Map<string, Provider>()
+  readonly #verified = new VerifiedTokens<Account>()
+  readonly #kept: KeptKeys
+
+  /**
+   * Begins to fetch keys, and does not wait for them.
+   *
+   * @returns undefined where there is no provider
+   * @throws StartError CONFIG_INVALID for a `ca` that cannot be used
+   */
+  static open(configs: readonly ProviderConfig[], file: NotesFile, log: Log): Providers | undefined {
+    try {
+      for (const config of configs) trustOf(config)
+    } catch (error) {
+      throw new StartError('CONFIG_INVALID', error instanceof Error ? error.message : String(error))
+    }
+    return configs.length === 0 ? undefined : new Providers(configs, file, log)
+  }
+
+  private constructor(configs: readonly ProviderConfig[], file: NotesFile, log: Log) {
+    const kept = new KeptKeys(file, log)
+    this.#kept = kept
+    for (const config of configs) {
+      const { issuer, keysUrl = issuer, renewKeysMs: renewMs } = config
+      if (isExposed(keysUrl))
+        log.warn({ issuer }, 'keys are fetched without TLS: an attacker on the network can sign in as anybody')
+      const keys = new ProviderKeys({ issuer, renewMs, fetch: signal => fetchKeys(config, signal), kept, log })
+      this.#providers.set(issuer, { config, keys, waiting: 0 })
+    }
+  }
+
+  /** The account behind a token that was verified before, with a key that still counts. */
+  known(token: string): Account | undefined {
+    const account = this.#verified.get(token)
+    return account !== undefined && this.hasKeyOf(account) ? account : undefined
+  }
+
+  hasKeyOf({ issuer, key }: Account): boolean {
+    return this.#providers.get(issuer)?.keys.keys.some(({ fingerprint }) => fingerprint === key) === true
+  }
+
+  /** @returns the account also if its token has ended */
+  async verify(token: string): Promise<Account | NoAccount> {
+    if (token.length > JWT_CHARS_MAX) return invalid(`it is longer than ${JWT_CHARS_MAX} characters`)
+    const jwt = decodedJwt(token)
+    if (jwt === undefined) return invalid('it cannot be decoded: a part may be missing')
+    const { header, claims } = jwt
+    const provider = typeof claims.iss === 'string' ? this.#providers.get(claims.iss) : undefined
+    if (provider === undefined) {
+      const issuers = [...this.#providers.keys()].map(shown).join(' or ')
+      return invalid(`its issuer (iss) is ${shown(claims.iss)}, and must be ${issuers} (auth.openid)`)
+    }
+    const problem = headerProblem(header)
+    if (problem !== undefined) return invalid(problem)
+    const key = await keyOf(provider, token, header)
+    if ('reason' in key) return key
+    const account = accountOf(provider.config, claims, key.fingerprint, wallMs())
+    if (typeof account === 'string') return invalid(account)
+    this.#verified.set(token, account)
+    return account
+  }
+
+  seen(): Iterable<Account> {
+    return this.#verified.values()
+  }
+
+  get signIn(): SignIn | undefined {
+    for (const { config, keys } of this.#providers.values()) {
+      const { issuer, clientId, scopes, audience } = config
+      if (clientId === undefined) continue
+      // A host may have characters that would end a rule of the page's policy.
+      const origins = [new URL(issuer).origin, ...keys.origins].filter(origin => /^[\w.:/[\]-]+$/.test(origin))
+      return { issuer, clientId, scopes, audience, origins: [...new Set(origins)] }
+    }
+    return undefined
+  }
+
+  states(): readonly ProviderState[] {
+    return [...this.#providers.values()].map(({ config: { issuer, audience, permissions }, keys }) => ({
+      issuer,
+      keys: keys.keys.length,
+      awaySinceMs: keys.awaySinceMs,
+      reason: keys.reason,
+      digest: hash('sha256', JSON.stringify([audience, permissions])).slice(0, 12),
+    }))
+  }
+
+  /** Resolves when nothing is written to the data folder any more. */
+  close(): Promise<void> {
+    for (const { keys } of this.#providers.values()) keys.close()
+    return this.#kept.settled()
+  }
+}
+
+/** Asks the provider only if no key fits: it may have a new one, also under the same `kid`. */
+async function keyOf(provider: Provider, token: string, header: DecodedJwt['header']): Promise<SigningKey | NoAccount> {
+  const { config, keys } = provider
+  const { issuer } = config
+  if (keys.keys.length === 0) await waitFor(provider, keys.started)
+  const known = await signerIn(keys.keys, token, header)
+  if (known !== undefined) return known
+  const fetched = await waitFor(provider, keys.refresh())
+  if (fetched === 'crowded') {
+    const reason = `this node does not know the key of the token, and ${WAITING_MAX} calls wait for the keys of ${issuer} already: try again`
+    return { type: 'undecided', reason }
+  }
+  const renewed = await signerIn(keys.keys, token, header)
+  if (renewed !== undefined) return renewed
+  const { kid } = header
+  const { awaySinceMs } = keys
+  if (kid !== undefined && keys.keys.some(({ jwk }) => jwk.kid === kid))
+    return invalid(`its signature does not fit key ${shown(kid)} of ${issuer}: the token was changed, or the key was`)
+  if (fetched === 'ended' && awaySinceMs === undefined)
+    return invalid(`no key of ${issuer} signed it: its key (kid) is ${shown(kid)}, which is unknown or was withdrawn`)
+  const since = awaySinceMs === undefined ? '' : ` since ${new Date(awaySinceMs).toISOString()}`
+  const reason = `this node does not know the key of the token, and gets no keys from ${issuer}${since}: its log says why. Try again, or use another node`
+  return { type: 'undecided', reason }
+}
+
+async function waitFor(provider: Provider, fetch: Promise<void>): Promise<'ended' | 'late' | 'crowded'> {
+  if (provider.waiting >= WAITING_MAX) return 'crowded'
+  provider.waiting++
+  const hasEnded = await within(KEYS_TIMING.pauseMs + KEYS_TIMING.answerMs, fetch)
+  provider.waiting--
+  return hasEnded ? 'ended' : 'late'
+}
+
+async function signerIn(
+  keys: readonly SigningKey[],
+  token: string,
+  header: DecodedJwt['header'],
+): Promise<SigningKey | undefined> {
+  for (const key of keys) if (await key.hasSigned(token, header)) return key
+  return undefined
+}
+
+function invalid(problem: string): NoAccount {
+  return { type: 'invalid', reason: `the token is not valid: ${problem}` }
+}

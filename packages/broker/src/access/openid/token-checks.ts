@@ -1,0 +1,92 @@
+/** What a token of a provider must say, apart from its signature. Each check returns what is wrong, without the token. Pure. */
+import { accountName, isSubject, SUBJECT_RULE } from '@millrace/topics'
+import type { ProviderConfig } from '../../base/config/node-config.ts'
+import { type DecodedJwt, isSeconds } from '../../base/support/jwt.ts'
+import { shortened } from '../../base/support/shortened.ts'
+import type { Account } from './account.ts'
+import { grantsFor, mismatchOf } from './claim-grants.ts'
+
+/** Only those with public keys: with a shared secret, anybody who knows the "key" of the provider could sign. */
+export const ALGORITHMS: string[] = [
+  ...['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512'],
+  ...['ES256', 'ES384', 'ES512', 'EdDSA', 'Ed25519'],
+]
+
+/** Of RFC 7519, RFC 9068 and SPIFFE. Other types are for other purposes, as `logout+jwt` is. */
+const TYPES = /^(?:application\/)?(?:jwt|at\+jwt|jose)$/i
+/** How Keycloak (`typ`) and Cognito (`token_use`) mark tokens that are not for access. */
+const OTHER_USES = /^(?:id|refresh|offline|logout)$/i
+const USERNAME_CLAIMS = ['preferred_username', 'email', 'upn'] as const
+const SHOWN_BYTES_MAX = 300
+const USERNAME_BYTES_MAX = 100
+
+type Claims = DecodedJwt['claims']
+
+export function headerProblem({ alg, typ, crit }: DecodedJwt['header']): string | undefined {
+  if (alg === 'none') return 'it is not signed (alg is "none")'
+  if (typeof alg !== 'string' || !ALGORITHMS.includes(alg))
+    return `its algorithm (alg) is ${shown(alg)}, and must be one of ${ALGORITHMS.join(', ')}`
+  if (typ !== undefined && !(typeof typ === 'string' && TYPES.test(typ)))
+    return `its type (typ) is ${shown(typ)}: send an access token`
+  // An extension could change what the signature covers.
+  return crit === undefined ? undefined : 'its header must not have "crit"'
+}
+
+/**
+ * @param claims of a token whose signature is verified
+ * @param key the fingerprint of the key that signed it
+ * @returns the account, whose token may have ended; or what is wrong
+ */
+export function accountOf(provider: ProviderConfig, claims: Claims, key: string, nowMs: number): Account | string {
+  const { issuer, permissions, limits, clockToleranceMs } = provider
+  const problem = useProblem(claims) ?? audienceProblem(provider, claims)
+  if (problem !== undefined) return problem
+  const { sub, exp, iat = 0, nbf = 0 } = claims
+  if (!isSubject(sub)) return `its subject (sub) is ${shown(sub)}, and must be text with ${SUBJECT_RULE}`
+  if (!isSeconds(exp) || !isSeconds(iat) || !isSeconds(nbf))
+    return 'it needs an end (exp), and its times must be seconds since 1970'
+  const earlyMs = Math.max(iat, nbf) * 1_000 - nowMs
+  if (earlyMs > clockToleranceMs)
+    return `it begins in ${Math.ceil(earlyMs / 1_000)} s (iat, nbf): compare the clocks of the provider and of this node`
+  const grants = grantsFor(permissions, claims)
+  const expireTimeMs = Math.floor(exp * 1_000)
+  return {
+    type: 'account',
+    name: accountName(issuer, sub),
+    issuer,
+    username: usernameOf(claims),
+    grants,
+    mismatch: grants.length === 0 ? mismatchOf(permissions, claims) : '',
+    limits,
+    expireTimeMs,
+    endMs: expireTimeMs + clockToleranceMs,
+    key,
+  }
+}
+
+function useProblem({ typ, token_use: use, events, cnf }: Claims): string | undefined {
+  const other = [typ, use].find(value => typeof value === 'string' && OTHER_USES.test(value))
+  if (other !== undefined) return `it is a token of the type ${shown(other)}: send the access token`
+  if (events !== undefined) return 'it reports an event (events): send an access token'
+  if (cnf === undefined) return undefined
+  return 'it is bound to a key of its owner (cnf), which this node does not check: the provider must issue a bearer token'
+}
+
+function audienceProblem({ audience }: ProviderConfig, { aud }: Claims): string | undefined {
+  if ([aud].flat().some(one => typeof one === 'string' && audience.includes(one))) return undefined
+  const wanted = audience.map(shown).join(' or ')
+  return `its audience (aud) is ${shown(aud)}, and must include ${wanted}: have the provider add that for this client`
+}
+
+function usernameOf(claims: Claims): string {
+  const name = USERNAME_CLAIMS.map(claim => claims[claim]).find(value => typeof value === 'string')
+  return shortened(name ?? '', USERNAME_BYTES_MAX).replaceAll(/\p{C}/gu, '?')
+}
+
+/** A value that a stranger may have chosen. */
+export function shown(value: unknown): string {
+  if (value === undefined) return 'missing'
+  // Writing what is nested thousands of times would overflow the stack.
+  const isFlat = [value].flat().every(item => typeof item !== 'object' || item === null)
+  return isFlat ? shortened(JSON.stringify(value), SHOWN_BYTES_MAX) : 'not text'
+}

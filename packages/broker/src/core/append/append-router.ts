@@ -1,0 +1,165 @@
+/**
+ * Appends a checked batch on the leader of its partition, within a time limit. For HTTP and unary appends, whose
+ * callers do not know the leader.
+ *
+ * A batch is sent again only if the last attempt failed with the outcome `not_stored`, so it is never stored twice.
+ */
+import { create } from '@bufbuild/protobuf'
+import { AppendRequestSchema, ExpectationSchema, ProducerPositionSchema } from '@millrace/proto'
+import { MillraceError } from '@millrace/record'
+import { clearTimeout, performance, setTimeout, TIMER_MS_MAX } from '@millrace/record/real-timers'
+import type { AppendBatch, Appended, Partition, TopicInfo } from '@millrace/topics'
+import { retry } from '../../base/support/retry.ts'
+import { requireKeys } from '../catalogue/keyed-topic.ts'
+import { checkPartition, localPartition } from '../catalogue/topic-lookup.ts'
+import type { BrokerContext } from '../cluster/broker-context.ts'
+import { callLeader } from '../cluster/leader-call.ts'
+import { isLeaderMoved } from '../cluster/not-leader.ts'
+import { appendedOf } from './appended-message.ts'
+import { conditionMessage } from './key-conditions.ts'
+import { appendCounted, checkSupported, scheduleCounted } from './partition-append.ts'
+
+export interface AppendCall {
+  /** Another node forwarded the call: it is not forwarded again. */
+  readonly forwarded: boolean
+  /** In terms of `performance.now()`. */
+  readonly deadline: number
+  readonly signal: AbortSignal
+  /** Expected id of the topic; 0 accepts any topic of this name. */
+  readonly topicId?: bigint
+}
+
+const RETRY_MIN_MS = 20
+const RETRY_MAX_MS = 250
+
+/**
+ * Appends one batch.
+ *
+ * @throws MillraceError UNSUPPORTED, and as Partition.append; APPEND_TIMEOUT and CANCELLED with the outcome `unknown` once a leader
+ *   has the batch
+ */
+export function appendToLeader(
+  context: BrokerContext,
+  topic: TopicInfo,
+  partition: number,
+  batch: AppendBatch,
+  call: AppendCall,
+): Promise<Appended> {
+  checkPartition(topic, partition)
+  checkSupported(context, batch)
+  return answeredBeforeStop(context, attempts(context, topic, partition, batch, call))
+}
+
+/** How long an append in flight may take once the node stops. The connection is closed later. */
+const STOPPING_MS = 300
+
+/** Makes sure that the caller gets an answer before a stopping node closes its connection: `unknown` if necessary. */
+async function answeredBeforeStop<T>({ stopping, nodeId }: BrokerContext, result: Promise<T>): Promise<T> {
+  const { promise, reject } = Promise.withResolvers<never>()
+  let timer: NodeJS.Timeout | undefined
+  const stop = () => {
+    const why = `node ${nodeId} stopped before it knew whether the append is committed`
+    timer = setTimeout(() => reject(new MillraceError('SHUTTING_DOWN', why, { outcome: 'unknown' })), STOPPING_MS)
+  }
+  if (stopping.aborted) stop()
+  else stopping.addEventListener('abort', stop, { once: true })
+  try {
+    return await Promise.race([result, promise])
+  } finally {
+    clearTimeout(timer)
+    stopping.removeEventListener('abort', stop)
+  }
+}
+
+async function attempts(
+  context: BrokerContext,
+  topic: TopicInfo,
+  partition: number,
+  batch: AppendBatch,
+  call: AppendCall,
+): Promise<Appended> {
+  const { stopping, nodeId } = context
+  const { forwarded, signal, deadline } = call
+  // Before the batch is passed on, too: an older leader would store it without its conditions.
+  if (batch.conditions !== undefined) await requireKeys(context, topic)
+  const attempt = async (): Promise<Appended> => {
+    const local = await localPartition(context, topic, partition)
+    if (local?.leading) return appendLocally(context, local, batch, call)
+    const remote = { topic, partition, local, forwarded }
+    return callLeader(context, remote, leader => appendRemotely(context, leader, topic, partition, batch, call))
+  }
+  const isOver = (delayMs: number): boolean =>
+    signal.aborted || stopping.aborted || performance.now() + delayMs >= deadline
+  const mayRetry = (error: unknown, delayMs: number): boolean => isLeaderMoved(error) && !forwarded && !isOver(delayMs)
+  try {
+    return await retry(attempt, { firstMs: RETRY_MIN_MS, maxMs: RETRY_MAX_MS, signal, mayRetry })
+  } catch (cause) {
+    if (!stopping.aborted || !isLeaderMoved(cause)) throw cause
+    throw new MillraceError('SHUTTING_DOWN', `node ${nodeId} is stopping; send it again, to any node`, { cause })
+  }
+}
+
+function appendLocally(
+  context: BrokerContext,
+  partition: Partition,
+  batch: AppendBatch,
+  { deadline, signal }: AppendCall,
+): Promise<Appended> {
+  return new Promise((resolve, reject) => {
+    const failed = (error: unknown) => {
+      settle()
+      reject(error)
+    }
+    const cancelled = () => failed(new MillraceError('CANCELLED', 'the caller gave up while the append was in flight'))
+    const settle = () => {
+      clearTimeout(timer)
+      signal.removeEventListener('abort', cancelled)
+    }
+    const timer = setTimeout(
+      () => failed(new MillraceError('APPEND_TIMEOUT', `no commit within the time limit on node ${context.nodeId}`)),
+      Math.max(1, deadline - performance.now()),
+    )
+    signal.addEventListener('abort', cancelled, { once: true })
+    const stored = (place: Appended) => {
+      settle()
+      resolve(place)
+    }
+    if (batch.isCommand === true) scheduleCounted(context, partition, batch, { stored, failed }).catch(failed)
+    else appendCounted(context, partition, batch, { stored, failed })
+  })
+}
+
+/** How much earlier the other node times out, so that its answer arrives before this node's time limit. */
+const ANSWER_MARGIN_MS = 50
+
+async function appendRemotely(
+  context: BrokerContext,
+  node: number,
+  topic: TopicInfo,
+  partition: number,
+  batch: AppendBatch,
+  { deadline, signal, topicId = 0n }: AppendCall,
+): Promise<Appended> {
+  const leftMs = Math.max(1, Math.floor(deadline - performance.now()))
+  // The timers of connect-es accept no more. Then the other node's own limit counts.
+  const isLimited = leftMs <= TIMER_MS_MAX
+  const request = create(AppendRequestSchema, {
+    topic: topic.name,
+    partition,
+    body: { case: 'recordSet', value: batch.payload },
+    timeoutMs: isLimited ? Math.max(1, leftMs - ANSWER_MARGIN_MS) : 0,
+    topicId,
+  })
+  if (batch.producer !== undefined) request.producer = create(ProducerPositionSchema, batch.producer)
+  if (batch.expect !== undefined) {
+    const condition = { case: 'partitionOffset', value: BigInt(batch.expect.offset) } as const
+    request.expect = create(ExpectationSchema, { condition })
+  }
+  if (batch.conditions !== undefined) request.keyConditions = batch.conditions.map(conditionMessage)
+  const { appended } = await context.forwarder.run(node, clients =>
+    clients.log.append(request, { signal, ...(isLimited && { timeoutMs: leftMs }) }),
+  )
+  const first = appended[0]
+  if (first === undefined) throw new MillraceError('INTERNAL', `node ${node} answered an append without a result`)
+  return appendedOf(first)
+}

@@ -1,0 +1,42 @@
+/** Asks the leader of a partition which records it has stored lately under some ids. */
+import { LogService } from '@millrace/proto'
+import { performance } from '@millrace/record/real-timers'
+import type { IdAnswer, IdQuestion } from '@millrace/topics'
+import { giveWay } from '../../base/support/give-way.ts'
+import { checkPartition, findTopic } from '../catalogue/topic-lookup.ts'
+import type { BrokerContext } from '../cluster/broker-context.ts'
+import type { PartitionMethod } from '../cluster/node-call.ts'
+import { knownMessage, knownOf } from './appended-message.ts'
+
+const ANSWER_TIMEOUT_MS = 2_000
+const IDS_AT_ONCE = 4_096
+
+/** @throws MillraceError */
+export async function askIds(context: BrokerContext, topic: string, question: IdQuestion): Promise<IdAnswer> {
+  const deadline = performance.now() + ANSWER_TIMEOUT_MS
+  const request = { topic, ...question, hashes: [...question.hashes] }
+  const { known } = await context.call(LogService.method.findIds, request, { deadline })
+  const places = new Map(known.map(knownOf).map(({ record, ...place }) => [record, place]))
+  return question.hashes.map((_, i) => places.get(i))
+}
+
+export const findIds: PartitionMethod<typeof LogService.method.findIds> = {
+  split: async (context, request) => {
+    const topic = await findTopic(context, request.topic, 0n, request.partition)
+    checkPartition(topic, request.partition)
+    return { topic, requests: new Map([[request.partition, request]]) }
+  },
+  handle: async (context, local, question) => {
+    // From now on this node, too, has to know that keys have moved to the partition that asks.
+    await findTopic(context, question.topic, 0n, question.from)
+    const known = []
+    for (let start = 0; start === 0 || start < question.hashes.length; start += IDS_AT_ONCE) {
+      if (start > 0) await giveWay()
+      const places = await local.findIds({ ...question, hashes: question.hashes.slice(start, start + IDS_AT_ONCE) })
+      for (const [at, place] of places.entries())
+        if (place !== undefined) known.push(knownMessage({ record: start + at, ...place }))
+    }
+    return { known }
+  },
+  join: ([answer]) => answer!,
+}

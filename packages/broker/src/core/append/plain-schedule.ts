@@ -1,0 +1,80 @@
+/** Schedules plain records, for callers without an encoder. Each waits in the partition of its key, or of its id. */
+import { create, type MessageInitShape } from '@bufbuild/protobuf'
+import { PartitionCommandSchema, ScheduleSchema, scheduleCommand } from '@millrace/proto'
+import { MillraceError, NEVER_DUE_MS, type RecordInput, schedulePartitionOf } from '@millrace/record'
+import type { AppendBatch, TopicInfo } from '@millrace/topics'
+import { encodeInPieces } from '../../base/pieces/encode-in-pieces.ts'
+import { inPieces, mapped } from '../../base/pieces/in-pieces.ts'
+import { toMillraceError } from '../../base/support/connect-error.ts'
+import type { BrokerContext } from '../cluster/broker-context.ts'
+import type { AppendCall } from './append-router.ts'
+import { checkBatch } from './partition-append.ts'
+import { appendBatches, encodeRecords } from './plain-append.ts'
+
+export interface PlainSchedule {
+  readonly record: RecordInput
+  readonly schedule: MessageInitShape<typeof ScheduleSchema> & { readonly id: string }
+}
+
+/** A leader takes in a batch in one turn, so more records go to it in several rounds. */
+const RECORDS_AT_ONCE = 2_048
+
+interface Round {
+  readonly byPartition: ReadonlyMap<number, readonly PlainSchedule[]>
+  readonly batches: ReadonlyMap<number, AppendBatch>
+}
+
+export interface Scheduled {
+  readonly id: string
+  /** Milliseconds since 1970; null: the record repeats, and has ended. */
+  readonly due: number | null
+}
+
+/**
+ * @returns one result for each record, in their order
+ * @throws MillraceError as `appendPlain`
+ */
+export async function schedulePlain(
+  context: BrokerContext,
+  topic: TopicInfo,
+  scheduled: readonly PlainSchedule[],
+  call: AppendCall,
+): Promise<readonly Scheduled[]> {
+  const { schedules } = context.topics
+  schedules.assertSupported()
+  const partitions = schedules.partitionsOf(topic.name)
+  const places = await inPieces(
+    mapped(scheduled, ({ record, schedule }) => schedulePartitionOf(schedule.id, record.key ?? null, partitions)),
+  )
+  // All are encoded first: a record that is too large refuses the whole call.
+  const rounds: Round[] = []
+  for (let start = 0; start < scheduled.length; start += RECORDS_AT_ONCE) {
+    const some = scheduled.slice(start, start + RECORDS_AT_ONCE)
+    const byPartition = Map.groupBy(some, (_, at) => places[start + at]!)
+    const batches = new Map<number, AppendBatch>()
+    for (const [partition, own] of byPartition) batches.set(partition, checkBatch({ payload: await commandOf(own) }))
+    rounds.push({ byPartition, batches })
+  }
+  const due = new Map<PlainSchedule, number | null>()
+  for (const { byPartition, batches } of rounds) {
+    const appended = await appendBatches(context, topic, batches, call).catch((error: unknown) => {
+      throw due.size === 0 ? error : partlyScheduled(toMillraceError(error), due.size)
+    })
+    for (const { partition, dueTimes = [] } of appended)
+      for (const [i, one] of byPartition.get(partition)!.entries())
+        due.set(one, dueTimes[i] === NEVER_DUE_MS ? null : dueTimes[i]!)
+  }
+  return inPieces(mapped(scheduled, one => ({ id: one.schedule.id, due: due.get(one)! })))
+}
+
+function partlyScheduled(error: MillraceError, records: number): MillraceError {
+  const message = `${error.message} (the first ${records} records are scheduled)`
+  return new MillraceError(error.code, message, { cause: error, outcome: 'unknown', details: error.details })
+}
+
+async function commandOf(scheduled: readonly PlainSchedule[]): Promise<Uint8Array> {
+  const recordSet = await inPieces(encodeRecords(scheduled.map(({ record }) => record)))
+  const schedules = await inPieces(mapped(scheduled, ({ schedule }) => create(ScheduleSchema, schedule)))
+  const command = create(PartitionCommandSchema, { command: scheduleCommand({ recordSet, schedules }) })
+  return Buffer.concat((await encodeInPieces(PartitionCommandSchema, command, 'binary')).all())
+}

@@ -1,0 +1,144 @@
+/**
+ * Lets the deletion of a topic wait for results that its partitions have accepted and not delivered: their jobs are
+ * acknowledged, so nobody would make them again.
+ *
+ * Invariant: results that are known to wait are given up only after the whole time, never because the caller is in a hurry.
+ */
+import { type OutboxTarget, ResultService, type TopicService } from '@millrace/proto'
+import { LIMITS, MillraceError } from '@millrace/record'
+import { performance, sleep } from '@millrace/record/real-timers'
+import type { TopicInfo } from '@millrace/topics'
+import { mapSomeAtOnce } from '../../base/support/some-at-once.ts'
+import type { BrokerContext } from '../cluster/broker-context.ts'
+import type { HandledCall, PlacedCall, Run } from '../cluster/node-call.ts'
+import { findTopic, knownTopic } from './topic-lookup.ts'
+
+type DeleteTopic = typeof TopicService.method.deleteTopic
+
+/** Time limit of the deletion itself, as of other changes of the catalogue. */
+export const DELETION_MS = 10_000
+/** What a caller with a short time limit keeps for the deletion itself. */
+const RESERVE_MS = 1_000
+/** For partitions that do not answer: an election. A topic whose partitions are lost must not be hard to delete. */
+const SILENT_MS = 4_000
+/** Time limits of a question. A look at the outboxes asks at most twice. */
+const ASK_MIN_MS = 250
+const ASK_MAX_MS = 2_000
+const PAUSE_MS = 100
+/** Partitions that are asked at the same time where some do not answer. */
+const PARTITIONS_AT_ONCE = 64
+
+/**
+ * Makes the node that is asked wait for the outboxes before it runs `remove`.
+ *
+ * @throws MillraceError CHANGE_IN_PROGRESS where results still wait when the caller's time is over; UNKNOWN_TOPIC
+ */
+export function afterOutboxes(remove: Run<DeleteTopic>, waitMs: number = LIMITS.outboxWaitMs): Run<DeleteTopic> {
+  return async (context, request, call) => {
+    if (call.forwarded || !context.topics.results.isSupported) return remove(context, request, forDeletion(call))
+    const outboxes = new Outboxes(context, await findTopic(context, request.name))
+    await outboxes.wait(call, waitMs)
+    const answer = await remove(context, request, forDeletion(call))
+    outboxes.logLoss()
+    return answer
+  }
+}
+
+/** The time that was meant for outboxes is not spent on a catalogue without a leader. */
+function forDeletion(call: PlacedCall<DeleteTopic>): PlacedCall<DeleteTopic> {
+  const deadline = Math.min(call.deadline, performance.now() + DELETION_MS)
+  const timeoutMs = (): number => Math.max(1, Math.floor(deadline - performance.now()))
+  return {
+    ...call,
+    deadline,
+    pass: (node, request, options) => call.pass(node, request, { timeoutMs: timeoutMs(), ...options }),
+  }
+}
+
+class Outboxes {
+  readonly #context: BrokerContext
+  readonly #topic: TopicInfo
+  /** What each partition has for other topics, as it has said last. */
+  #waiting: readonly OutboxTarget[] = []
+  /** Partitions that have not answered the last question. */
+  #silent: readonly number[] = []
+
+  constructor(context: BrokerContext, topic: TopicInfo) {
+    this.#context = context
+    this.#topic = topic
+  }
+
+  async wait({ signal, deadline }: HandledCall, waitMs: number): Promise<void> {
+    const { name, id } = this.#topic
+    const { topics, stopping, nodeId } = this.#context
+    const start = performance.now()
+    for (;;) {
+      const leftMs = deadline - RESERVE_MS - performance.now()
+      await this.#look(signal, Math.max(ASK_MIN_MS, Math.min(ASK_MAX_MS, leftMs / 2)))
+      if (stopping.aborted) throw new MillraceError('SHUTTING_DOWN', `node ${nodeId} is stopping`)
+      if (signal.aborted) throw new MillraceError('CANCELLED', `topic ${name} was not deleted: the caller has left`)
+      // Another topic may have its name by now.
+      if (knownTopic(topics, name)?.id !== id) throw new MillraceError('UNKNOWN_TOPIC', `topic ${name} was deleted`)
+      const now = performance.now()
+      const isCallOver = now + PAUSE_MS + 2 * ASK_MIN_MS + RESERVE_MS > deadline
+      if (now - start >= waitMs) return
+      if (this.#waiting.length > 0 && isCallOver) throw this.#refusal(waitMs)
+      if (this.#waiting.length === 0 && (this.#silent.length === 0 || isCallOver || now - start >= SILENT_MS)) return
+      await sleep(PAUSE_MS)
+    }
+  }
+
+  logLoss(): void {
+    const { log } = this.#context
+    const topic = this.#topic.name
+    if (this.#waiting.length > 0)
+      log.error({ topic }, `topic ${topic} was deleted with results in its outbox, which are lost: ${this.#describe()}`)
+    if (this.#silent.length > 0) {
+      const message = `topic ${topic} was deleted while partitions did not answer: results in their outboxes, if any, are lost`
+      log.warn({ topic, partitions: this.#silent }, message)
+    }
+  }
+
+  async #look(signal: AbortSignal, askMs: number): Promise<void> {
+    const all = await this.#ask(undefined, signal, performance.now() + askMs)
+    if (all !== undefined) {
+      this.#waiting = all
+      this.#silent = []
+      return
+    }
+    const end = performance.now() + askMs
+    // One partition without a leader must not hide what the others have.
+    const partitions = this.#topic.partitions.map(({ partition }) => partition)
+    const answers = await mapSomeAtOnce(partitions, PARTITIONS_AT_ONCE, partition => this.#ask(partition, signal, end))
+    const before = Map.groupBy(this.#waiting, ({ fromPartition }) => fromPartition)
+    this.#waiting = partitions.flatMap((partition, i) => answers[i] ?? before.get(partition) ?? [])
+    this.#silent = partitions.filter((_, i) => answers[i] === undefined)
+  }
+
+  /** @returns undefined: no answer */
+  async #ask(partition: number | undefined, signal: AbortSignal, deadline: number) {
+    const topic = this.#topic.name
+    const request = { topic, ...(partition !== undefined && { partition }) }
+    try {
+      const { targets } = await this.#context.call(ResultService.method.describeOutbox, request, { signal, deadline })
+      return targets.filter(target => target.topic !== topic)
+    } catch (error) {
+      if (error instanceof MillraceError || signal.aborted) return undefined
+      throw error
+    }
+  }
+
+  #describe(): string {
+    const byTarget = Map.groupBy(this.#waiting, ({ topic, partition }) => `${topic}/${partition}`)
+    const sum = (targets: readonly OutboxTarget[]): bigint => targets.reduce((all, { records }) => all + records, 0n)
+    return Array.from(byTarget, ([name, targets]) => `${sum(targets)} for ${name}`).join(', ')
+  }
+
+  #refusal(waitMs: number): MillraceError {
+    const { name } = this.#topic
+    return new MillraceError(
+      'CHANGE_IN_PROGRESS',
+      `topic ${name} was not deleted, since results of its jobs have not reached their topics. Stop its workers and see millrace topics describe ${name}. millrace topics delete waits ${waitMs / 1_000} s for them, and then gives them up`,
+    )
+  }
+}

@@ -1,0 +1,120 @@
+/** Finds topics and partitions by name. Catches up with the catalogue first if this node does not know the topic. */
+import { MillraceError, validateTopicName } from '@millrace/record'
+import { performance, sleep } from '@millrace/record/real-timers'
+import type { Partition, TopicInfo, Topics } from '@millrace/topics'
+import { within } from '../../base/support/timing.ts'
+import type { BrokerContext } from '../cluster/broker-context.ts'
+
+type LookupContext = Pick<BrokerContext, 'topics' | 'nodeId' | 'stopping'>
+
+/** How long this node tries to catch up with the catalogue. */
+const CATCH_UP_MS = 5_000
+/** Time limit of one attempt: a new leader needs a new request. */
+const ATTEMPT_MS = 1_000
+
+/**
+ * The topic as the catalogue has it. Finds every topic whose creation was acknowledged before this call, on any node.
+ *
+ * @param id the expected id of the topic; 0 accepts any topic of this name
+ * @param partition one that the caller knows of, and that may have been added since this node heard of the topic
+ * @throws MillraceError INVALID_NAME; UNKNOWN_TOPIC; TOPIC_REPLACED; NO_LEADER if this node cannot catch up
+ */
+export async function findTopic(
+  context: LookupContext,
+  name: string,
+  id: bigint = 0n,
+  partition: number = 0,
+): Promise<TopicInfo> {
+  const { topics } = context
+  validateTopicName(name)
+  const known = knownTopic(topics, name)
+  // Ids and numbers of partitions only grow: if either is lower than expected, this replica of the catalogue is behind.
+  if (known !== undefined && known.id >= id && partition < known.partitions.length) return withId(known, id)
+  await catchUp(context)
+  return withId(topics.describe(name), id)
+}
+
+function withId(topic: TopicInfo, id: bigint): TopicInfo {
+  if (id === 0n || BigInt(topic.id) === id) return topic
+  throw topicReplaced(topic.name, { id: Number(id), now: topic.id })
+}
+
+/** The error for a position in a deleted topic, if another topic has its name now. */
+export function topicReplaced(name: string, ids: { readonly id: number; readonly now: number }): MillraceError {
+  return new MillraceError(
+    'TOPIC_REPLACED',
+    `topic ${name} was deleted and created again: positions in the old one do not count in the new one. Read from "earliest" to get all that it holds`,
+    { details: { topic: name, topicId: ids.id, newTopicId: ids.now } },
+  )
+}
+
+/**
+ * Resolves when this node's catalogue has everything that was committed before the call.
+ *
+ * @throws MillraceError NO_LEADER after 5 s; SHUTTING_DOWN
+ */
+export async function catchUp({ topics, stopping, nodeId }: LookupContext): Promise<void> {
+  const deadline = performance.now() + CATCH_UP_MS
+  while (!(await within(ATTEMPT_MS, topics.waitCatalogue()))) {
+    if (stopping.aborted) throw new MillraceError('SHUTTING_DOWN', `node ${nodeId} is stopping`)
+    if (performance.now() > deadline) {
+      throw new MillraceError('NO_LEADER', 'the catalogue has no leader that this node can ask; try again')
+    }
+    await sleep(50, stopping)
+  }
+}
+
+/** The topic as this node's replica of the catalogue has it. */
+export function knownTopic(topics: Topics, name: string): TopicInfo | undefined {
+  try {
+    return topics.describe(name)
+  } catch (error) {
+    // This replica of the catalogue may be behind.
+    if (error instanceof MillraceError && error.code === 'UNKNOWN_TOPIC') return undefined
+    throw error
+  }
+}
+
+/** @throws MillraceError UNKNOWN_PARTITION naming the valid range */
+export function checkPartition(topic: TopicInfo, partition: number): void {
+  if (Number.isInteger(partition) && partition >= 0 && partition < topic.partitions.length) return
+  throw new MillraceError(
+    'UNKNOWN_PARTITION',
+    `topic ${topic.name} has partitions 0 to ${topic.partitions.length - 1}, not ${partition}`,
+    { details: { topic: topic.name, partition, partitions: topic.partitions.length } },
+  )
+}
+
+/** Whether the catalogue places this replica here. One that moves away soon gets no more records. */
+export function isPlacedHere(
+  { topics, nodeId }: Pick<LookupContext, 'topics' | 'nodeId'>,
+  partition: Partition,
+): boolean {
+  const topic = knownTopic(topics, partition.topic)
+  // The partition of a deleted topic fails with an error of its own.
+  if (topic === undefined) return true
+  return topic.partitions[partition.partition]?.replicas.some(({ node }) => node === nodeId) ?? false
+}
+
+/** How long the replica of a new topic may take to open. */
+const OPEN_WAIT_MS = 2_000
+
+/**
+ * This node's replica, or undefined if it has none. Waits up to 2 s for a replica that is placed here and not open yet.
+ *
+ * @throws MillraceError UNKNOWN_TOPIC, TOPIC_REPLACED if the topic was deleted since it was looked up
+ */
+export async function localPartition(
+  { topics, nodeId, stopping }: LookupContext,
+  topic: TopicInfo,
+  partition: number,
+): Promise<Partition | undefined> {
+  const placedHere = topic.partitions[partition]?.replicas.some(replica => replica.node === nodeId) ?? false
+  for (let waitedMs = 0; ; waitedMs += 10) {
+    const { id } = topics.describe(topic.name)
+    if (id !== topic.id) throw topicReplaced(topic.name, { id: topic.id, now: id })
+    const found = topics.partition(topic.name, partition)
+    if (found !== undefined || !placedHere || waitedMs >= OPEN_WAIT_MS || stopping.aborted) return found
+    await sleep(10)
+  }
+}

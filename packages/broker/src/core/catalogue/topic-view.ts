@@ -1,0 +1,87 @@
+/**
+ * Topics with their leaders and offsets. A node knows these for the partitions that it has replicas of; other nodes add the
+ * rest.
+ */
+import { create } from '@bufbuild/protobuf'
+import {
+  DescribeTopicResponseSchema,
+  ListTopicsResponseSchema,
+  type Partition,
+  Permission,
+  type Topic,
+  type TopicService,
+} from '@millrace/proto'
+import { giveWay } from '../../base/support/give-way.ts'
+import { within } from '../../base/support/timing.ts'
+import type { BrokerContext } from '../cluster/broker-context.ts'
+import type { SharedMethod } from '../cluster/node-call.ts'
+import { catchUp, findTopic, knownTopic } from './topic-lookup.ts'
+import { topicMessage } from './topic-message.ts'
+
+type Calls = typeof TopicService.method
+
+/** How long a description waits for recent changes. Without a majority it shows what this node knows. */
+const CATCH_UP_MS = 1_000
+
+/** @throws MillraceError INVALID_NAME, UNKNOWN_TOPIC */
+export const describeTopic: SharedMethod<Calls['describeTopic']> = {
+  handle: async (context, { name, mayLag }) => {
+    if (!mayLag) await within(CATCH_UP_MS, context.topics.waitCatalogue())
+    const topic = topicMessage(context.topics, await findTopic(context, name))
+    return create(DescribeTopicResponseSchema, { topic, featureLevel: context.topics.level.current })
+  },
+  others: (context, { topic }) => holdersOfOthers(context, [topic!]),
+  join: (context, _, [own, ...others]) => {
+    addPartitions(
+      context,
+      [own.topic!],
+      others.flatMap(({ topic }) => topic ?? []),
+    )
+    return own
+  },
+}
+
+/** All topics that were created before the call and that the caller may know, sorted by name. @throws MillraceError NO_LEADER */
+export const listTopics: SharedMethod<Calls['listTopics']> = {
+  handle: async (context, _, { access }) => {
+    await catchUp(context)
+    const infos = context.topics.list().filter(({ name }) => access?.may(Permission.KNOW_TOPIC, name) ?? true)
+    const sorted = infos.toSorted((a, b) => (a.name < b.name ? -1 : 1))
+    const answer = create(ListTopicsResponseSchema)
+    for (const { id, name } of sorted) {
+      await giveWay()
+      // It may have been deleted meanwhile.
+      const info = knownTopic(context.topics, name)
+      if (info?.id === id) answer.topics.push(topicMessage(context.topics, info))
+    }
+    return answer
+  },
+  others: (context, { topics }) => holdersOfOthers(context, topics),
+  join: (context, _, [own, ...others]) => {
+    addPartitions(
+      context,
+      own.topics,
+      others.flatMap(({ topics }) => topics),
+    )
+    return own
+  },
+}
+
+/** Nodes that together have all partitions that are not here. */
+function holdersOfOthers({ nodeId, isConnected }: BrokerContext, topics: readonly Topic[]): readonly number[] {
+  const elsewhere = topics.flatMap(({ partitions }) => partitions.filter(({ nodes }) => !nodes.includes(nodeId)))
+  return [...new Set(elsewhere.flatMap(({ nodes }) => nodes.find(isConnected) ?? []))]
+}
+
+/** Partitions that no node describes stay without leader and offsets. */
+function addPartitions({ nodeId }: BrokerContext, topics: readonly Topic[], described: readonly Topic[]): void {
+  const known = new Map<bigint, Partition>()
+  for (const { partitions } of described)
+    for (const partition of partitions) if (partition.term > 0n) known.set(partition.group, partition)
+  for (const { partitions } of topics) {
+    for (const partition of partitions) {
+      if (partition.nodes.includes(nodeId)) continue
+      Object.assign(partition, known.get(partition.group), { nodes: partition.nodes })
+    }
+  }
+}

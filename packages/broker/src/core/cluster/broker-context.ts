@@ -1,0 +1,65 @@
+/** What the handlers of a running node share. Built once at the start and never changed. */
+import type { LogStore } from '@millrace/log-store'
+import type { ClusterMembers, Topics } from '@millrace/topics'
+import type { Logger } from 'pino'
+import type { ProvidersView } from '../../access/openid/account.ts'
+import type { ConsoleConfig, LimitsConfig } from '../../base/config/node-config.ts'
+import type { BrokerCounters } from '../../base/support/counters.ts'
+import type { Forwarder } from './forwarder.ts'
+import type { NodeCall } from './node-call.ts'
+import type { NodeDirectory } from './node-directory.ts'
+import type { Readiness } from './readiness.ts'
+import type { StopNotice } from './stop-notice.ts'
+
+/** The range of protocol versions that this software speaks. */
+export const PROTOCOL_MIN = 1
+export const PROTOCOL_MAX = 1
+
+interface BrokerSettings {
+  readonly console: ConsoleConfig
+  readonly limits: LimitsConfig
+  /** Limit of a unary or HTTP append. */
+  readonly appendTimeoutMs: number
+  /** Interval of keep-alive messages on a live read without records. */
+  readonly readIdleMs: number
+  /** Free space below which appends are refused. */
+  readonly diskReserveBytes: number
+  /** Of the providers in `auth.openid`. */
+  readonly issuers: readonly string[]
+}
+
+export interface BrokerContext {
+  readonly nodeId: number
+  readonly clusterId: string
+  readonly version: string
+  /** Milliseconds since 1970. */
+  readonly startedAt: number
+  readonly topics: Topics
+  readonly members: ClusterMembers
+  /** Absent where the node keeps nothing on disk. */
+  readonly logStore?: Pick<LogStore, 'stats' | 'acceptsAppends' | 'refused'>
+  readonly readiness: Readiness
+  readonly stopNotice: StopNotice
+  /** Replicas that are placed here and cannot run, with the reason. */
+  readonly failedReplicas: () => readonly { readonly group: number; readonly reason: string }[]
+  /** Disk space that the data folder takes; 0 for a node in memory. */
+  readonly diskUsedBytes: () => Promise<number>
+  readonly isConnected: (node: number) => boolean
+  /** Peer address of a node that is not connected, and the reason; undefined if unknown. */
+  readonly connectionProblem: (node: number) => string | undefined
+  /** Whether the node accepts identities for `monitor` only, since it does not hear from the leader of the catalogue. */
+  readonly isOutOfTouch?: () => boolean
+  readonly directory: NodeDirectory
+  readonly forwarder: Forwarder
+  /** Calls a method as clients do, wherever it runs. */
+  readonly call: NodeCall
+  /** Undefined without `tls.cert`. */
+  readonly tls: { readonly problem: string | undefined; readonly certificateEndMs: number } | undefined
+  /** Those of `auth.openid`; undefined where there is none. */
+  readonly providers?: ProvidersView | undefined
+  readonly settings: BrokerSettings
+  readonly counters: BrokerCounters
+  readonly log: Logger
+  /** Fires when the node begins to stop: live reads end, and new calls are refused. */
+  readonly stopping: AbortSignal
+}

@@ -1,0 +1,31 @@
+import { once } from 'node:events'
+import { type AddressInfo, connect, createServer } from 'node:net'
+import { ConnectError } from '@connectrpc/connect'
+import { Credentials } from '@millrace/credentials'
+import { expect, onTestFinished, test } from 'vitest'
+import { toMillraceError } from '../../base/support/connect-error.ts'
+import { PeerSessions } from './peer-sessions.ts'
+
+test('a connection that is ended while it dials closes its socket', async () => {
+  // This name is never resolved, which looks like an address that drops all packets.
+  const socket = connect({ host: 'silent.invalid', port: 7070, lookup: () => {} })
+  const sessions = new PeerSessions('http://silent.invalid:7070', {}, { createConnection: () => socket })
+  const stream = sessions.request('POST', '/', {}, {})
+  sessions.abort()
+  await expect(stream).rejects.toThrow('connection aborted')
+  expect(socket.destroyed).toBe(true)
+})
+
+test('a connection that does not open in time fails its calls as not sent, and the next call dials again', async () => {
+  const silent = createServer(socket => socket.on('error', () => {}).resume()).listen(0, '127.0.0.1')
+  onTestFinished(() => void silent.close())
+  await once(silent, 'listening')
+  const url = `https://127.0.0.1:${(silent.address() as AddressInfo).port}`
+  const sessions = new PeerSessions(url, { openingMs: 20 }, new Credentials().http2Options(url))
+  for (let i = 0; i < 2; i++) {
+    const dialled = once(silent, 'connection')
+    const error = await sessions.request('POST', '/', {}, {}).catch((cause: unknown) => ConnectError.from(cause))
+    expect(toMillraceError(error)).toMatchObject({ code: 'UNREACHABLE', outcome: 'not_stored' })
+    await dialled
+  }
+})

@@ -1,0 +1,115 @@
+/**
+ * Whether a node is ready for clients. Strict until it was ready once: its catalogue must have caught up with the
+ * leader, and so must every replica, unless it makes no progress. After that only problems of the whole node count: one
+ * partition without a leader must not disconnect the readers of all others.
+ */
+import { performance, sleep } from '@millrace/record/real-timers'
+import type { Topics } from '@millrace/topics'
+import { within } from '../../base/support/timing.ts'
+import { NO_LEADER, type PartitionTrouble, StartingReplicas } from './starting-replicas.ts'
+
+const CATCH_UP_TIMEOUT_MS = 1_000
+const RETRY_MS = 50
+/** How often replicas are looked at that are given up. */
+const GIVEN_UP_RETRY_MS = 1_000
+const WAIT_MS_MAX = 10_000
+
+export interface ReadinessOptions {
+  readonly nodeId: number
+  readonly topics: Topics
+  readonly stopping: AbortSignal
+  /** Other nodes that this one cannot reach, with the reason: often the cause of a missing leader. Default: none. */
+  readonly unreachable?: () => readonly string[]
+  /** Groups whose replica here cannot run. Default: none. */
+  readonly failedGroups?: () => readonly number[]
+  /** Called when the node becomes ready although partitions here do not work. Default: nobody is told. */
+  readonly warn?: (message: string) => void
+}
+
+export class Readiness {
+  readonly #options: ReadinessOptions
+  readonly #startedMs = performance.now()
+  #watching: Promise<void> | undefined
+  #caughtUp = false
+  #starting: StartingReplicas | undefined
+  #wasReady = false
+  /** Reasons that end with a promise. */
+  readonly #waiting = new Set<string>()
+
+  constructor(options: ReadinessOptions) {
+    this.#options = options
+  }
+
+  /** Resolves when the catalogue has caught up with its leader once, or the node stops. Never rejects. */
+  watch(): Promise<void> {
+    this.#watching ??= this.#watch()
+    return this.#watching
+  }
+
+  async #watch(): Promise<void> {
+    const { nodeId, topics, stopping, failedGroups = () => [] } = this.#options
+    while (!this.#caughtUp && !stopping.aborted) {
+      this.#caughtUp = await within(CATCH_UP_TIMEOUT_MS, topics.waitCatalogue())
+      if (!this.#caughtUp) await sleep(RETRY_MS, stopping)
+    }
+    const starting = new StartingReplicas(topics, { nodeId, nowMs: this.#startedMs }, failedGroups)
+    starting.look(performance.now())
+    this.#starting = starting
+    void this.#follow(starting)
+  }
+
+  async #follow(starting: StartingReplicas): Promise<void> {
+    const { stopping } = this.#options
+    while (!starting.areLevel && !stopping.aborted) {
+      await sleep(starting.waiting(performance.now()).length > 0 ? RETRY_MS : GIVEN_UP_RETRY_MS, stopping)
+      starting.look(performance.now())
+    }
+  }
+
+  /** The node is not ready until `done` is settled, or for 10 s. */
+  waitFor(reason: string, done: Promise<unknown>): void {
+    this.#waiting.add(reason)
+    void within(WAIT_MS_MAX, done).then(() => this.#waiting.delete(reason))
+  }
+
+  /**
+   * Why the node is not ready; empty if it is ready.
+   *
+   * @param mayKnow whether the reasons may name a topic
+   */
+  reasons(mayKnow: (topic: string) => boolean = () => true): readonly string[] {
+    const { topics, stopping, unreachable } = this.#options
+    if (stopping.aborted) return ['the node is stopping']
+    if (!this.#wasReady) this.#starting?.look(performance.now())
+    const reasons: string[] = []
+    if (topics.catalogue.leaderNode === 0) {
+      reasons.push('the catalogue has no leader that this node knows', ...(unreachable?.() ?? []))
+    } else if (this.#starting === undefined) reasons.push('the catalogue here is not up to date yet')
+    if (!this.#wasReady) reasons.push(...described(this.#starting?.waiting(performance.now()) ?? [], mayKnow))
+    reasons.push(...this.#waiting)
+    if (!this.#wasReady && reasons.length === 0) this.#firstReady()
+    return reasons
+  }
+
+  #firstReady(): void {
+    this.#wasReady = true
+    const warnings = this.warnings()
+    if (warnings.length > 0) this.#options.warn?.(`the node is ready for all other partitions: ${warnings.join(', ')}`)
+  }
+
+  /** Partitions here that do not work, though the node may be ready for all others. */
+  warnings(mayKnow: (topic: string) => boolean = () => true): readonly string[] {
+    const leaderless = this.#options.topics.replicas().flatMap(({ topic, partition, handle }) => {
+      return topic === '' || handle.leaderNode !== 0 ? [] : [{ topic, partition, what: NO_LEADER }]
+    })
+    const behind = this.#starting?.givenUp(performance.now()).filter(({ what }) => what !== NO_LEADER) ?? []
+    return described([...leaderless, ...behind], mayKnow)
+  }
+}
+
+function described(troubles: readonly PartitionTrouble[], mayKnow: (topic: string) => boolean): readonly string[] {
+  const known = troubles.filter(({ topic }) => mayKnow(topic))
+  const named = known.map(({ topic, partition, what }) => `${topic}/${partition} ${what}`)
+  const others = troubles.length - known.length
+  return others === 0 ? named : [...named, `partitions of topics that you may not see are not served yet: ${others}`]
+}

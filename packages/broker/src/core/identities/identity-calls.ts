@@ -1,0 +1,105 @@
+/** Creates, lists and revokes identities; revokes and readmits accounts. */
+import type {
+  AccessService,
+  CreateIdentityRequest,
+  ReadmitAccountRequest,
+  RevokeIdentityRequest,
+} from '@millrace/proto'
+import { MillraceError } from '@millrace/record'
+import { identityMessage, isAccountName, type NewIdentity, newIdentityOf, parseAccountName } from '@millrace/topics'
+import { isLoopbackHost } from '../../base/config/address.ts'
+import { catchUp } from '../catalogue/topic-lookup.ts'
+import type { BrokerContext } from '../cluster/broker-context.ts'
+import type { HandledCall, Handler } from '../cluster/node-call.ts'
+import { accountHints } from './seen-accounts.ts'
+
+type Calls = typeof AccessService.method
+
+export const createIdentity: Handler<Calls['createIdentity']> = async ({ topics }, request) => {
+  const { tokenHash, onlyFirst } = request
+  const created = await topics.identities.create({ identity: wantedIdentity(request), tokenHash, onlyFirst })
+  return { identity: identityMessage(created) }
+}
+
+/** An older leader would not see what it does not know, and grant too much. */
+export function checkNewIdentity(context: BrokerContext, request: CreateIdentityRequest, call: HandledCall): void {
+  checkOrigin(context, call)
+  context.topics.identities.assertSupported(wantedIdentity(request))
+}
+
+function wantedIdentity({ identity }: CreateIdentityRequest): NewIdentity {
+  if (identity === undefined) throw new MillraceError('INVALID_ARGUMENT', 'identity: is missing')
+  return newIdentityOf(identity)
+}
+
+export const listIdentities: Handler<Calls['listIdentities']> = async context => {
+  await catchUp(context)
+  const { identities } = context.topics
+  const usesSinceMs = identities.usesSinceMs()
+  const hintFor = accountHints(context.providers?.seen() ?? [])
+  return {
+    identities: identities.list().map(identityMessage),
+    ...(usesSinceMs !== undefined && { usesSinceTime: BigInt(usesSinceMs) }),
+    revokedAccounts: identities
+      .revokedAccounts()
+      .map(({ name, revokeTimeMs }) => ({ name, revokeTime: BigInt(revokeTimeMs), ...hintFor(name) })),
+    issuers: [...context.settings.issuers],
+  }
+}
+
+export const revokeIdentity: Handler<Calls['revokeIdentity']> = async ({ topics }, { name }) => {
+  if (isAccountName(name)) await topics.identities.revokeAccount(name)
+  else await topics.identities.revoke(name)
+  return {}
+}
+
+/** An older leader would take the name of an account for a wrong name of an identity, and say so. */
+export function checkRevocation(context: BrokerContext, { name }: RevokeIdentityRequest, call: HandledCall): void {
+  checkOrigin(context, call)
+  if (!isAccountName(name)) return
+  const { issuer } = parseAccountName(name)
+  // The node that was asked decides: while nodes get a new provider one by one, the leader may not have it yet.
+  if (!call.forwarded) checkIssuer(context, issuer)
+  context.topics.identities.assertAccountsSupported()
+}
+
+/** A revocation with a mistyped issuer would succeed, and lock nobody out. */
+function checkIssuer({ nodeId, settings: { issuers } }: BrokerContext, issuer: string): void {
+  if (issuers.includes(issuer)) return
+  const problem =
+    issuers.length === 0
+      ? `node ${nodeId} has no setting auth.openid, so it accepts no accounts`
+      : `its ISSUER is not in auth.openid of node ${nodeId}: must be exactly ${issuers.join(' or ')}`
+  throw new MillraceError('INVALID_ARGUMENT', `the account is not revoked: ${problem}`)
+}
+
+export const readmitAccount: Handler<Calls['readmitAccount']> = async ({ topics }, { name }) => {
+  await topics.identities.readmitAccount(name)
+  return {}
+}
+
+/** Any issuer is allowed, so that the accounts of a former provider can be taken off the list. */
+export function checkReadmission(context: BrokerContext, _request: ReadmitAccountRequest, call: HandledCall): void {
+  checkOrigin(context, call)
+  context.topics.identities.assertAccountsSupported()
+}
+
+/** Tells the catalogue on which day identities were used. */
+export const noteUses: Handler<Calls['noteUses']> = async ({ topics }, { day, identities }) => {
+  await topics.identities.noteUses(day, identities.map(Number))
+  return {}
+}
+
+/**
+ * While authentication is off, anybody who reaches the node could make an identity that counts later. So only callers on
+ * the same machine may, and nodes, which pass their calls on.
+ */
+function checkOrigin({ nodeId }: BrokerContext, { access }: HandledCall): void {
+  if (access === undefined) return
+  const { caller, address } = access
+  if (caller.type !== 'anyone' || caller.isNode || isLoopbackHost(address)) return
+  throw new MillraceError(
+    'PERMISSION_DENIED',
+    `node ${nodeId}: as long as auth.enabled is off, identities are changed on the machine of a node only, at its loopback address`,
+  )
+}

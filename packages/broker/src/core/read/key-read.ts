@@ -1,0 +1,142 @@
+/**
+ * Reads the records of one key in a partition of this node. While there are none, a live read costs only its place in the
+ * index. Its position still follows the high watermark, so that the log start does not overtake it.
+ */
+import { MillraceError, type RecordData } from '@millrace/record'
+import type { KeyRecord, Partition } from '@millrace/topics'
+import type { Hold } from '../../access/allowance.ts'
+import { giveWay } from '../../base/support/give-way.ts'
+import { KeyWatch } from './key-watch.ts'
+import { cutAt, type ReadEvent, type ReadOptions, type RecordsEvent } from './read-event.ts'
+
+/** Of the records of one event. They are opened and encoded in one turn. */
+const BATCH_BYTES_MAX = 131_072
+
+export interface KeyRead {
+  readonly partition: Partition
+  readonly key: Uint8Array
+  readonly options: ReadOptions
+  /** The high watermark when the read was opened. */
+  readonly end: number
+  /** @throws MillraceError if this node may not answer any more */
+  readonly mayServe: () => void
+}
+
+/**
+ * Lets a read fail before its first message, while an HTTP answer can still have the status of the error.
+ *
+ * @throws MillraceError REPLICA_BEHIND while the index is being built
+ */
+export async function checkIndex(partition: Partition, key: Uint8Array): Promise<void> {
+  if (partition.readRefusal === undefined) await partition.readKey(key, partition.highWatermark, 1)
+}
+
+export async function* keyEvents(read: KeyRead, start: number): AsyncGenerator<ReadEvent> {
+  const { partition, key, options, end, mayServe } = read
+  const { live, idleMs, signal } = options
+  if (signal.aborted) return
+  using watch = live ? new KeyWatch(partition, key, idleMs, signal) : undefined
+  let offset = start
+  let isAtEnd = start >= end
+  while (live || offset < end) {
+    // One batch may wake thousands of readers.
+    await giveWay()
+    if (signal.aborted) return
+    mayServe()
+    if (offset >= partition.highWatermark && partition.readRefusal !== undefined) throw partition.readRefusal
+    watch?.begin()
+    const event = yield* batch(read, offset, isAtEnd, watch)
+    offset = event?.nextOffset ?? offset
+    isAtEnd = event !== undefined && offset >= event.highWatermark
+    if (watch !== undefined && isAtEnd && partition.readRefusal === undefined)
+      offset = yield* whileQuiet(read, watch, offset)
+  }
+}
+
+/**
+ * Waits for news, and yields signs of life meanwhile.
+ *
+ * @param offset the reader has everything that was there when the watch began
+ * @returns the offset at which to go on
+ */
+async function* whileQuiet(
+  { partition, options, mayServe }: KeyRead,
+  watch: KeyWatch,
+  offset: number,
+): AsyncGenerator<ReadEvent, number> {
+  for (;;) {
+    await watch.next()
+    const nextOffset = Math.max(offset, watch.clearBelow)
+    if (options.signal.aborted) return nextOffset
+    if (watch.isIdle) {
+      mayServe()
+      yield { type: 'idle', highWatermark: partition.highWatermark, nextOffset }
+      watch.taken()
+    }
+    if (watch.hasNews) return Math.max(nextOffset, watch.clearBelow)
+  }
+}
+
+/**
+ * @param isAtEnd few records are expected, and those are in memory anyway, so no room is reserved before they are read
+ * @returns undefined if the batch has to be read again, for lack of room
+ */
+async function* batch(
+  { partition, key, options, end }: KeyRead,
+  offset: number,
+  isAtEnd: boolean,
+  watch: KeyWatch | undefined,
+): AsyncGenerator<ReadEvent, Pick<RecordsEvent, 'nextOffset' | 'highWatermark'> | undefined> {
+  const { live, batchBytesMax, turns, room } = options
+  if (turns !== undefined) await turns.take()
+  let hold: Hold | undefined
+  try {
+    if (room !== undefined && !isAtEnd) {
+      const idle = (): ReadEvent => ({ type: 'idle', highWatermark: partition.highWatermark, nextOffset: offset })
+      hold = room.reserve() ?? (yield* room.wait(idle))
+      if (hold === undefined) return undefined
+    }
+    const found = await readRecords(partition, key, offset, Math.min(batchBytesMax, BATCH_BYTES_MAX))
+    const event = live ? found : cutAt(found, end)
+    const progress = { nextOffset: event.nextOffset, highWatermark: event.highWatermark }
+    // Without records an event is still needed until the reader knows that it has caught up.
+    if (event.records.length === 0 && offset >= end) return progress
+    if (room !== undefined) {
+      hold?.resize(room.bytesOf(event))
+      hold ??= room.hold(event)
+      if (hold === undefined) return undefined
+    }
+    yield event
+    watch?.taken()
+    return progress
+  } finally {
+    hold?.release()
+    turns?.release()
+  }
+}
+
+async function readRecords(
+  partition: Partition,
+  key: Uint8Array,
+  offset: number,
+  bytesMax: number,
+): Promise<RecordsEvent> {
+  const { records, nextOffset, highWatermark } = await partition.readKey(key, offset, bytesMax)
+  if (nextOffset <= offset && offset < highWatermark) {
+    const message = `read of a key in ${partition.topic}/${partition.partition} at ${offset} made no progress`
+    throw new MillraceError('INTERNAL', message)
+  }
+  return { type: 'records', records: records.map(record => detached(record, key)), nextOffset, highWatermark }
+}
+
+/** A copy. Otherwise a reader that stalls would keep the whole batch of each record in memory, which nothing counts. */
+export function detached({ offset, timestamp, data }: KeyRecord, key: Uint8Array): KeyRecord {
+  const { value, headers } = data
+  const copy: RecordData = {
+    ...data,
+    key,
+    value: value === null ? null : Buffer.from(value),
+    headers: headers.map(header => ({ ...header, value: Buffer.from(header.value) })),
+  }
+  return { offset, timestamp, data: copy }
+}

@@ -1,0 +1,99 @@
+/**
+ * The newest record of a key. Records that name a partition, and those of Kafka's producers, do not lie where the key belongs,
+ * so all partitions are asked.
+ */
+import type { MessageInitShape } from '@bufbuild/protobuf'
+import type { LatestResponseSchema, LogService } from '@millrace/proto'
+import type { Partition } from '@millrace/topics'
+import { giveWay } from '../../base/support/give-way.ts'
+import { messageBytes } from '../../base/support/message-bytes.ts'
+import { mapSomeAtOnce } from '../../base/support/some-at-once.ts'
+import { checkKey, requireKeys } from '../catalogue/keyed-topic.ts'
+import { checkPartition, findTopic } from '../catalogue/topic-lookup.ts'
+import type { BrokerContext } from '../cluster/broker-context.ts'
+import type { LeaderWiseRead } from '../cluster/node-call.ts'
+import { detached } from './key-read.ts'
+import { confirmLeaderships } from './leader-confirmation.ts'
+import { recordMessage } from './read-stream.ts'
+import { recordBytes } from './record-bytes.ts'
+
+type Answer = MessageInitShape<typeof LatestResponseSchema>
+
+/** Look-ups of one call that may read from the disk at the same time. */
+const LOOKUPS_AT_ONCE = 16
+/** An answer takes no further key when it has this size. */
+const ANSWER_BYTES = 262_144
+
+/** Without partitions in the request: all. */
+export const latestRecord: LeaderWiseRead<typeof LogService.method.latest> = {
+  split: async (context, request) => {
+    for (const key of [request.key, ...request.moreKeys]) checkKey(key)
+    const topic = await findTopic(context, request.topic, request.topicId, Math.max(0, ...request.partitions))
+    await requireKeys(context, topic)
+    const named = [...new Set(request.partitions)]
+    for (const partition of named) checkPartition(topic, partition)
+    return {
+      topic,
+      partitions: named.length === 0 ? topic.partitions.map(({ partition }) => partition) : named,
+      requestFor: some => ({ ...request, topicId: BigInt(topic.id), partitions: [...some] }),
+    }
+  },
+  handle: async (context, partitions, { key, moreKeys, topicId, withControl }) => {
+    await confirmLeaderships(context.topics, partitions)
+    const keys = [key, ...moreKeys]
+    const atOnce = Math.ceil(LOOKUPS_AT_ONCE / partitions.length)
+    const answers: Answer[] = []
+    for (let bytes = 0; answers.length < keys.length && bytes < ANSWER_BYTES; ) {
+      if (answers.length > 0) await giveWay()
+      const some = keys.slice(answers.length, answers.length + atOnce)
+      const found = await Promise.all(some.map(each => newestOf(context, partitions, each, withControl)))
+      answers.push(...found.map(answer => ({ ...answer, topicId })))
+      bytes += messageBytes(found)
+    }
+    return together(answers)
+  },
+  join: answers => {
+    const lists = answers.map(answer => [answer, ...(answer.more ?? [])])
+    const length = Math.min(...lists.map(list => list.length))
+    return together(Array.from({ length }, (_, at) => newest(lists.map(list => list[at]!))))
+  },
+}
+
+async function newestOf(
+  { counters }: BrokerContext,
+  partitions: readonly Partition[],
+  key: Uint8Array,
+  withControl: boolean,
+): Promise<Answer> {
+  const answers = await mapSomeAtOnce(partitions, LOOKUPS_AT_ONCE, async (partition): Promise<Answer> => {
+    const found = await partition.latest(key, { withControl })
+    if (found === undefined) return {}
+    counters.recordsRead++
+    counters.bytesRead += recordBytes(found.data)
+    const { data, offset, timestamp } = detached(found, key)
+    return { partition: partition.partition, record: recordMessage(data, offset, timestamp) }
+  })
+  return newest(answers)
+}
+
+/** The answers for one or more keys as one message, as far as they fit. */
+function together(answers: readonly Answer[]): Answer {
+  let bytes = 0
+  const kept = answers.flatMap(({ record, partition = 0, topicId = 0n }) => {
+    if (bytes >= ANSWER_BYTES) return []
+    bytes += messageBytes(record)
+    return [{ partition, topicId, ...(record && { record }) }]
+  })
+  return { ...kept[0], more: kept.slice(1) }
+}
+
+function newest(answers: readonly Answer[]): Answer {
+  return answers.reduce((best, answer) => (isNewer(answer, best) ? answer : best))
+}
+
+/** Of two records with the same timestamp, the one in the lower partition counts, whichever node is asked. */
+function isNewer({ record, partition = 0 }: Answer, other: Answer): boolean {
+  if (record === undefined || other.record === undefined) return record !== undefined
+  const [time, otherTime] = [record.timestamp ?? 0n, other.record.timestamp ?? 0n]
+  return time === otherTime ? partition < (other.partition ?? 0) : time > otherTime
+}

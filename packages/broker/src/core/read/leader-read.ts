@@ -1,0 +1,111 @@
+/**
+ * Reads one partition from its leader, on this or another node. When the leadership moves, the read continues on the
+ * new leader at the next offset. The caller gets an error only if no leader could be read for `RETRY_LIMIT_MS`.
+ */
+import { ERRORS, MillraceError } from '@millrace/record'
+import { performance } from '@millrace/record/real-timers'
+import type { TopicInfo } from '@millrace/topics'
+import { retry } from '../../base/support/retry.ts'
+import { isPlacedHere, localPartition } from '../catalogue/topic-lookup.ts'
+import type { BrokerContext } from '../cluster/broker-context.ts'
+import { callLeader } from '../cluster/leader-call.ts'
+import { servesReads } from '../cluster/serves-reads.ts'
+import { openPartitionRead } from './partition-read.ts'
+import { cutAt, type OpenRead, type ReadEvent, type ReadOptions } from './read-event.ts'
+import { openRemoteRead, type RemoteReadOptions } from './remote-read.ts'
+import { NoRoomError } from './remote-room.ts'
+import type { StartPosition } from './start-position.ts'
+
+const RETRY_LIMIT_MS = 15_000
+const RETRY_MIN_MS = 20
+const RETRY_MAX_MS = 500
+
+/** Reads from the leader, or from the replica of this node if the request accepts any. */
+export async function openRead(
+  context: BrokerContext,
+  topic: TopicInfo,
+  partition: number,
+  options: ReadOptions,
+): Promise<OpenRead> {
+  if (options.anyReplica) {
+    const local = await localPartition(context, topic, partition)
+    if (local !== undefined && isPlacedHere(context, local)) return openPartitionRead(context, local, options)
+  }
+  return openLeaderRead(context, topic, partition, { ...options, anyReplica: false })
+}
+
+/**
+ * Opens the read. Its position is valid when the promise resolves.
+ *
+ * @throws MillraceError OFFSET_OUT_OF_RANGE, PARTITION_HALTED; NO_LEADER and other transient errors after 15 s
+ */
+export async function openLeaderRead(
+  context: BrokerContext,
+  topic: TopicInfo,
+  partition: number,
+  options: ReadOptions,
+): Promise<OpenRead> {
+  const open = (from: StartPosition): Promise<OpenRead> =>
+    openWithRetries(context, topic, partition, { ...options, from, isAwaited: true })
+  const first = await openWithRetries(context, topic, partition, { ...options, isAwaited: false })
+  return { ...first, events: follow(options, first, open) }
+}
+
+async function* follow(
+  { live, signal }: ReadOptions,
+  first: OpenRead,
+  open: (from: StartPosition) => Promise<OpenRead>,
+): AsyncGenerator<ReadEvent> {
+  let offset = first.startOffset
+  let current = first
+  const end = first.highWatermark
+  for (;;) {
+    try {
+      for await (const event of current.events) {
+        offset = event.nextOffset ?? offset
+        // A read that was opened again has a later end.
+        if (live || event.type === 'idle' || offset <= end) yield event
+        else {
+          const last = cutAt(event, end)
+          if (last.type === 'records' || last.frames.length > 0) yield last
+          return
+        }
+      }
+      return
+    } catch (error) {
+      if (error instanceof NoRoomError && signal.aborted) return
+      if (!(error instanceof NoRoomError || isTransient(error)) || signal.aborted) throw error
+    }
+    if (!live && offset >= end) return
+    current = await open({ type: 'offset', offset })
+  }
+}
+
+/** @throws MillraceError transient errors after 15 s, others at once */
+function openWithRetries(
+  context: BrokerContext,
+  topic: TopicInfo,
+  partition: number,
+  options: RemoteReadOptions,
+): Promise<OpenRead> {
+  const { signal } = options
+  const deadline = performance.now() + RETRY_LIMIT_MS
+  const attempt = async (): Promise<OpenRead> => {
+    const replica = await localPartition(context, topic, partition)
+    if (replica !== undefined && servesReads(replica)) return openPartitionRead(context, replica, options)
+    // A replica that is moving away soon learns of no leader, so it does not count.
+    const local = replica !== undefined && isPlacedHere(context, replica) ? replica : undefined
+    return callLeader(context, { topic, partition, local, forwarded: false }, async node => {
+      const clients = context.directory.clients(node)
+      context.counters.forwards++
+      return openRemoteRead(clients, topic, partition, options)
+    })
+  }
+  const mayRetry = (error: unknown): boolean => isTransient(error) && !signal.aborted && performance.now() <= deadline
+  return retry(attempt, { firstMs: RETRY_MIN_MS, maxMs: RETRY_MAX_MS, signal, mayRetry })
+}
+
+/** Whether another attempt may succeed, with a new leader or connection. */
+function isTransient(error: unknown): boolean {
+  return error instanceof MillraceError && ERRORS[error.code].otherNodeMayHelp
+}

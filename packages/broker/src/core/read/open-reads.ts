@@ -1,0 +1,41 @@
+/** Bounds how many reads this node serves at the same time (`limits.readStreamsMax`). */
+import { MillraceError } from '@millrace/record'
+import { readStreamsMax } from '../../base/config/read-streams-max.ts'
+import type { BrokerContext } from '../cluster/broker-context.ts'
+
+/** A partition that is read by key has no timer, and seldom a batch. So many of them take about as much as one stream. */
+const KEY_PARTITIONS_PER_READ = 16
+
+/** As how many reads a call for some partitions counts. */
+export function readsFor({
+  partitions,
+  key,
+}: {
+  readonly partitions: readonly number[]
+  readonly key: Uint8Array | undefined
+}): number {
+  return key === undefined ? partitions.length : Math.ceil(partitions.length / KEY_PARTITIONS_PER_READ)
+}
+
+/**
+ * Counts reads as open until the result is disposed.
+ *
+ * @throws MillraceError THROTTLED
+ */
+export function countReads(
+  { counters, settings, nodeId }: Pick<BrokerContext, 'counters' | 'settings' | 'nodeId'>,
+  count: number,
+): Disposable {
+  const max = readStreamsMax(settings.limits)
+  if (counters.readStreams + count > max) {
+    throw new MillraceError('THROTTLED', `node ${nodeId} has ${max} open reads, the limit (limits.readStreamsMax)`, {
+      details: { limit: 'limits.readStreamsMax', max },
+    })
+  }
+  counters.readStreams += count
+  return {
+    [Symbol.dispose]: () => {
+      counters.readStreams -= count
+    },
+  }
+}

@@ -1,0 +1,145 @@
+/**
+ * Reads one partition of this node, batch by batch, as the reader takes them. Holds one batch at a time, of at most
+ * `batchBytesMax` or one frame, and returns committed records only. A read that needs the leader fails with NOT_LEADER
+ * as soon as this node no longer leads.
+ */
+import { MillraceError } from '@millrace/record'
+import { performance } from '@millrace/record/real-timers'
+import type { Partition } from '@millrace/topics'
+import type { Hold } from '../../access/allowance.ts'
+import { isPlacedHere } from '../catalogue/topic-lookup.ts'
+import type { BrokerContext } from '../cluster/broker-context.ts'
+import { notLeader } from '../cluster/not-leader.ts'
+import { endOffset, servesReads } from '../cluster/serves-reads.ts'
+import { checkIndex, keyEvents } from './key-read.ts'
+import { confirmLeadership } from './leader-confirmation.ts'
+import { newRecords } from './new-records.ts'
+import { cutAt, type FramesEvent, type OpenRead, type ReadEvent, type ReadOptions } from './read-event.ts'
+import { startOffset } from './start-position.ts'
+
+type ReadContext = Pick<BrokerContext, 'topics' | 'directory' | 'nodeId'>
+
+/**
+ * After this time without a leader, a replica refuses even reads that accept old records, since their age is unknown.
+ * Longer than any election.
+ */
+const LEADERLESS_MS = 30_000
+/** How often a waiting read checks whether this node may still serve it. */
+const LEADING_CHECK_MS = 500
+
+/**
+ * Opens the read. Unless `anyReplica` is set, it includes everything that was acknowledged before the call.
+ *
+ * @throws MillraceError NOT_LEADER, LEADER_STARTING, NO_LEADER, REPLICA_BEHIND, OFFSET_OUT_OF_RANGE, PARTITION_HALTED
+ */
+export async function openPartitionRead(
+  context: ReadContext,
+  partition: Partition,
+  options: ReadOptions,
+): Promise<OpenRead> {
+  const mayServe = () => checkServes(context, partition, options)
+  mayServe()
+  if (!options.anyReplica) await confirmLeadership(context.topics, partition)
+  const { key } = options
+  if (key !== undefined) await checkIndex(partition, key)
+  const highWatermark = endOffset(partition)
+  const start = await startOffset(partition, options.from)
+  return {
+    partition: partition.partition,
+    startOffset: start,
+    logStartOffset: partition.logStartOffset,
+    highWatermark,
+    events:
+      key === undefined
+        ? events(partition, options, start, highWatermark, mayServe)
+        : keyEvents({ partition, key, options, end: highWatermark, mayServe }, start),
+  }
+}
+
+function checkServes(context: ReadContext, partition: Partition, { anyReplica }: ReadOptions): void {
+  if (servesReads(partition)) return
+  const what = `${partition.topic}/${partition.partition}`
+  const { leaderNode, term, leaderlessMs } = partition
+  if (!anyReplica || !isPlacedHere(context, partition)) throw notLeader(context.directory, { what, leaderNode, term })
+  if (leaderlessMs < LEADERLESS_MS) return
+  const seconds = Math.floor(leaderlessMs / 1_000)
+  const message = `node ${context.nodeId} has known no leader of ${what} for ${seconds} s, so its records may be old; read from another replica, or try again`
+  throw new MillraceError('REPLICA_BEHIND', message, { details: { leaderlessMs: Math.floor(leaderlessMs) } })
+}
+
+async function* events(
+  partition: Partition,
+  options: ReadOptions,
+  start: number,
+  end: number,
+  mayServe: () => void,
+): AsyncGenerator<ReadEvent> {
+  const { live, signal, idleMs } = options
+  let offset = start
+  let quietSince = performance.now()
+  let isAtEnd = false
+  while (!signal.aborted && (live || offset < end)) {
+    mayServe()
+    if (partition.highWatermark <= offset) {
+      if (partition.readRefusal !== undefined) throw partition.readRefusal
+      await newRecords([{ partition, offset }], { ms: Math.min(LEADING_CHECK_MS, idleMs), signal })
+      isAtEnd = true
+      if (signal.aborted || partition.highWatermark > offset) continue
+      if (performance.now() - quietSince >= idleMs) {
+        yield idle(partition)
+        quietSince = performance.now()
+      }
+      continue
+    }
+    offset = yield* batch(partition, options, { offset, end, isAtEnd })
+    isAtEnd = false
+    quietSince = performance.now()
+  }
+}
+
+interface BatchPlace {
+  readonly offset: number
+  /** Of a read that is not live. */
+  readonly end: number
+  /** The frames have just been appended. They are in memory anyway, so no room is reserved before they are read. */
+  readonly isAtEnd: boolean
+}
+
+/** @returns the next offset; the same one if the batch has to be read again, for lack of room */
+async function* batch(
+  partition: Partition,
+  { live, batchBytesMax, turns, room }: ReadOptions,
+  { offset, end, isAtEnd }: BatchPlace,
+): AsyncGenerator<ReadEvent, number> {
+  if (turns !== undefined) await turns.take()
+  let hold: Hold | undefined
+  try {
+    if (room !== undefined && !isAtEnd) {
+      hold = room.reserve() ?? (yield* room.wait(() => idle(partition)))
+      if (hold === undefined) return offset
+    }
+    const { frames, nextOffset, highWatermark } = await partition.read(offset, batchBytesMax)
+    if (frames.length === 0 && nextOffset <= offset) {
+      throw new MillraceError(
+        'INTERNAL',
+        `read of ${partition.topic}/${partition.partition} at ${offset} made no progress`,
+      )
+    }
+    const read: FramesEvent = { type: 'frames', frames, nextOffset, highWatermark }
+    if (room !== undefined) {
+      hold?.resize(room.bytesOf(read))
+      hold ??= room.hold(read)
+      if (hold === undefined) return offset
+    }
+    const wanted = live ? read : cutAt(read, end)
+    if (wanted.frames.length > 0) yield wanted
+    return nextOffset
+  } finally {
+    hold?.release()
+    turns?.release()
+  }
+}
+
+function idle({ highWatermark }: Partition): ReadEvent {
+  return { type: 'idle', highWatermark }
+}

@@ -1,0 +1,249 @@
+/** One Read call: opens the partition, sends `subscribed` at once, then frames or decoded records. */
+import { create, toBinary } from '@bufbuild/protobuf'
+import {
+  encodeHeaders,
+  Format,
+  FrameBatchSchema,
+  IdleSchema,
+  type ReadRecord,
+  ReadRecordSchema,
+  type ReadRequest,
+  type ReadResponse,
+  ReadResponseSchema,
+  RecordBatchSchema,
+  SubscribedSchema,
+} from '@millrace/proto'
+import { frameBatchParts, type MessageParts } from '@millrace/proto/message-parts'
+import { type Frame, framePayload, MillraceError, type RecordData, RecordSetReader } from '@millrace/record'
+import type { TopicInfo } from '@millrace/topics'
+import type { Allowance } from '../../access/allowance.ts'
+import { giveWay } from '../../base/support/give-way.ts'
+import { checkKey, requireKeys } from '../catalogue/keyed-topic.ts'
+import { checkPartition, findTopic, localPartition } from '../catalogue/topic-lookup.ts'
+import type { BrokerContext } from '../cluster/broker-context.ts'
+import { checkHello, serverHello } from '../cluster/hello.ts'
+import { notLeader } from '../cluster/not-leader.ts'
+import { openRead } from './leader-read.ts'
+import { countReads } from './open-reads.ts'
+import { openPartitionRead } from './partition-read.ts'
+import type { FramesEvent, IdleEvent, OpenRead, ReadOptions, RecordsEvent } from './read-event.ts'
+import { keptRequest, ReadRoom, type SentAs } from './read-room.ts'
+import { decodedBytes, recordBytes } from './record-bytes.ts'
+import { fromWirePosition } from './start-position.ts'
+
+/** One message of the stream. Frames are sent as stored, by reference; a message has at least one. */
+export type ReadMessage =
+  | { readonly type: 'response'; readonly response: ReadResponse }
+  | { readonly type: 'frames'; readonly frames: readonly Frame[]; readonly highWatermark: number }
+
+export interface ReadCall {
+  /** Fires when the call is over or the node stops. */
+  readonly signal: AbortSignal
+  /** The largest batch; the request may ask for less. */
+  readonly batchBytesMax: number
+  readonly held: Allowance
+  /** What becomes of frames, unless the request asks for records. */
+  readonly sentAs: SentAs
+}
+
+/** A message with decoded records ends at this size, since a small batch may unpack to hundreds of megabytes. */
+const DECODED_BYTES_MAX = 524_288
+
+/** Reads a partition for a client. */
+export async function* readStream(
+  context: BrokerContext,
+  request: ReadRequest,
+  call: ReadCall,
+): AsyncGenerator<ReadMessage> {
+  using _counted = countReads(context, 1)
+  using _request = keptRequest(call.held, request)
+  checkHello(request.hello)
+  if (request.key !== undefined) checkKey(request.key)
+  const topic = await findTopic(context, request.topic, request.topicId, request.partition)
+  if (request.key !== undefined) await requireKeys(context, topic)
+  const read = await open(context, request, topic, call)
+  yield subscribed(context, read, topic, request)
+  yield* readBatches(context, request, read)
+  if (context.stopping.aborted) throw new MillraceError('SHUTTING_DOWN', `node ${context.nodeId} is stopping`)
+}
+
+async function open(
+  context: BrokerContext,
+  request: ReadRequest,
+  topic: TopicInfo,
+  { signal, batchBytesMax, held, sentAs }: ReadCall,
+): Promise<OpenRead> {
+  const { topics, directory, settings } = context
+  checkPartition(topic, request.partition)
+  const options: ReadOptions = {
+    from: fromWirePosition(request.from),
+    key: request.key,
+    live: request.live,
+    anyReplica: request.anyReplica,
+    batchBytesMax: request.batchBytesMax === 0 ? batchBytesMax : Math.min(request.batchBytesMax, batchBytesMax),
+    idleMs: settings.readIdleMs,
+    signal,
+    room: new ReadRoom({
+      held,
+      sentAs: request.format === Format.RECORDS ? 'decoded' : sentAs,
+      idleMs: settings.readIdleMs,
+      signal,
+    }),
+  }
+  // The caller did not choose this node for its replicas, so the read may be forwarded.
+  if (request.anyReplica) return openRead(context, topic, request.partition, options)
+  const partition = await localPartition(context, topic, request.partition)
+  if (partition !== undefined) return openPartitionRead(context, partition, options)
+  const leaderNode = topics.leaderOf(topic.name, request.partition)
+  throw notLeader(directory, { what: `${topic.name}/${request.partition}`, leaderNode, term: 0 })
+}
+
+/** Converts to a message of protobuf-es. Frames are joined, which copies them unless there is only one. */
+export function readResponse(message: ReadMessage): ReadResponse {
+  if (message.type === 'response') return message.response
+  const frames = joinFrames(message.frames)
+  const highWatermark = BigInt(message.highWatermark)
+  return create(ReadResponseSchema, {
+    event: { case: 'frames', value: create(FrameBatchSchema, { frames, highWatermark }) },
+  })
+}
+
+/** Encodes the message with its frames by reference. */
+export function readMessageParts(message: ReadMessage): MessageParts {
+  if (message.type === 'response') return [toBinary(ReadResponseSchema, message.response)]
+  return frameBatchParts(
+    message.frames.map(frame => frame.bytes),
+    message.highWatermark,
+  )
+}
+
+export function subscribed(
+  context: BrokerContext,
+  read: OpenRead,
+  topic: TopicInfo,
+  { key }: Pick<ReadRequest, 'key'>,
+): ReadMessage {
+  const response = create(ReadResponseSchema, {
+    event: {
+      case: 'subscribed',
+      value: create(SubscribedSchema, {
+        hello: serverHello(context),
+        startOffset: BigInt(read.startOffset),
+        logStartOffset: BigInt(read.logStartOffset),
+        highWatermark: BigInt(read.highWatermark),
+        topicId: BigInt(topic.id),
+        byKey: key !== undefined,
+      }),
+    },
+  })
+  return { type: 'response', response }
+}
+
+/** The messages after `subscribed`. */
+export async function* readBatches(
+  context: BrokerContext,
+  request: Pick<ReadRequest, 'format' | 'recordsMax'>,
+  read: OpenRead,
+): AsyncGenerator<ReadMessage> {
+  const { counters } = context
+  let offset = read.startOffset
+  let left = request.recordsMax === 0n ? Number.POSITIVE_INFINITY : Number(request.recordsMax)
+  for await (const event of read.events) {
+    if (event.type === 'idle') {
+      yield idle(event)
+      continue
+    }
+    if (event.type === 'records') {
+      const { records, nextOffset, highWatermark } = firstRecords(event, left)
+      counters.recordsRead += records.length
+      counters.bytesRead += records.reduce((sum, { data }) => sum + recordBytes(data), 0)
+      const messages = records.map(record => recordMessage(record.data, record.offset, record.timestamp))
+      yield recordsMessage(messages, highWatermark, nextOffset)
+      left -= records.length
+      if (left <= 0) return
+      continue
+    }
+    const { frames, nextOffset, highWatermark } = event
+    counters.recordsRead += nextOffset - offset
+    counters.bytesRead += frames.reduce((sum, frame) => sum + frame.bytes.length, 0)
+    if (request.format === Format.RECORDS) yield* decodedMessages(event, offset, left)
+    else yield { type: 'frames', frames, highWatermark }
+    left -= nextOffset - offset
+    offset = nextOffset
+    if (left <= 0) return
+  }
+}
+
+/** Cuts an event behind so many records. The reader continues at the first one that is left out. */
+function firstRecords(event: RecordsEvent, count: number): RecordsEvent {
+  const { records } = event
+  if (records.length <= count) return event
+  return { ...event, records: records.slice(0, count), nextOffset: records[count]!.offset }
+}
+
+function idle({ highWatermark, nextOffset = 0 }: IdleEvent): ReadMessage {
+  const response = create(ReadResponseSchema, {
+    event: {
+      case: 'idle',
+      value: create(IdleSchema, { highWatermark: BigInt(highWatermark), nextOffset: BigInt(nextOffset) }),
+    },
+  })
+  return { type: 'response', response }
+}
+
+async function* decodedMessages(
+  { frames, highWatermark }: FramesEvent,
+  from: number,
+  recordsMax: number,
+): AsyncGenerator<ReadMessage> {
+  let records: ReadRecord[] = []
+  let bytes = 0
+  let left = recordsMax
+  for (const frame of frames) {
+    const { baseOffset, timestamp } = frame.header
+    const set = new RecordSetReader(framePayload(frame))
+    for (let i = Math.max(0, from - baseOffset); i < set.count && left > 0; i++, left--) {
+      if (bytes >= DECODED_BYTES_MAX) {
+        yield recordsMessage(records, highWatermark)
+        records = []
+        bytes = 0
+        await giveWay()
+      }
+      const record = set.record(i)
+      records.push(recordMessage(record, baseOffset + i, timestamp))
+      bytes += decodedBytes(record)
+    }
+  }
+  yield recordsMessage(records, highWatermark)
+}
+
+/** @param nextOffset only in a read by key */
+function recordsMessage(records: ReadRecord[], highWatermark: number, nextOffset = 0): ReadMessage {
+  const value = create(RecordBatchSchema, {
+    records,
+    highWatermark: BigInt(highWatermark),
+    nextOffset: BigInt(nextOffset),
+  })
+  return { type: 'response', response: create(ReadResponseSchema, { event: { case: 'records', value } }) }
+}
+
+/** @param timestamp time of the append */
+export function recordMessage(record: RecordData, offset: number, timestamp: number): ReadRecord {
+  const { key, value, contentType, createTime, headers, scheduledFor } = record
+  const message = create(ReadRecordSchema, {
+    offset: BigInt(offset),
+    timestamp: BigInt(timestamp),
+    createTime: BigInt(createTime),
+    contentType,
+    ...encodeHeaders(headers),
+  })
+  if (key !== null) message.key = key
+  if (value !== null) message.value = value
+  if (scheduledFor !== undefined) message.scheduledFor = BigInt(scheduledFor)
+  if (record.isControl) message.isControl = true
+  return message
+}
+
+export function joinFrames(frames: readonly Frame[]): Uint8Array {
+  return frames.length === 1 ? frames[0]!.bytes : Buffer.concat(frames.map(frame => frame.bytes))
+}

@@ -1,0 +1,46 @@
+/**
+ * Cluster ids. A generated id ends with a checksum of the founding nodes, so that it cannot be used with another list
+ * of nodes. Otherwise a node that lost its folder could be initialised again with the old id and fewer nodes. It would
+ * found a second cluster that its former peers take for theirs, and vote without remembering its earlier votes.
+ */
+import { randomUUID } from 'node:crypto'
+import { crc32 } from '@millrace/record'
+import { StartError } from '../../base/support/start-error.ts'
+
+const MARK = '~'
+
+/** @param nodes ids of all founding nodes */
+export function newClusterId(nodes: readonly number[]): string {
+  return `${randomUUID()}${MARK}${checksumOf(nodes)}`
+}
+
+/**
+ * Checks an id from the operator: 1 to 64 printable characters and, if it was generated, the checksum of the nodes.
+ *
+ * @throws StartError CONFIG_INVALID
+ */
+export function checkClusterId(clusterId: string, nodes: readonly number[]): string {
+  if (!/^[\x21-\x7e]{1,64}$/.test(clusterId)) {
+    throw new StartError(
+      'CONFIG_INVALID',
+      `cluster id ${JSON.stringify(clusterId)}: must be 1 to 64 printable ASCII characters without spaces`,
+    )
+  }
+  if (mayBeFoundedBy(clusterId, nodes)) return clusterId
+  const list = nodes.toSorted((a, b) => a - b).join(', ')
+  throw new StartError(
+    'CONFIG_INVALID',
+    `cluster id ${clusterId} was made for another list of founding nodes than ${list}: cluster.nodes has to be the same on all nodes when a cluster is founded. A node of a cluster that exists, and whose folder is lost, is prepared with millrace init --join. Nothing was changed`,
+  )
+}
+
+/** False for an id that was generated for other founding nodes. */
+export function mayBeFoundedBy(clusterId: string, nodes: readonly number[]): boolean {
+  const checksum = /~([0-9a-f]{8})$/.exec(clusterId)?.[1]
+  return checksum === undefined || checksum === checksumOf(nodes)
+}
+
+function checksumOf(nodes: readonly number[]): string {
+  const list = nodes.toSorted((a, b) => a - b).join(',')
+  return crc32(new TextEncoder().encode(list)).toString(16).padStart(8, '0')
+}

@@ -1,0 +1,156 @@
+/**
+ * The steps in which a data folder becomes part of a cluster. `init` writes the identity and the intent: the list of
+ * founding nodes or, to join an existing cluster, the id of the folder. `serve` creates the replica of the catalogue,
+ * together with all founding nodes or with permission of the cluster, and then writes the file `served`. A folder that
+ * has both intents joins: its founding has met the cluster.
+ *
+ * Invariant: `served` is durable before the node votes, acknowledges records or answers clients. A folder with this
+ * file is never founded again, even if other files are missing, since other nodes may rely on them. A node whose folder
+ * does not have it has made no promises.
+ */
+import { readdir, readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { inspectDataFolder } from '@millrace/log-store'
+import * as v from 'valibot'
+import type { NodeConfig } from '../../base/config/node-config.ts'
+import { exists, writeDurably } from '../../base/support/durable-file.ts'
+import { StartError } from '../../base/support/start-error.ts'
+
+/** The node that a data folder belongs to. */
+export interface NodeIdentity {
+  readonly clusterId: string
+  readonly nodeId: number
+}
+
+export type Founding =
+  /** The folder is missing or empty. */
+  | { readonly state: 'none' }
+  /** `init` was interrupted: the folder has an identity and nothing else. */
+  | { readonly state: 'begun'; readonly identity: NodeIdentity }
+  /** `init` is done. The node may have its replica of the catalogue, and has made no promises. */
+  | { readonly state: 'prepared'; readonly identity: NodeIdentity; readonly nodes: readonly number[] }
+  /** The same for a node that joins an existing cluster. */
+  | { readonly state: 'joining'; readonly identity: NodeIdentity; readonly joining: Joining }
+  /** A node has served on the folder. `joined` is undefined if it took part in the founding. */
+  | { readonly state: 'founded'; readonly identity: NodeIdentity; readonly joined: Joining | undefined }
+
+/** The intent to join an existing cluster. */
+export interface Joining {
+  /** Random id of the folder. The cluster assigns replica ids to this folder, not to the node. */
+  readonly folder: string
+  /** Client URLs of nodes of the cluster. */
+  readonly urls: readonly string[]
+}
+
+const SERVED_FILE = 'served'
+const SERVED_TEXT = 'A node has run on this folder. It is never founded again.\n'
+const INTENT_FILE = 'founding'
+const JOIN_FILE = 'joining'
+const MAY_JOIN_FILE = 'may-join'
+const MAY_JOIN_TEXT = 'If its cluster exists already, this folder waits until it is admitted there.\n'
+/** Folders that a node creates when it serves. */
+const DATA = ['log', 'state']
+
+/**
+ * Determines the state of a data folder without changing it.
+ *
+ * @throws StartError for data without an identity, a damaged identity or intent, a folder that cannot be read
+ */
+export async function foundingOf(dataDir: string): Promise<Founding> {
+  try {
+    const folder = await inspectDataFolder(dataDir)
+    if (folder.kind !== 'existing') return { state: 'none' }
+    const { identity } = folder
+    const names = await readdir(dataDir)
+    const joining = names.includes(JOIN_FILE) ? await readJoining(dataDir) : undefined
+    if (names.includes(SERVED_FILE)) return { state: 'founded', identity, joined: joining }
+    if (joining !== undefined) return { state: 'joining', identity, joining }
+    if (names.includes(INTENT_FILE)) return { state: 'prepared', identity, nodes: await readIntent(dataDir) }
+    return DATA.some(name => names.includes(name))
+      ? { state: 'founded', identity, joined: undefined }
+      : { state: 'begun', identity }
+  } catch (error) {
+    throw StartError.from(error, `data folder ${dataDir}`)
+  }
+}
+
+/**
+ * The founding nodes according to a configuration.
+ *
+ * @throws StartError CONFIG_INVALID
+ */
+export function foundingNodes({ node, cluster }: Pick<NodeConfig, 'node' | 'cluster'>): readonly number[] {
+  const listed = cluster.nodes.map(entry => entry.node)
+  const nodes = listed.length === 0 ? [node] : listed
+  if (nodes.includes(node)) return nodes
+  throw new StartError('CONFIG_INVALID', `cluster.nodes lists ${nodes.join(', ')}, but not this node, ${node}`)
+}
+
+/**
+ * Checks that an unfinished founding has the same nodes as the configuration.
+ *
+ * @throws StartError CONFIG_INVALID
+ */
+export function checkIntent(founding: Founding, config: NodeConfig): void {
+  if (founding.state !== 'prepared') return
+  const [intended, configured] = [founding.nodes, foundingNodes(config)].map(nodes => nodes.toSorted((a, b) => a - b))
+  if (String(intended) === String(configured)) return
+  throw new StartError(
+    'CONFIG_INVALID',
+    `init prepared data folder ${config.dataDir} for a cluster founded by the nodes ${intended!.join(', ')}, and cluster.nodes lists ${configured!.join(', ')}: correct cluster.nodes or, as long as no node of the cluster has served, remove the folder and run init again`,
+  )
+}
+
+/**
+ * Records that this node founds a cluster together with others. Durable when it resolves.
+ *
+ * @param nodes ids of all founding nodes, including this one
+ */
+export async function writeIntent(dataDir: string, nodes: readonly number[]): Promise<void> {
+  await writeDurably(dataDir, INTENT_FILE, `${JSON.stringify({ nodes })}\n`)
+}
+
+/** Records that this folder joins a cluster. Durable when it resolves. */
+export async function writeJoining(dataDir: string, { folder, urls }: Joining): Promise<void> {
+  await writeDurably(dataDir, JOIN_FILE, `${JSON.stringify({ folder, urls })}\n`)
+}
+
+/** Records that the folder is to join its cluster if that turns out to exist. Durable when it resolves. */
+export async function markMayJoin(dataDir: string): Promise<void> {
+  await writeDurably(dataDir, MAY_JOIN_FILE, MAY_JOIN_TEXT)
+}
+
+export function mayJoin(dataDir: string): Promise<boolean> {
+  return exists(join(dataDir, MAY_JOIN_FILE))
+}
+
+/** Records that a node has served on the folder. This is never undone. Durable when it resolves. */
+export async function markServed(dataDir: string): Promise<void> {
+  if (await exists(join(dataDir, SERVED_FILE))) return
+  await writeDurably(dataDir, SERVED_FILE, SERVED_TEXT)
+}
+
+/** @throws StartError STORAGE_DAMAGED */
+async function readJoining(dataDir: string): Promise<Joining> {
+  const path = join(dataDir, JOIN_FILE)
+  try {
+    return v.parse(JOINING, JSON.parse(await readFile(path, 'utf8')))
+  } catch (error) {
+    const advice = 'without it the replicas of this folder are unknown. Replace the node'
+    throw new StartError('STORAGE_DAMAGED', `${path} is damaged, and ${advice}`, error)
+  }
+}
+
+const JOINING = v.object({ folder: v.pipe(v.string(), v.minLength(1)), urls: v.array(v.string()) })
+
+/** @throws StartError STORAGE_DAMAGED */
+async function readIntent(dataDir: string): Promise<readonly number[]> {
+  const path = join(dataDir, INTENT_FILE)
+  const text = await readFile(path, 'utf8')
+  const nodes = /^\{"nodes":\[(\d+(?:,\d+)*)\]\}\n$/.exec(text)?.[1]
+  if (nodes !== undefined) return nodes.split(',').map(Number)
+  throw new StartError(
+    'STORAGE_DAMAGED',
+    `${path} is damaged: no node has served on ${dataDir} yet, so remove it and run init again`,
+  )
+}

@@ -1,0 +1,230 @@
+/**
+ * The storage of a node: a data folder with logs, state and snapshots, or memory. Owns the stores: they are closed here
+ * in reverse order, also if a later step of the start fails.
+ */
+import { randomInt } from 'node:crypto'
+import { join } from 'node:path'
+import {
+  type DataFolder,
+  type LogError,
+  type LogStore,
+  openDataFolder,
+  openSegmentedLogStore,
+  openSnapshotFolder,
+  retryOutOfFiles,
+  type SnapshotStores,
+} from '@millrace/log-store'
+import { MemoryLogStore, MemorySnapshotStores } from '@millrace/log-store/memory'
+import { type KeyStore, type NotesFile, openDiskKeyStore, openLmdbStateStore, type StateStore } from '@millrace/topics'
+import { MemoryKeyStore, MemoryStateStore } from '@millrace/topics/memory'
+import type { Logger } from 'pino'
+import type { NodeConfig } from '../../base/config/node-config.ts'
+import { StartError } from '../../base/support/start-error.ts'
+import { DiskUsage } from './disk-usage.ts'
+import { type Founding, foundingOf, type Joining, markServed, type NodeIdentity } from './founding.ts'
+import { BALLAST_BYTES, checkFreeSpace, withBallast } from './free-space.ts'
+import { NOTES, notesIn, notesInMemory } from './notes-file.ts'
+import { readRestored } from './restored.ts'
+import { SpaceLog } from './space-log.ts'
+import { checkFinished, markFeatureLevel } from './unfinished.ts'
+
+export interface Storage {
+  readonly identity: NodeIdentity
+  readonly logStore: LogStore
+  readonly stateStore: StateStore
+  readonly snapshots: SnapshotStores
+  /** Tables of the indexes by key. */
+  readonly keys: KeyStore
+  /** Undefined for a node in memory. */
+  readonly usage: DiskUsage | undefined
+  /** All founding nodes, if the cluster must still be founded before this node may serve. */
+  readonly foundingNodes: readonly number[] | undefined
+  /** Checksum of the backup that all founding nodes must be restored from. Undefined for a new or founded cluster. */
+  readonly restoredFrom?: string | undefined
+  /** How the node finds the cluster that it joins. Undefined once it has the catalogue. */
+  readonly joining: Joining | undefined
+  /** Id under which the folder joined the cluster; empty for founding nodes. */
+  readonly folder: string
+  /** Notes about the age of records. Undefined for a node in memory. */
+  readonly ageNotes: NotesFile | undefined
+  /** Which groups the folder has noticed. Undefined for a node in memory. */
+  readonly groupNotes: NotesFile | undefined
+  /** Hash of the first administrator's token, until it is in the catalogue. */
+  readonly firstIdentity: NotesFile
+  /** The last keys of OpenID providers. */
+  readonly providerKeys: NotesFile
+  /** Records durably that the folder was served. Must be called before the node votes, acknowledges or answers. */
+  beginServing(): Promise<void>
+  /** Prevents older software from running in the folder. Durable when it resolves. */
+  markFeatureLevel(level: number): Promise<void>
+  /** Finishes queued writes and closes the files. */
+  close(): Promise<void>
+}
+
+export interface StorageOptions {
+  readonly dataDir: string
+  readonly storage: NodeConfig['storage']
+  /** Number of snapshots to keep of each group. */
+  readonly snapshotsRetained: number
+  /** Identity that the folder must have. */
+  readonly expected: Partial<NodeIdentity>
+  /** Identity to write if the folder is missing or empty. */
+  readonly create?: NodeIdentity
+  /** Offline work that may continue in a folder where it was interrupted. Default: such a folder is refused. */
+  readonly unfinished?: string
+  readonly onFatal: (error: LogError) => void
+  readonly log: Logger
+}
+
+/** A folder that this process has locked, before its stores are open. */
+export interface LockedFolder {
+  readonly identity: NodeIdentity
+  open(): Promise<Storage>
+  /** Changes the cluster id of the folder. Durable when it resolves. */
+  moveToCluster(clusterId: string): Promise<void>
+  release(): Promise<void>
+}
+
+/**
+ * @throws StartError FOLDER_IN_USE, FOLDER_NOT_WRITABLE, DISK_FULL, IDENTITY_MISMATCH, FOLDER_EMPTY if offline work was
+ *   interrupted. Nothing is changed then
+ */
+export async function lockStorage(options: StorageOptions): Promise<LockedFolder> {
+  const { dataDir, create, expected, unfinished, log } = options
+  const onProblem = (problem: Error) => log.warn({ reason: problem.message }, 'a problem with storage')
+  const identity = { expectedIdentity: expected, ...(create !== undefined && { create }) }
+  try {
+    const folder = await withBallast(dataDir, async () => {
+      await checkFreeSpace(dataDir)
+      return await openDataFolder(dataDir, { ...identity, onProblem })
+    })
+    await orRelease(folder, checkFinished(dataDir, unfinished))
+    return {
+      identity: folder.identity,
+      open: () => openStores(options, folder),
+      moveToCluster: clusterId => folder.moveToCluster(clusterId),
+      release: () => folder.close(),
+    }
+  } catch (error) {
+    throw StartError.from(error, `data folder ${dataDir}`)
+  }
+}
+
+async function orRelease(folder: DataFolder, check: Promise<void>): Promise<void> {
+  try {
+    await check
+  } catch (error) {
+    await folder.close()
+    throw error
+  }
+}
+
+/** @throws StartError STORAGE_DAMAGED, and for errors of the operating system; the folder is released then */
+async function openStores(options: StorageOptions, folder: DataFolder): Promise<Storage> {
+  const { storage, onFatal, log } = options
+  const onProblem = (problem: Error) => log.warn({ reason: problem.message }, 'a problem with storage')
+  const spaceLog = new SpaceLog(log)
+  const opened: { close(): Promise<void> }[] = [folder]
+  const close = async () => {
+    for (const each of opened.toReversed()) await each.close()
+    spaceLog.stop()
+  }
+  try {
+    // Before the stores create any files.
+    const founding = await foundingOf(folder.path)
+    if (founding.state === 'none' || founding.state === 'begun') throw interrupted(folder.path)
+    const logStore = await openSegmentedLogStore({
+      dir: folder.logDir,
+      segmentBytesMax: storage.segmentBytesMax,
+      diskReserveBytes: storage.diskReserveBytes,
+      checkBytesPerSecondMax: storage.checkBytesPerSecondMax,
+      ballastBytes: storage.diskReserveBytes === 0 ? 0 : BALLAST_BYTES,
+      tailCacheBytesMax: storage.tailCacheBytesMax,
+      onFatal,
+      onProblem,
+      onSpaceChange: change => spaceLog.changed(change),
+    })
+    opened.push(logStore)
+    const stateStore = await retryOutOfFiles(() => openLmdbStateStore(join(folder.path, 'state')))
+    opened.push(stateStore)
+    const snapshots = await openSnapshotFolder({
+      dir: folder.snapshotsDir,
+      retain: options.snapshotsRetained,
+      onProblem,
+    })
+    opened.push(snapshots)
+    const keys = await openDiskKeyStore(join(folder.path, 'keys'))
+    opened.push(keys)
+    const foundingNodes = founding.state === 'prepared' ? founding.nodes : undefined
+    const joining = joiningOf(founding, logStore)
+    const folderId = founding.state === 'founded' ? (founding.joined?.folder ?? '') : (joining?.folder ?? '')
+    return {
+      identity: folder.identity,
+      logStore,
+      stateStore,
+      snapshots,
+      keys,
+      usage: new DiskUsage(folder.path),
+      foundingNodes,
+      restoredFrom: foundingNodes === undefined ? undefined : await readRestored(folder.path),
+      joining,
+      folder: folderId,
+      ageNotes: notesIn(folder.path, NOTES.recordAges),
+      groupNotes: notesIn(folder.path, NOTES.noticedGroups),
+      firstIdentity: notesIn(folder.path, NOTES.firstIdentity),
+      providerKeys: notesIn(folder.path, NOTES.providerKeys),
+      beginServing: () => markServed(folder.path),
+      markFeatureLevel: level => markFeatureLevel(folder.path, level),
+      close,
+    }
+  } catch (error) {
+    await close()
+    throw StartError.from(error, `data folder ${folder.path}`)
+  }
+}
+
+/** A node without the catalogue yet does not know the cluster, so it joins again and gets the same replica id. */
+function joiningOf(founding: Founding, logStore: LogStore): Joining | undefined {
+  if (founding.state === 'joining') return founding.joining
+  const catalogue = logStore.groups().find(({ group }) => group === 0)
+  return founding.state === 'founded' && catalogue?.base.index === 0 ? founding.joined : undefined
+}
+
+function interrupted(dataDir: string): StartError {
+  return new StartError(
+    'FOLDER_EMPTY',
+    `data folder ${dataDir}: its init was interrupted; run init again, it finishes what it began`,
+  )
+}
+
+/**
+ * Storage in memory, for a new cluster of one node.
+ *
+ * @param tokenHash of the first administrator; '' if there is none
+ */
+export function memoryStorage(identity: NodeIdentity, tokenHash = ''): Storage {
+  const logStore = new MemoryLogStore()
+  const stateStore = new MemoryStateStore()
+  const snapshots = new MemorySnapshotStores()
+  return {
+    identity,
+    logStore,
+    stateStore,
+    snapshots,
+    keys: new MemoryKeyStore([randomInt(2 ** 32), randomInt(2 ** 32)]),
+    usage: undefined,
+    foundingNodes: [identity.nodeId],
+    joining: undefined,
+    ageNotes: undefined,
+    groupNotes: undefined,
+    firstIdentity: notesInMemory(tokenHash),
+    providerKeys: notesInMemory(''),
+    folder: '',
+    beginServing: async () => {},
+    markFeatureLevel: async () => {},
+    close: async () => {
+      await logStore.close()
+      await stateStore.close()
+    },
+  }
+}

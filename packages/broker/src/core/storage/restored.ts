@@ -1,0 +1,45 @@
+/**
+ * The first start of a restored cluster. All of its nodes must be restored from the same backup, with the same list of
+ * nodes, and must run at the same time once before any of them serves. This protects against a folder that is lost
+ * later and restored again under the same cluster id: it would lack its votes and acknowledged records, but the other
+ * nodes know that they served.
+ *
+ * Uses the founding of Raft groups: the nodes found a group without any other purpose, whose creation record names the
+ * backup.
+ */
+import { join } from 'node:path'
+import type { GroupLog } from '@millrace/log-store'
+import type { BootstrapOptions, RaftNode } from '@millrace/raft-node'
+import { readIfExists, writeDurably } from '../../base/support/durable-file.ts'
+
+const RESTORED_FILE = 'restored'
+
+/** Larger than any group id that a catalogue assigns. */
+export const RESTORE_GROUP: number = Number.MAX_SAFE_INTEGER
+
+/** Records the backup of a folder, by the checksum of its manifest. Durable when it resolves. */
+export async function writeRestored(dataDir: string, backup: string): Promise<void> {
+  await writeDurably(dataDir, RESTORED_FILE, `${backup}\n`)
+}
+
+/** The backup that a folder was restored from, if any. */
+export async function readRestored(dataDir: string): Promise<string | undefined> {
+  return (await readIfExists(join(dataDir, RESTORED_FILE)))?.trim()
+}
+
+/**
+ * Resolves when all nodes run and were restored from the same backup.
+ *
+ * @throws as `RaftNode.bootstrap`
+ */
+export function foundRestored(
+  node: Pick<RaftNode, 'bootstrap'>,
+  {
+    clusterId,
+    nodes,
+    backup,
+  }: { readonly clusterId: string; readonly nodes: readonly number[]; readonly backup: string },
+  options: BootstrapOptions,
+): Promise<GroupLog> {
+  return node.bootstrap({ clusterId: `${clusterId} from ${backup}`, group: RESTORE_GROUP, nodes }, options)
+}

@@ -1,0 +1,57 @@
+/**
+ * Logs when appends are refused for lack of space, and when they are accepted again. The first change is logged at
+ * once. If the state keeps changing, on a disk at its limit, at most one line is logged every 10 s.
+ */
+
+import type { SpaceChange } from '@millrace/log-store'
+import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
+import type { Logger } from 'pino'
+import { formatSize } from '../../base/text/quantity.ts'
+
+const MIB = 1_048_576
+/** Shortest time between two lines. */
+const PAUSE_MS = 10_000
+
+export class SpaceLog {
+  readonly #log: Pick<Logger, 'info' | 'warn'>
+  #latest: SpaceChange | undefined
+  #loggedAccepts = true
+  #pause: NodeJS.Timeout | undefined
+
+  constructor(log: Pick<Logger, 'info' | 'warn'>) {
+    this.#log = log
+  }
+
+  changed(change: SpaceChange): void {
+    this.#latest = change
+    if (this.#pause === undefined) this.#report()
+  }
+
+  stop(): void {
+    clearTimeout(this.#pause)
+  }
+
+  #report(): void {
+    this.#pause = undefined
+    const change = this.#latest
+    if (change === undefined || change.acceptsAppends === this.#loggedAccepts) return
+    this.#loggedAccepts = change.acceptsAppends
+    const { freeBytes, reserveBytes } = change
+    if (change.acceptsAppends) this.#log.info({ freeBytes }, 'appends are accepted again: there is space')
+    else this.#log.warn({ freeBytes, reserveBytes }, refusal(change))
+    this.#pause = setTimeout(() => this.#report(), PAUSE_MS).unref()
+  }
+}
+
+const REASONS: Readonly<Record<SpaceChange['reason'], (change: SpaceChange) => string>> = {
+  reserve: ({ freeBytes, reserveBytes }) =>
+    `${formatSize(freeBytes - (freeBytes % MIB))} are free, and storage.diskReserveBytes reserves ${formatSize(reserveBytes)}`,
+  write: () => 'a write found no space',
+  quota: () => 'the disk quota of this node is exhausted',
+}
+
+function refusal(change: SpaceChange): string {
+  const more = change.reason === 'quota' ? 'or raise the quota and restart the node' : 'or give the disk more space'
+  const advice = `Delete topics, shorten their retention (which does not count with cleanupPolicy compact), ${more}; appends are accepted again as soon as there is space`
+  return `appends are refused: ${REASONS[change.reason](change)}. ${advice}`
+}

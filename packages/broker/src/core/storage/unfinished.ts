@@ -1,0 +1,76 @@
+/**
+ * A file that prevents software from running in a data folder. While a backup is restored or a lost majority is
+ * recovered, the data is incomplete, and no node may start. Once the data has a higher feature level, older software
+ * could misread it. The first release also reads this file and takes both cases for unfinished work, so it refuses such
+ * a folder.
+ */
+import { unlink } from 'node:fs/promises'
+import { join } from 'node:path'
+import { nodeDisk } from '@millrace/log-store'
+import { FEATURE_LEVEL } from '@millrace/record'
+import { isMissing, readIfExists, writeDurably } from '../../base/support/durable-file.ts'
+import { StartError } from '../../base/support/start-error.ts'
+
+const UNFINISHED_FILE = 'unfinished'
+
+/** Offline work that was begun, and what to do if it was interrupted. */
+export interface UnfinishedWork {
+  /** Such as `a restore`. */
+  readonly what: string
+  /** Such as `empty the folder, and restore again`. */
+  readonly advice: string
+}
+
+/** Durable when it resolves. */
+export async function beginWork(dataDir: string, work: UnfinishedWork): Promise<void> {
+  await writeDurably(dataDir, UNFINISHED_FILE, `${JSON.stringify(work)}\n`)
+}
+
+/** Allows only software with this feature level to run in the folder from now on. Durable when it resolves. */
+export async function markFeatureLevel(dataDir: string, featureLevel: number): Promise<void> {
+  const advice = `its data has feature level ${featureLevel}: install a version of Millrace that knows it`
+  const mark: LevelMark = { what: 'going back to an older version', advice, featureLevel }
+  const text = `${JSON.stringify(mark)}\n`
+  if ((await readIfExists(join(dataDir, UNFINISHED_FILE))) !== text) await writeDurably(dataDir, UNFINISHED_FILE, text)
+}
+
+/** Allows nodes to run in the folder again. Durable when it resolves. Does nothing if no work was begun. */
+export async function endWork(dataDir: string): Promise<void> {
+  try {
+    await unlink(join(dataDir, UNFINISHED_FILE))
+  } catch (error) {
+    if (!isMissing(error)) throw error
+  }
+  await nodeDisk.syncFolder(dataDir)
+}
+
+interface LevelMark extends UnfinishedWork {
+  readonly featureLevel: number
+}
+
+/**
+ * @param except `what` of the work that may continue in the folder
+ * @throws StartError FOLDER_EMPTY if other work was begun in the folder and not finished, VERSION_TOO_OLD
+ */
+export async function checkFinished(dataDir: string, except?: string): Promise<void> {
+  const text = await readIfExists(join(dataDir, UNFINISHED_FILE))
+  if (text === undefined) return
+  const { what, advice, featureLevel } = workOf(text)
+  if (what === except) return
+  if (featureLevel !== undefined) {
+    if (featureLevel <= FEATURE_LEVEL) return
+    throw new StartError('VERSION_TOO_OLD', `data folder ${dataDir}: ${advice}; this one knows ${FEATURE_LEVEL}`)
+  }
+  throw new StartError('FOLDER_EMPTY', `data folder ${dataDir}: ${what} was interrupted there; ${advice}`)
+}
+
+/** A file that cannot be parsed also prevents a start. */
+function workOf(text: string): UnfinishedWork & Partial<LevelMark> {
+  try {
+    const { what, advice, ...rest } = JSON.parse(text) as Partial<LevelMark>
+    if (what !== undefined && advice !== undefined) return { what, advice, ...rest }
+  } catch {
+    // Handled below, like a file with missing fields.
+  }
+  return { what: 'a restore or a recovery', advice: 'run it again, or use another folder' }
+}

@@ -1,0 +1,73 @@
+/** What somebody has done by this node, and what has happened to others. The last of it stays in memory. */
+import { wallMs } from '@millrace/record/real-timers'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import { otherNodes } from '../../core/cluster/other-nodes.ts'
+
+export interface Happening {
+  readonly timeMs: number
+  readonly code: 'CALL' | 'NODE_STARTED' | 'NODE_LOST' | 'NODE_BACK' | 'LEADERS_MOVED'
+  readonly message: string
+  readonly identity?: string
+  readonly username?: string
+  readonly address?: string
+  readonly topic?: string
+  readonly group?: string
+}
+
+type Watched = Pick<BrokerContext, 'members' | 'nodeId' | 'isConnected' | 'topics'>
+
+const HAPPENINGS_MAX = 1_000
+
+/** What a request says about which of two things its method does. */
+interface Choices {
+  readonly drop?: boolean
+  readonly undo?: boolean
+  readonly settings?: { readonly paused?: boolean }
+}
+
+/** A call in the words of the console's buttons, to stand in front of its subject: `pause group`. */
+export function actOf(method: string, { drop, undo, settings }: Choices): string {
+  if (method === 'ReleaseParked' || method === 'ReleaseMatching') return `${drop ? 'drop' : 'retry'} parked records of`
+  if (method === 'CancelScheduledByPrefix') return 'cancel scheduled records of'
+  if (method === 'DrainNode') return undo ? 'undo the drain of' : 'drain'
+  if (method === 'AlterGroup' && settings?.paused !== undefined) return settings.paused ? 'pause group' : 'resume group'
+  return method.replaceAll(/(?<=[a-z])[A-Z]/g, letter => ` ${letter}`).toLowerCase()
+}
+
+export class Activity {
+  readonly #happenings: Happening[] = []
+  #reachable: ReadonlySet<number> | undefined
+  readonly #lost = new Set<number>()
+  #leads = 0
+
+  /** The oldest first. */
+  get list(): readonly Happening[] {
+    return this.#happenings
+  }
+
+  add(happening: Omit<Happening, 'timeMs'>): void {
+    this.#happenings.push({ timeMs: wallMs(), ...happening })
+    if (this.#happenings.length > HAPPENINGS_MAX) this.#happenings.shift()
+  }
+
+  /** To be called every few seconds: compares nodes and leaderships with those of the last call. */
+  watch(context: Watched): void {
+    const reachable = new Set(otherNodes(context))
+    const before = this.#reachable ?? reachable
+    for (const node of before) {
+      if (reachable.has(node)) continue
+      this.#lost.add(node)
+      this.add({ code: 'NODE_LOST', message: `node ${node} cannot be reached any more` })
+    }
+    // Those that are reached for the first time are no news.
+    for (const node of reachable)
+      if (this.#lost.delete(node)) this.add({ code: 'NODE_BACK', message: `node ${node} can be reached again` })
+    const leads = context.topics.replicas().filter(({ topic, handle }) => topic !== '' && handle.leading).length
+    // Leaders of new topics have not moved.
+    const isMove = leads < this.#leads || before.size !== reachable.size
+    if (this.#reachable !== undefined && leads !== this.#leads && isMove)
+      this.add({ code: 'LEADERS_MOVED', message: `this node leads ${leads} partitions, and led ${this.#leads}` })
+    this.#reachable = reachable
+    this.#leads = leads
+  }
+}

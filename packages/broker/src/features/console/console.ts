@@ -1,0 +1,68 @@
+/**
+ * What a node remembers for the console. A durable node begins when it starts, others with the first look: then a broker in a
+ * unit test pays nothing.
+ */
+import { clearInterval, performance, setInterval, wallMs } from '@millrace/record/real-timers'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import { RecordTimes } from '../../core/read/record-times.ts'
+import { GroupTotalsReader } from '../groups/group-totals.ts'
+import { Activity } from './activity.ts'
+import { History } from './history.ts'
+import { Sampler } from './sampler.ts'
+import { SHORT } from './series.ts'
+
+const WATCH_MS = 2_000
+
+export class NodeConsole {
+  readonly activity: Activity = new Activity()
+  readonly history: History
+  readonly groups: GroupTotalsReader
+  /** Of the newest records of partitions. */
+  readonly newest: RecordTimes
+  readonly #context: BrokerContext
+  #sampler: Sampler | undefined
+  /** The step of the last sample. */
+  #step = 0
+
+  constructor(context: BrokerContext) {
+    this.#context = context
+    this.history = new History(context.settings.console.historyBytesMax)
+    this.groups = new GroupTotalsReader(context.topics)
+    this.newest = new RecordTimes(context.topics)
+  }
+
+  /** Until the node stops. May be called again. */
+  watch(): void {
+    const { settings, stopping } = this.#context
+    if (this.#sampler !== undefined || !settings.console.enabled || stopping.aborted) return
+    this.#sampler = new Sampler(this.#context, this.groups)
+    const watching = setInterval(() => this.#look(), WATCH_MS)
+    watching.unref()
+    stopping.addEventListener('abort', () => clearInterval(watching), { once: true })
+    this.#look()
+  }
+
+  #look(): void {
+    this.activity.watch(this.#context)
+    // In the same steps on all nodes, so that sums over nodes are right after a leader has moved.
+    const nowMs = wallMs()
+    const step = Math.floor(nowMs / SHORT.stepMs)
+    if (step === this.#step || this.#context.settings.console.historyBytesMax === 0) return
+    this.#step = step
+    this.#sampler!.look(performance.now()).then(
+      samples => this.history.add(nowMs, samples),
+      (error: unknown) => this.#context.log.error({ err: error }, 'the history of this node has a gap'),
+    )
+  }
+}
+
+const consoles = new WeakMap<BrokerContext, NodeConsole>()
+
+export function consoleOf(context: BrokerContext): NodeConsole {
+  let found = consoles.get(context)
+  if (found === undefined) {
+    found = new NodeConsole(context)
+    consoles.set(context, found)
+  }
+  return found
+}

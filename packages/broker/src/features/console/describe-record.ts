@@ -1,0 +1,23 @@
+/** What became of one record in every consumer group of its topic. */
+import { type ConsoleService, GroupService } from '@millrace/proto'
+import type { Run } from '../../core/cluster/node-call.ts'
+
+const GROUPS_MAX = 100
+/** Groups that are asked for at the same time. */
+const AT_ONCE = 16
+
+const { findRecord, listGroups } = GroupService.method
+
+export const describeRecord: Run<typeof ConsoleService.method.describeRecord> = async (context, request, call) => {
+  const { topic, partition, offset } = request
+  const options = { signal: call.signal, ...(call.access !== undefined && { access: call.access }) }
+  const known = (await context.call(listGroups, { topic }, options)).groups.slice(0, GROUPS_MAX)
+  const groups = []
+  for (let at = 0; at < known.length; at += AT_ONCE) {
+    const some = known.slice(at, at + AT_ONCE).map(async ({ group }) => {
+      return { group, found: await context.call(findRecord, { topic, group, partition, offset }, options) }
+    })
+    groups.push(...(await Promise.all(some)))
+  }
+  return { groups }
+}

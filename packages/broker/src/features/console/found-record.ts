@@ -1,0 +1,57 @@
+/** Records as the console gets them: long values are cut. They are copies, since a view would keep its whole batch. */
+import { create } from '@bufbuild/protobuf'
+import { type FoundRecord, FoundRecordSchema } from '@millrace/proto'
+import type { RecordData } from '@millrace/record'
+import { recordMessage } from '../../core/read/read-stream.ts'
+
+/** Bytes that are shown before the first match. */
+const BEFORE_MATCH = 100
+
+export interface PlacedData {
+  readonly partition: number
+  readonly offset: number
+  readonly timestamp: number
+  readonly data: RecordData
+  readonly isInStream?: boolean
+}
+
+/**
+ * @param bytesMax of the value
+ * @param matchAt where the value matches first
+ */
+export function foundRecord(
+  { partition, offset, timestamp, data, isInStream = false }: PlacedData,
+  bytesMax: number,
+  matchAt: number = 0,
+): FoundRecord {
+  const { value } = data
+  const length = value?.length ?? 0
+  const isLong = length > bytesMax
+  const from = isLong ? characterStart(value!, Math.max(0, Math.min(matchAt - BEFORE_MATCH, length - bytesMax))) : 0
+  const shown = isLong ? value!.subarray(from, characterStart(value!, from + bytesMax)) : value
+  return create(FoundRecordSchema, {
+    partition,
+    record: recordMessage(copyOf({ ...data, value: shown }), offset, timestamp),
+    valueBytes: length,
+    valueFrom: from,
+    isInStream,
+  })
+}
+
+/** A record that shares no bytes with its batch. */
+export function copyOf(data: RecordData): RecordData {
+  const { key, value, headers } = data
+  return {
+    ...data,
+    key: key && new Uint8Array(key),
+    value: value && new Uint8Array(value),
+    headers: headers.map(header => ({ ...header, value: new Uint8Array(header.value) })),
+  }
+}
+
+/** The same place, or that of the character in UTF-8 which it is in the middle of. */
+function characterStart(bytes: Uint8Array, at: number): number {
+  let start = at
+  while (start > at - 4 && start > 0 && start < bytes.length && (bytes[start]! & 0xc0) === 0x80) start--
+  return start
+}

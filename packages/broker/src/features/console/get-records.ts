@@ -1,0 +1,46 @@
+/** Single records of a topic, from the leaders of their partitions. The client port asks for one at a time. */
+import type { ConsoleService } from '@millrace/proto'
+import { framePayload, RecordSetReader } from '@millrace/record'
+import type { Partition } from '@millrace/topics'
+import { renderRecord } from '../../base/text/record-line.ts'
+import { checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
+import type { PartitionMethod } from '../../core/cluster/node-call.ts'
+import { foundRecord, type PlacedData } from './found-record.ts'
+
+/** @throws MillraceError UNKNOWN_TOPIC, TOPIC_REPLACED, UNKNOWN_PARTITION, INVALID_ARGUMENT */
+export const getRecords: PartitionMethod<typeof ConsoleService.method.getRecords> = {
+  split: async (context, request) => {
+    const highest = Math.max(0, ...request.records.map(({ partition }) => partition))
+    const topic = await findTopic(context, request.topic, request.topicId, highest)
+    for (const { partition } of request.records) checkPartition(topic, partition)
+    const byPartition = Map.groupBy(request.records, ({ partition }) => partition)
+    return {
+      topic,
+      requests: new Map([...byPartition].map(([partition, records]) => [partition, { ...request, records }])),
+    }
+  },
+  handle: async (_context, partition, { records, valueBytesMax, asLines }) => {
+    const found = await Promise.all(records.map(({ offset }) => recordAt(partition, Number(offset))))
+    const there = found.filter(record => record !== undefined)
+    if (asLines)
+      return {
+        lines: there.map(({ offset, timestamp, data }) =>
+          renderRecord({ topic: partition.topic, partition: partition.partition, offset, timestamp, record: data }),
+        ),
+      }
+    return { records: there.map(record => foundRecord(record, valueBytesMax || Number.POSITIVE_INFINITY)) }
+  },
+  join: answers => ({
+    records: answers.flatMap(({ records }) => records ?? []),
+    lines: answers.flatMap(({ lines }) => lines ?? []),
+  }),
+}
+
+async function recordAt(partition: Partition, offset: number): Promise<PlacedData | undefined> {
+  if (offset < partition.logStartOffset || offset >= partition.highWatermark) return undefined
+  const { frames } = await partition.read(offset, 1)
+  const { baseOffset, timestamp } = frames[0]!.header
+  const set = new RecordSetReader(framePayload(frames[0]!))
+  const data = set.record(offset - baseOffset)
+  return { partition: partition.partition, offset, timestamp, data, isInStream: set.index.hasStreams }
+}

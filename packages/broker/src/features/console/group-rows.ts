@@ -1,0 +1,114 @@
+/** The consumer groups of the cluster, a page at a time. Each node knows the numbers of the partitions that it leads. */
+import { create } from '@bufbuild/protobuf'
+import {
+  type ConsoleService,
+  type GroupRow,
+  GroupRowSchema,
+  ListGroupRowsResponseSchema,
+  Permission,
+} from '@millrace/proto'
+import { wallMs } from '@millrace/record/real-timers'
+import type { SharedMethod } from '../../core/cluster/node-call.ts'
+import { otherNodes } from '../../core/cluster/other-nodes.ts'
+import { groupMessage } from '../groups/group-message.ts'
+import type { GroupTotals } from '../groups/group-totals.ts'
+import { consoleOf } from './console.ts'
+import { type Columns, cutRows, isWanted } from './row-page.ts'
+
+const COLUMNS: Columns<GroupRow> = {
+  name: ({ group }) => `${group!.topic}/${group!.group}`,
+  open: row => row.open,
+  oldest: row => row.oldestTime,
+  parked: row => row.parked,
+  members: row => row.members,
+  rate: row => row.rate,
+}
+
+/** A record that is open for longer says that something is wrong, or slow. */
+const OLD_MS = 45_000
+
+export const listGroupRows: SharedMethod<typeof ConsoleService.method.listGroupRows> = {
+  handle: async (context, { page, topic: only }, { access }) => {
+    const totals = await consoleOf(context).groups.read()
+    const topics = new Map(context.topics.list().map(topic => [topic.id, topic]))
+    const groups = context.topics.consumers.list().flatMap(group => {
+      const topic = topics.get(group.topicId)
+      if (topic === undefined || (only !== '' && topic.name !== only)) return []
+      if (!isWanted(`${topic.name}/${group.name}`, page)) return []
+      if (access?.may(Permission.KNOW_TOPIC, topic.name, group.name) === false) return []
+      const row = create(GroupRowSchema, {
+        group: groupMessage(topic, group),
+        partitionsMissing: topic.partitions.length,
+        rate: consoleOf(context).history.recent(`group/${topic.name}/${group.name}/done`, wallMs()),
+      })
+      const known = totals.get(group.id)
+      if (known !== undefined) addTotals(row, known)
+      return [row]
+    })
+    return create(ListGroupRowsResponseSchema, { groups })
+  },
+  others: otherNodes,
+  join: ({ topics }, { page, needsAttention }, [own, ...others]) => {
+    const rows = new Map(own.groups.map(row => [row.group!.id, row]))
+    const partitions = new Map(topics.list().map(({ name, partitions: { length } }) => [name, length]))
+    for (const row of others.flatMap(({ groups }) => groups)) {
+      const known = rows.get(row.group!.id)
+      if (known !== undefined) add(known, row, partitions.get(row.group!.topic) ?? 0)
+    }
+    const wanted = needsAttention ? own.groups.filter(isInTrouble) : own.groups
+    return { groups: cutRows(wanted, page, COLUMNS), total: wanted.length }
+  },
+}
+
+function isInTrouble(row: GroupRow): boolean {
+  const { parked, heldBack, stopped, open, waiting, delayed, rate } = row
+  const isOld = (time: bigint | undefined): boolean => time !== undefined && wallMs() - Number(time) > OLD_MS
+  if (parked + heldBack + stopped > 0 || isOld(row.heldSince)) return true
+  // Where records are delayed, the oldest one probably is. Then the others count, by how long they take at this pace.
+  const ready = Number(open) + waiting - delayed
+  return isOld(row.oldestTime) && ready > (delayed > 0 ? (rate * OLD_MS) / 1_000 : 0)
+}
+
+function addTotals(row: GroupRow, totals: GroupTotals): void {
+  const { unsettled, handedOut, waiting, parked, removed, oldestMs, heldSinceMs, appended } = totals
+  row.partitionsMissing -= totals.partitions
+  row.open = BigInt(Math.max(0, unsettled - handedOut - waiting - parked))
+  row.handedOut = handedOut
+  row.waiting = waiting
+  row.delayed = totals.delayed
+  row.parked = parked
+  row.removed = BigInt(removed)
+  row.members = totals.members.size
+  row.heldBack = totals.heldBack
+  row.stopped = totals.stopped
+  row.appended = BigInt(appended)
+  row.done = BigInt(appended - unsettled)
+  if (Number.isFinite(oldestMs)) row.oldestTime = BigInt(oldestMs)
+  if (Number.isFinite(heldSinceMs)) row.heldSince = BigInt(heldSinceMs)
+}
+
+function add(row: GroupRow, other: GroupRow, partitions: number): void {
+  row.partitionsMissing = Math.max(0, row.partitionsMissing + other.partitionsMissing - partitions)
+  row.open += other.open
+  row.handedOut += other.handedOut
+  row.waiting += other.waiting
+  row.delayed += other.delayed
+  row.parked += other.parked
+  row.removed += other.removed
+  row.heldBack += other.heldBack
+  row.stopped += other.stopped
+  row.appended += other.appended
+  row.done += other.done
+  row.rate += other.rate
+  // A member is connected to every node that leads partitions.
+  row.members = Math.max(row.members, other.members)
+  const oldestTime = earliest(row.oldestTime, other.oldestTime)
+  if (oldestTime !== undefined) row.oldestTime = oldestTime
+  const heldSince = earliest(row.heldSince, other.heldSince)
+  if (heldSince !== undefined) row.heldSince = heldSince
+}
+
+function earliest(a: bigint | undefined, b: bigint | undefined): bigint | undefined {
+  if (a === undefined || b === undefined) return a ?? b
+  return a < b ? a : b
+}

@@ -1,0 +1,32 @@
+/** What has happened in the cluster, as each node remembers it. */
+import { create } from '@bufbuild/protobuf'
+import { ClusterEventSchema, type ConsoleService, ListEventsResponseSchema } from '@millrace/proto'
+import type { SharedMethod } from '../../core/cluster/node-call.ts'
+import { otherNodes } from '../../core/cluster/other-nodes.ts'
+import type { Happening } from './activity.ts'
+import { consoleOf } from './console.ts'
+
+const EVENTS_MAX = 1_000
+
+export const listEvents: SharedMethod<typeof ConsoleService.method.listEvents> = {
+  handle: async (context, { filter }) => {
+    const { nodeId: node } = context
+    const wanted = filter.toLowerCase()
+    const events = consoleOf(context)
+      .activity.list.filter(happening => textOf(happening).toLowerCase().includes(wanted))
+      .map(({ timeMs, ...happening }) => create(ClusterEventSchema, { time: BigInt(timeMs), node, ...happening }))
+    return create(ListEventsResponseSchema, { events, nodes: [node] })
+  },
+  others: otherNodes,
+  join: (_context, _request, answers) => ({
+    events: answers
+      .flatMap(({ events }) => events)
+      .sort((a, b) => Number(b.time - a.time))
+      .slice(0, EVENTS_MAX),
+    nodes: answers.flatMap(({ nodes }) => nodes).sort((a, b) => a - b),
+  }),
+}
+
+function textOf({ message, identity = '', username = '', topic = '', group = '' }: Happening): string {
+  return `${message} ${identity} ${username} ${topic} ${group}`
+}

@@ -1,0 +1,293 @@
+/**
+ * Looks through the partitions that this node has a replica of, for a moment. A search for a key asks the index, and reads all
+ * records only where there is none, or none yet.
+ */
+import { create } from '@bufbuild/protobuf'
+import {
+  type FoundRecord,
+  type OffsetRange,
+  OffsetRangeSchema,
+  type SearchRecordsRequest,
+  type SearchRecordsResponse,
+  SearchRecordsResponseSchema,
+} from '@millrace/proto'
+import { type Frame, framePayload, keyHash, MillraceError, nextOffsetAfter, RecordSetReader } from '@millrace/record'
+import { performance } from '@millrace/record/real-timers'
+import type { KeyRecord, Partition } from '@millrace/topics'
+import type { Steps } from '../../base/pieces/in-pieces.ts'
+import { giveWay } from '../../base/support/give-way.ts'
+import { foundRecord, type PlacedData } from './found-record.ts'
+import { newestFirst } from './key-history.ts'
+import { matchAll, parseTerms } from './record-match.ts'
+import { SearchPace } from './search-pace.ts'
+
+const RECORDS_DEFAULT = 100
+const VALUE_BYTES_DEFAULT = 2_048
+/** How long one call looks. */
+const SEARCH_MS = 400
+const READ_BYTES = 1_048_576
+/** Of a live search by the index, where each record may cost a read of its batch. */
+const KEY_READ_BYTES = 16_384
+/** Backwards, records are read in pieces of about this size. */
+const PIECE_BYTES = 2 * READ_BYTES
+const PIECE_RECORDS_MAX = 65_536
+/** A search that has found so many bytes is full, however few records they are. */
+export const FOUND_BYTES_MAX = 2_097_152
+/** What a found record and each of its headers take beside their bytes. */
+const OVERHEAD_BYTES = 256
+/** Ranges whose times are read at the same time, and for how long at most. The others count as not begun. */
+const RANGES_AT_ONCE = 8
+const RANGES_MS = 1_500
+
+interface Piece {
+  readonly partition: Partition
+  readonly first: number
+  readonly end: number
+  /** When the records before it were appended; infinite: nothing was looked at. */
+  readonly reachedMs: number
+}
+
+export class PartitionSearch {
+  readonly #request: SearchRecordsRequest
+  readonly #recordsMax: number
+  readonly #valueBytesMax: number
+  readonly #terms: ReturnType<typeof parseTerms>
+  readonly #keyHash: number | undefined
+  readonly #pace: SearchPace
+  readonly #isByIndex: boolean
+  /** Partitions whose index was not ready in this call. */
+  readonly #unindexed = new Set<number>()
+  readonly #found: FoundRecord[] = []
+  #foundBytes = 0
+  #lookedAt = 0
+  #leftOut = 0
+  #removed = 0
+
+  /** @param hasIndex whether the topic has `keys` */
+  constructor(request: SearchRecordsRequest, hasIndex: boolean, signal: AbortSignal) {
+    this.#isByIndex = hasIndex && request.key !== undefined
+    this.#pace = new SearchPace(SEARCH_MS, signal)
+    this.#request = request
+    this.#recordsMax = request.recordsMax || RECORDS_DEFAULT
+    this.#valueBytesMax = request.valueBytesMax || VALUE_BYTES_DEFAULT
+    this.#terms = parseTerms(request.terms)
+    this.#keyHash = request.key === undefined ? undefined : keyHash(request.key)
+  }
+
+  /** @throws MillraceError where a partition cannot be read here now */
+  async run(ranges: readonly (readonly [Partition, OffsetRange])[]): Promise<SearchRecordsResponse> {
+    return this.#request.live ? this.#forwards(ranges) : this.#backwards(ranges)
+  }
+
+  /** New records as they come. */
+  async #forwards(ranges: readonly (readonly [Partition, OffsetRange])[]): Promise<SearchRecordsResponse> {
+    const left: OffsetRange[] = []
+    for (const [partition, { first }] of ranges) {
+      let offset = Math.max(Number(first ?? partition.highWatermark), partition.logStartOffset)
+      const end = partition.highWatermark
+      while (offset < end && !this.#pace.isOver) {
+        if (this.#asksIndex(partition)) {
+          offset = await this.#followKey(partition, offset, end)
+          if (this.#asksIndex(partition)) continue
+        }
+        // Nobody has to open what is only counted.
+        const isCounted = this.#terms.length === 0 && this.#keyHash === undefined && this.#isFull
+        const { frames, nextOffset } = await partition.read(offset, READ_BYTES)
+        if (isCounted) {
+          this.#lookedAt += Math.min(nextOffset, end) - offset
+          this.#leftOut += Math.min(nextOffset, end) - offset
+          offset = Math.min(nextOffset, end)
+        } else offset = await this.#pace.run(this.#look(partition, frames, offset, Math.min(nextOffset, end)))
+      }
+      left.push(create(OffsetRangeSchema, { partition: partition.partition, first: BigInt(offset) }))
+    }
+    return this.#answer(left, 0n, undefined)
+  }
+
+  /** From the newest record on, in all partitions alike: the one goes on that has reached the latest time. */
+  async #backwards(ranges: readonly (readonly [Partition, OffsetRange])[]): Promise<SearchRecordsResponse> {
+    const left: Piece[] = []
+    const timesUntilMs = performance.now() + RANGES_MS
+    for (let at = 0; at < ranges.length; at += RANGES_AT_ONCE) {
+      await giveWay()
+      const withTime = performance.now() < timesUntilMs
+      const some = ranges.slice(at, at + RANGES_AT_ONCE)
+      left.push(...(await Promise.all(some.map(([partition, range]) => this.#piece(partition, range, withTime)))))
+    }
+    const open = (): Piece[] => left.filter(({ first, end }) => first < end)
+    for (let isFirst = true; isFirst || (!this.#isFull && !this.#pace.isOver); isFirst = false) {
+      const [next] = open().sort((a, b) => b.reachedMs - a.reachedMs)
+      if (next === undefined) break
+      const rest = this.#asksIndex(next.partition)
+        ? await this.#lookUpKey(next, left.length)
+        : await this.#lookBack(next, left.length)
+      left.splice(left.indexOf(next), 1, ...rest)
+    }
+    const rest = open()
+    const reached = rest.map(({ reachedMs }) => reachedMs).filter(Number.isFinite)
+    const wire = rest.map(({ partition, first, end }) =>
+      create(OffsetRangeSchema, { partition: partition.partition, first: BigInt(first), end: BigInt(end) }),
+    )
+    const count = rest.reduce((sum, { first, end }) => sum + end - first, 0)
+    return this.#answer(wire, BigInt(count), reached.length < rest.length ? undefined : Math.max(...reached, 0))
+  }
+
+  get #isFull(): boolean {
+    return this.#found.length >= this.#recordsMax || this.#foundBytes >= FOUND_BYTES_MAX
+  }
+
+  /** Whether to stop in the middle of a piece. A live search that is full still counts what it leaves out. */
+  get #mustStop(): boolean {
+    return this.#pace.isOver || (!this.#request.live && this.#foundBytes >= FOUND_BYTES_MAX)
+  }
+
+  async #piece(partition: Partition, { first, end }: OffsetRange, withTime: boolean): Promise<Piece> {
+    const { since, until } = this.#request
+    const { highWatermark, logStartOffset } = partition
+    const begin = first ?? (since === undefined ? 0 : await partition.offsetAtTime(Number(since)))
+    const behind = end ?? (until === undefined ? highWatermark : await partition.offsetAtTime(Number(until)))
+    const limit = Math.min(Number(behind), highWatermark)
+    if (first !== undefined) this.#removed += Math.max(0, Math.min(logStartOffset, limit) - Number(first))
+    return {
+      partition,
+      first: Math.max(Number(begin), logStartOffset),
+      end: limit,
+      reachedMs: end === undefined || !withTime ? Number.POSITIVE_INFINITY : await timeAt(partition, limit),
+    }
+  }
+
+  /** Looks at the end of a range. @returns what is left of it: two pieces where it had to stop */
+  async #lookBack(range: Piece, ranges: number): Promise<Piece[]> {
+    const { partition, first, end } = range
+    const bytesPerRecord = partition.logBytes / Math.max(1, partition.highWatermark - partition.logStartOffset)
+    // As many as probably hold what is still wanted; at first from all partitions alike.
+    const share = (this.#found.length + 1) / (this.#lookedAt + 1)
+    const isFirst = range.reachedMs === Number.POSITIVE_INFINITY
+    const wanted = (this.#recordsMax - this.#found.length) / (isFirst ? ranges : 1)
+    const most = Math.min(PIECE_RECORDS_MAX, Math.ceil((1.5 * wanted) / share))
+    const records = Math.max(1, Math.min(most, Math.floor(PIECE_BYTES / Math.max(1, bytesPerRecord))))
+    const start = Math.max(first, end - records)
+    let offset = start
+    let reachedMs: number | undefined
+    while (offset < end && (offset === start || !this.#mustStop)) {
+      const { frames, nextOffset } = await partition.read(offset, READ_BYTES)
+      reachedMs ??= frames[0]?.header.timestamp
+      offset = await this.#pace.run(this.#look(partition, frames, offset, Math.min(nextOffset, end)))
+    }
+    const rest = { ...range, end: start, reachedMs: reachedMs ?? range.reachedMs }
+    return offset < end ? [{ ...range, first: offset }, rest] : [rest]
+  }
+
+  #asksIndex({ partition }: Partition): boolean {
+    return this.#isByIndex && !this.#unindexed.has(partition)
+  }
+
+  /** Looks at the records of the key from the end of a range on. @returns what is left of it */
+  async #lookUpKey(range: Piece, ranges: number): Promise<Piece[]> {
+    const { partition } = range
+    let rest = range
+    try {
+      for await (const record of newestFirst(partition, this.#request.key!, range, () => this.#pace.isOver)) {
+        await this.#lookAtRecord(partition, record)
+        rest = { ...range, end: record.offset, reachedMs: record.timestamp }
+        if (this.#isFull || this.#pace.isOver) return [rest]
+      }
+      rest = { ...rest, end: range.first }
+      return []
+    } catch (error) {
+      this.#noteRefusal(partition, error)
+    } finally {
+      this.#lookedAt += range.end - rest.end
+    }
+    // At once, since the wait for the index may have taken all the time of this call.
+    return rest.first < rest.end ? this.#lookBack(rest, ranges) : []
+  }
+
+  /** Looks at some new records of the key. @returns the offset at which it has stopped */
+  async #followKey(partition: Partition, from: number, end: number): Promise<number> {
+    try {
+      const { records, nextOffset } = await partition.readKey(this.#request.key!, from, KEY_READ_BYTES)
+      for (const record of records) if (record.offset < end) await this.#lookAtRecord(partition, record)
+      this.#lookedAt += Math.min(nextOffset, end) - from
+      return Math.min(nextOffset, end)
+    } catch (error) {
+      this.#noteRefusal(partition, error)
+      return from
+    }
+  }
+
+  /** A replica may learn a moment later than the catalogue that it has an index. @throws what is not about the index */
+  #noteRefusal({ partition }: Partition, error: unknown): void {
+    const code = error instanceof MillraceError ? error.code : undefined
+    if (code !== 'REPLICA_BEHIND' && code !== 'UNSUPPORTED') throw error
+    this.#unindexed.add(partition)
+  }
+
+  async #lookAtRecord({ partition }: Partition, record: KeyRecord): Promise<void> {
+    const { key, value, headers, isControl } = record.data
+    if (isControl && !this.#request.withControl) return
+    const parts = { key: () => key, value: () => value, headers: () => headers }
+    // Without terms there is no work to rest from.
+    const matchAt = this.#terms.length === 0 ? 0 : await this.#pace.run(matchAll(this.#terms, parts))
+    if (matchAt === undefined) return
+    if (this.#request.live && this.#isFull) this.#leftOut++
+    else this.#keep({ ...record, partition }, matchAt)
+  }
+
+  /** Looks at one record at least. @returns the offset at which it has stopped */
+  *#look(partition: Partition, frames: readonly Frame[], from: number, end: number): Steps<number> {
+    for (const frame of frames) {
+      const { baseOffset, timestamp } = frame.header
+      const set = new RecordSetReader(framePayload(frame))
+      const last = Math.min(nextOffsetAfter(frame.header), end)
+      for (let offset = Math.max(baseOffset, from); offset < last; offset++) {
+        if (offset > from && this.#mustStop) return offset
+        const i = offset - baseOffset
+        this.#lookedAt++
+        yield
+        if (set.index.isControl(i) && !this.#request.withControl) continue
+        if (this.#keyHash !== undefined && !this.#hasKey(set, i)) continue
+        const parts = { key: () => set.key(i), value: () => set.value(i), headers: () => set.headers(i) }
+        const matchAt = yield* matchAll(this.#terms, parts)
+        if (matchAt === undefined) continue
+        if (this.#request.live && this.#isFull) this.#leftOut++
+        else this.#keep({ partition: partition.partition, offset, timestamp, data: set.record(i) }, matchAt)
+      }
+    }
+    return end
+  }
+
+  #keep(placed: PlacedData, matchAt: number): void {
+    this.#found.push(foundRecord(placed, this.#valueBytesMax, matchAt))
+    const { key, value, headers } = placed.data
+    this.#foundBytes += OVERHEAD_BYTES + (key?.length ?? 0) + Math.min(value?.length ?? 0, this.#valueBytesMax)
+    for (const header of headers) this.#foundBytes += OVERHEAD_BYTES + header.name.length + header.value.length
+  }
+
+  #hasKey(set: RecordSetReader, i: number): boolean {
+    if (set.keyHash(i) !== this.#keyHash) return false
+    const key = set.key(i)
+    return key !== null && Buffer.compare(key, this.#request.key!) === 0
+  }
+
+  #answer(ranges: OffsetRange[], left: bigint, reachedMs: number | undefined): SearchRecordsResponse {
+    return create(SearchRecordsResponseSchema, {
+      records: this.#found,
+      lookedAt: BigInt(this.#lookedAt),
+      left,
+      leftOut: BigInt(this.#leftOut),
+      ranges,
+      removed: BigInt(this.#removed),
+      partitionsIndexing: [...this.#unindexed],
+      ...(reachedMs !== undefined && { time: BigInt(reachedMs) }),
+    })
+  }
+}
+
+/** When the record was appended from which on everything was looked at. */
+async function timeAt(partition: Partition, offset: number): Promise<number> {
+  if (offset >= partition.highWatermark) return Number.POSITIVE_INFINITY
+  if (offset < partition.logStartOffset) return 0
+  const { frames } = await partition.read(offset, 1)
+  return frames[0]?.header.timestamp ?? 0
+}

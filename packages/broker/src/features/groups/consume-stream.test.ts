@@ -1,0 +1,112 @@
+/** A member asks for no more records while it expects some. So room that brings none has to be there again. */
+import { PassThrough } from 'node:stream'
+import { create, type MessageInitShape } from '@bufbuild/protobuf'
+import { ConsumeRequestSchema, type ConsumeResponse, SettledAs } from '@millrace/proto'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { HeldBytes } from '../../access/held-bytes.ts'
+import { type MemoryNode, startMemoryNodes } from '../../testing/memory-nodes.ts'
+import { consumeStream } from './consume-stream.ts'
+
+const until = <T>(holds: () => T) => vi.waitUntil(holds, { timeout: 20_000, interval: 5 })
+
+let nodes: readonly MemoryNode[]
+let requests: PassThrough
+let responses: AsyncGenerator<ConsumeResponse>
+
+/** Node 1 leads a partition with one record, and has a member without room. */
+beforeEach(async () => {
+  nodes = await startMemoryNodes(3)
+  const { topics, cluster, context, url, stop } = nodes[0]!
+  const { topic } = await topics.create({ name: 'jobs', config: { partitions: 1 }, ifNotExists: false })
+  await cluster.opened(topic)
+  await cluster.lead('jobs', 0, 1)
+  await fetch(`${url}/v1/topics/jobs/records`, { method: 'POST', body: 'a' })
+  requests = new PassThrough({ objectMode: true })
+  const caller = { type: 'anyone', isNode: false } as const
+  const call = {
+    access: { address: '', identity: '', caller, held: new HeldBytes(2 ** 28).of('member'), may: () => true },
+    forwarded: false,
+  }
+  responses = consumeStream(context, requests, stop.signal, call)
+  say({ topic: 'jobs', group: 'mail', member: 1n, joins: [{ partition: 0 }] })
+  await hear(({ waiting }) => waiting)
+})
+afterEach(async () => {
+  requests.end()
+  await responses.return(undefined)
+  await Promise.all(nodes.map(node => node.close()))
+})
+
+function say(request: MessageInitShape<typeof ConsumeRequestSchema>): void {
+  requests.write(create(ConsumeRequestSchema, request))
+}
+
+/** Reads on until such a response comes. Nothing is sent to the member in between. */
+async function hear(isWanted: (response: ConsumeResponse) => boolean): Promise<ConsumeResponse> {
+  for (;;) {
+    const next = await responses.next()
+    if (next.done === true) throw new Error('the stream has ended')
+    if (isWanted(next.value)) return next.value
+  }
+}
+
+const hearEvent = (wanted: string) => hear(({ events }) => events.some(({ event }) => event.case === wanted))
+
+/** As the SDK takes it back, to give it to another node. */
+async function unusedRoom(): Promise<number | undefined> {
+  say({ withdraw: 1 })
+  return (await hear(({ withdrawn }) => withdrawn !== undefined)).withdrawn
+}
+
+test('room comes back that was planned for records when their partition got another leader', async () => {
+  const { cluster } = nodes[0]!
+  const { index } = cluster.replica(1, 'jobs', 0)!.handle.log.end
+  const release = cluster.holdWrites(1)
+  say({ grant: 1 })
+  await until(() => cluster.replica(2, 'jobs', 0)!.handle.log.end.index > index)
+  await cluster.lead('jobs', 0, 2)
+  release()
+  await hearEvent('left')
+  expect(await unusedRoom()).toBe(1)
+})
+
+test('room comes back that was used for records which retention removed before they were sent', async () => {
+  const replica = nodes[0]!.cluster.replica(1, 'jobs', 0)!
+  const { consumers } = replica.machine
+  say({ grant: 1 })
+  await until(() => consumers.ids().some(id => consumers.get(id)!.handOuts.size > 0))
+  await replica.startLogAt(1)
+  await hearEvent('handedOut')
+  expect(await unusedRoom()).toBe(1)
+})
+
+test('room that comes together with a request to give some back is used', async () => {
+  say({ grant: 1, withdraw: 1 })
+  expect((await hear(({ withdrawn }) => withdrawn !== undefined)).withdrawn).toBe(0)
+  await hearEvent('handedOut')
+})
+
+test('a member hears again that records wait, if its room went to another partition of the node', async () => {
+  const { topics, cluster, url } = nodes[0]!
+  const topic = await topics.alter('jobs', { partitions: 2 })
+  await until(() => nodes.every(node => node.topics.describe('jobs').partitions.length === 2))
+  await cluster.opened(topic)
+  await cluster.lead('jobs', 1, 1)
+  await fetch(`${url}/v1/topics/jobs/records?partition=1`, { method: 'POST', body: 'b' })
+  say({ joins: [{ partition: 1 }] })
+  await hear(({ waiting }) => waiting)
+  say({ grant: 1 })
+  await hear(({ waiting }) => waiting)
+})
+
+test('a member that does not read the answers to its settlements is not listened to until it does', async () => {
+  const { topics } = nodes[0]!
+  const settlement = { fence: 7n, offsets: { runs: [16_384] }, outcome: SettledAs.DONE }
+  using settle = vi.spyOn(topics.consumers.host(topics.partition('jobs', 0)!), 'settle')
+  say({ settlements: Array(40).fill(settlement), ping: 1n })
+  await until(() => settle.mock.calls.length > 0)
+  await new Promise(resolve => setTimeout(resolve, 200))
+  expect(settle.mock.calls.length).toBeLessThan(20)
+  await hear(({ pong }) => pong === 1n)
+  expect(settle).toHaveBeenCalledTimes(40)
+})

@@ -1,0 +1,512 @@
+/**
+ * One Consume call: a member takes part in a consumer group in partitions that this node leads.
+ *
+ * Two loops share a {@link MemberStream}. The pump takes what the member says; the generator sends what the partitions
+ * have for it, in the order in which it happened. Records are read from the log when it is their turn.
+ */
+import { create } from '@bufbuild/protobuf'
+import {
+  type ConsumeEvent,
+  ConsumeEventSchema,
+  type ConsumeRequest,
+  type ConsumeResponse,
+  ConsumeResponseSchema,
+  countOffsets,
+  decodeOffsets,
+  EndedAs,
+  encodeOffsets,
+  HandOutPartSchema,
+  type OffsetRuns,
+  SettledAs,
+  type SettledRecords,
+} from '@millrace/proto'
+import { Condition, MillraceError } from '@millrace/record'
+import { wallMs } from '@millrace/record/real-timers'
+import type { ConsumerHost, MemberChannel, Partition, TopicInfo } from '@millrace/topics'
+import {
+  CONSUMER_LIMITS,
+  type ConsumerGroupInfo,
+  type Credit,
+  type HandOut,
+  type JobResults,
+  type MemberInfo,
+  type MemberMessage,
+  type Settlement,
+} from '@millrace/topics/consumers'
+import type { Allowance, Hold } from '../../access/allowance.ts'
+import { isStepEnd } from '../../base/pieces/in-pieces.ts'
+import { errorDetail, toMillraceError } from '../../base/support/connect-error.ts'
+import { giveWay } from '../../base/support/give-way.ts'
+import { messageBytes } from '../../base/support/message-bytes.ts'
+import { catchUp, checkPartition, findTopic, localPartition } from '../../core/catalogue/topic-lookup.ts'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import { checkHello, serverHello } from '../../core/cluster/hello.ts'
+import { notLeader } from '../../core/cluster/not-leader.ts'
+import { countReads } from '../../core/read/open-reads.ts'
+import { keptRequest, ReadRoom } from '../../core/read/read-room.ts'
+import { ensureGroup } from './group-admin.ts'
+import { handedOutParts } from './handed-out.ts'
+import { LaterRequests } from './later-requests.ts'
+import { joinedMember, type MemberCall, memberInfo } from './member-info.ts'
+import { keepReport } from './reports.ts'
+import { hasResults, jobResultsOf } from './settled-results.ts'
+
+/**
+ * @param signal fires when the call is over or the node stops
+ * @throws MillraceError UNKNOWN_TOPIC, TOPIC_REPLACED, GROUP_DELETED, UNSUPPORTED, THROTTLED; SHUTTING_DOWN at the end
+ */
+export async function* consumeStream(
+  context: BrokerContext,
+  requests: AsyncIterable<ConsumeRequest>,
+  signal: AbortSignal,
+  call: MemberCall,
+): AsyncGenerator<ConsumeResponse> {
+  const incoming = requests[Symbol.asyncIterator]()
+  const { value: first, done } = await incoming.next()
+  if (done) throw new MillraceError('INVALID_ARGUMENT', 'the first message must name a topic and a group')
+  using _request = keptRequest(call.access.held, first)
+  checkHello(first.hello)
+  first.info = memberInfo(first.info, call)
+  using _counted = countReads(context, 1)
+  const later = new LaterRequests(incoming)
+  if (first.node !== 0 && first.node !== context.nodeId) {
+    if (call.forwarded) throw new MillraceError('NOT_LEADER', `this is node ${context.nodeId}, not ${first.node}`)
+    yield* later.answeredBy(passOn(context, first, later, signal, call.access.held), call.access)
+    later.throwIfRefused()
+    return
+  }
+  const topic = await findTopic(context, first.topic, first.topicId)
+  const group = await groupOf(context, topic, first)
+  // A member that gave up would have its records counted as failed.
+  const room = new ReadRoom({
+    held: call.access.held,
+    sentAs: 'copied',
+    idleMs: context.settings.readIdleMs,
+    signal,
+    isPatient: true,
+  })
+  yield* later.answeredBy(new MemberStream(context, topic, group, first, signal, room).run(first, later), call.access)
+  later.throwIfRefused()
+  if (context.stopping.aborted) throw new MillraceError('SHUTTING_DOWN', `node ${context.nodeId} is stopping`)
+}
+
+/** A member that knows the group does not create it again. */
+async function groupOf(
+  context: BrokerContext,
+  topic: TopicInfo,
+  { group: name, groupId, options }: ConsumeRequest,
+): Promise<ConsumerGroupInfo> {
+  if (groupId === 0n) return await ensureGroup(context, topic, name, options)
+  const find = () => context.topics.consumers.find(topic.id, name)
+  // Ids only grow: if this one is lower or missing, this node may not have heard of the group yet.
+  if ((find()?.id ?? 0) < groupId) await catchUp(context)
+  const known = find()
+  if (known?.id === Number(groupId)) return known
+  throw new MillraceError('GROUP_DELETED', `consumer group ${name} of ${topic.name} was deleted`)
+}
+
+async function* passOn(
+  context: BrokerContext,
+  first: ConsumeRequest,
+  incoming: AsyncIterator<ConsumeRequest>,
+  signal: AbortSignal,
+  held: Allowance,
+): AsyncGenerator<ConsumeResponse> {
+  const clients = context.directory.clients(first.node)
+  const requests = (async function* () {
+    yield first
+    for (let next = await incoming.next(); !next.done; next = await incoming.next()) yield next.value
+  })()
+  const unsent = held.count('answer', 0)
+  try {
+    for await (const response of clients.nextForMember().consume(requests, { signal })) {
+      unsent.resize(messageBytes(response))
+      yield response
+      unsent.resize(0)
+    }
+  } catch (error) {
+    if (!signal.aborted) throw toMillraceError(error)
+  } finally {
+    unsent.release()
+  }
+}
+
+/** Work is counted in offsets. An item of a list, or a message for the member, counts for so many. */
+const MESSAGE_WORK = 32
+/** A request up to this size is taken in one turn, and so becomes one entry. */
+const WORK_AT_ONCE = 65_536
+/** What may wait for the member before its next request has to. A few bytes of a request name thousands of offsets. */
+const UNSENT_MAX = 131_072
+/** Of one response, which is encoded in one turn. */
+const EVENTS_MAX = 4_096
+/** A response ends with the hand-out that brings its records to this size. */
+const RESPONSE_BYTES = 524_288
+
+type Message = MemberMessage | { readonly type: 'left'; readonly error: MillraceError }
+
+/** The member's way to one partition. */
+class PartitionLink implements MemberChannel {
+  readonly member: number
+  readonly credit: Credit
+  readonly info: MemberInfo
+  readonly partition: Partition
+  readonly host: ConsumerHost
+  readonly #stream: MemberStream
+
+  constructor(stream: MemberStream, partition: Partition, host: ConsumerHost) {
+    this.member = stream.member
+    this.credit = stream.credit
+    this.info = stream.info
+    this.partition = partition
+    this.host = host
+    this.#stream = stream
+  }
+
+  send(message: Message): void {
+    this.#stream.send(this.partition, message)
+  }
+
+  end(reason: MillraceError): void {
+    this.#stream.left(this.partition.partition, reason)
+  }
+}
+
+class MemberStream {
+  readonly member: number
+  readonly credit: Credit
+  readonly info: MemberInfo
+  readonly #context: BrokerContext
+  readonly #topic: TopicInfo
+  readonly #group: ConsumerGroupInfo
+  readonly #signal: AbortSignal
+  readonly #room: ReadRoom
+  /** For the records of the response that is being made or sent. */
+  #hold: Hold | undefined
+  readonly #links = new Map<number, PartitionLink>()
+  #queue: { readonly partition: number; readonly term: number; readonly message: Message }[] = []
+  readonly #withdrawn: number[] = []
+  /** Records that the member still expects. More than its credit while hand-outs are on their way. */
+  #expected = 0
+  /** Of the messages in the queue, as in {@link UNSENT_MAX}. */
+  #unsent = 0
+  #pong = 0n
+  #hasLeft = false
+  #isOver = false
+  #error: unknown
+  readonly #changed = new Condition()
+
+  constructor(
+    context: BrokerContext,
+    topic: TopicInfo,
+    group: ConsumerGroupInfo,
+    { member, info, handlers }: ConsumeRequest,
+    signal: AbortSignal,
+    room: ReadRoom,
+  ) {
+    if (member === 0n || member > BigInt(Number.MAX_SAFE_INTEGER))
+      throw new MillraceError('INVALID_ARGUMENT', 'member: must be a number from 1 to 2^53 - 1')
+    this.member = Number(member)
+    this.info = joinedMember(info!, wallMs())
+    this.credit = { left: 0, handlers: handlers || undefined }
+    this.#context = context
+    this.#topic = topic
+    this.#group = group
+    this.#signal = signal
+    this.#room = room
+  }
+
+  async *run(first: ConsumeRequest, incoming: AsyncIterator<ConsumeRequest>): AsyncGenerator<ConsumeResponse> {
+    const hasWork = (): boolean => this.#hasNews || this.#isOver || this.#signal.aborted
+    // One listener for the whole stream: one for each wait would cost more than the wait.
+    this.#signal.addEventListener('abort', this.#changed.notify, { once: true })
+    try {
+      yield create(ConsumeResponseSchema, { hello: serverHello(this.#context), groupId: BigInt(this.#group.id) })
+      void this.#pump(first, incoming)
+      while (!this.#signal.aborted) {
+        yield* this.#responses()
+        if (this.#hasNews) continue
+        if (this.#isOver) break
+        // Without news, a sign of life is due after this time.
+        await this.#changed.until(hasWork, { ms: this.#context.settings.readIdleMs })
+      }
+      if (this.#error !== undefined && !this.#signal.aborted) throw this.#error
+    } finally {
+      this.#signal.removeEventListener('abort', this.#changed.notify)
+      for (const link of this.#links.values()) link.host.leave(this.#group.id, link, this.#hasLeft)
+      this.#links.clear()
+      this.#release()
+    }
+  }
+
+  get #hasNews(): boolean {
+    return this.#queue.length + this.#withdrawn.length > 0 || this.#pong !== 0n
+  }
+
+  send(partition: Partition, message: Message): void {
+    this.#queue.push({ partition: partition.partition, term: partition.term, message })
+    this.#unsent += MESSAGE_WORK + ('offsets' in message ? message.offsets.length : 0)
+    this.#changed.notify()
+  }
+
+  /** The member no longer takes part in a partition. */
+  left(partition: number, error: MillraceError): void {
+    const link = this.#links.get(partition)
+    this.#links.delete(partition)
+    // What was planned there never comes, and the member would keep its room for it. It gives back what is too much.
+    if (link !== undefined) this.credit.left = Math.max(this.credit.left, this.#expected)
+    this.#queue.push({ partition, term: link?.partition.term ?? 0, message: { type: 'left', error } })
+    this.#unsent += MESSAGE_WORK
+    this.#changed.notify()
+  }
+
+  async #pump(first: ConsumeRequest, incoming: AsyncIterator<ConsumeRequest>): Promise<void> {
+    try {
+      await this.#take(first)
+      for (let next = await incoming.next(); !next.done && !this.#signal.aborted; next = await incoming.next())
+        await this.#take(next.value)
+    } catch (error) {
+      this.#error = error
+    } finally {
+      this.#isOver = true
+      this.#changed.notify()
+    }
+  }
+
+  async #take(request: ConsumeRequest): Promise<void> {
+    const group = this.#group.id
+    const jobs = request.settlements.some(hasResults)
+      ? await jobResultsOf(this.#context, request.settlements)
+      : undefined
+    this.credit.isStopping ||= request.stopping
+    this.credit.overdueHandlers = request.overdueHandlers ?? this.credit.overdueHandlers ?? 0
+    for (const { partition, fences } of request.joins) {
+      await this.#pause()
+      await this.#join(partition, [...new Set(fences.map(Number))])
+    }
+    for (const link of this.#links.values()) link.host.noteActivity(group, this.member)
+    this.#keepReports(request)
+    const isLarge = workOf(request.begun) + workOf(request.settlements) > WORK_AT_ONCE
+    for (const { partition, fence, offsets } of request.begun) {
+      if (isLarge) await this.#pause()
+      this.#links.get(partition)?.host.begun(group, this.member, Number(fence), offsetsOf(offsets))
+    }
+    for (const settled of isLarge ? inSafeOrder(request.settlements) : request.settlements) {
+      if (isLarge) await this.#pause()
+      this.#settle(settled, jobs?.get(settled))
+    }
+    if (this.#unsent > UNSENT_MAX) await this.#pause()
+    if (request.urgent) for (const link of this.#links.values()) link.host.commitNow(group)
+    this.#changeRoom(request)
+    if (request.ping !== 0n) this.#pong = request.ping
+    if (request.leave) {
+      this.#hasLeft = true
+      this.#isOver = true
+    }
+    this.#changed.notify()
+  }
+
+  #keepReports({ reports }: ConsumeRequest): void {
+    for (const { partition, fence, offset, report } of reports) {
+      const link = this.#links.get(partition)
+      const record = { member: this.member, fence: Number(fence), offset: Number(offset) }
+      if (link !== undefined) keepReport(link.host, this.#group.id, record, report)
+    }
+  }
+
+  #changeRoom({ withdraw, grant }: ConsumeRequest): void {
+    // Before the grant: a member with little room asks for it back in the same message if another node has records, too.
+    if (withdraw > 0) {
+      const given = Math.min(withdraw, this.credit.left)
+      this.credit.left -= given
+      this.#expected = Math.max(0, this.#expected - given)
+      this.#withdrawn.push(given)
+    }
+    if (grant > 0) {
+      this.credit.left += grant
+      this.credit.grants = (this.credit.grants ?? 0) + 1
+      this.#expected += grant
+      for (const link of this.#links.values()) link.host.wake(this.#group.id)
+    }
+  }
+
+  #settle(settled: SettledRecords, job: JobResults | undefined): void {
+    const host = this.#links.get(settled.partition)?.host
+    if (job === undefined) host?.settle(this.#group.id, this.member, [settlementOf(settled)])
+    else host?.settleWithResults(this.#group.id, this.member, job)
+  }
+
+  /** Lets other calls have their turn, and waits while the member does not read the answers to what it has said. */
+  async #pause(): Promise<void> {
+    const hasRoom = (): boolean => this.#unsent <= UNSENT_MAX || this.#signal.aborted
+    if (!hasRoom()) await this.#changed.until(hasRoom)
+    await giveWay()
+  }
+
+  async #join(number: number, fences: readonly number[]): Promise<void> {
+    try {
+      // It may have more partitions than at the beginning of the stream.
+      const topic = await findTopic(this.#context, this.#topic.name, BigInt(this.#topic.id), number)
+      checkPartition(topic, number)
+      const partition = await localPartition(this.#context, topic, number)
+      if (this.#signal.aborted) return
+      if (partition?.halt !== undefined) throw partition.halt.error
+      if (!partition?.leading) {
+        const { topics, directory } = this.#context
+        const leaderNode = topics.leaderOf(this.#topic.name, number)
+        throw notLeader(directory, { what: `${this.#topic.name}/${number}`, leaderNode, term: partition?.term ?? 0 })
+      }
+      const host = this.#context.topics.consumers.host(partition)
+      const link = new PartitionLink(this, partition, host)
+      const before = this.#links.get(number)
+      if (before !== undefined) before.host.leave(this.#group.id, before, false)
+      this.#links.set(number, link)
+      host.join(this.#group, link, 0, fences)
+    } catch (error) {
+      this.left(number, toMillraceError(error))
+    }
+  }
+
+  /** Everything that waits to be sent. */
+  async *#responses(): AsyncGenerator<ConsumeResponse> {
+    let events: ConsumeEvent[] = []
+    let bytes = 0
+    let waiting = false
+    const queue = this.#queue
+    const wasFull = this.#unsent > UNSENT_MAX
+    this.#queue = []
+    this.#unsent = 0
+    if (wasFull) this.#changed.notify()
+    for (const [at, { partition, term, message }] of queue.entries()) {
+      if (isStepEnd(at)) await giveWay()
+      if (events.length >= EVENTS_MAX) yield create(ConsumeResponseSchema, { events: events.splice(0) })
+      if (message.type === 'waiting') {
+        waiting = true
+        continue
+      }
+      const head = { partition, term: BigInt(term) }
+      if (message.type !== 'handOut') {
+        events.push(create(ConsumeEventSchema, { ...head, event: eventOf(message) }))
+        continue
+      }
+      if (!(this.#reserve() || (yield* this.#waitForRoom()))) return
+      for await (const part of this.#records(partition, message.handOut)) {
+        this.#expected = Math.max(0, this.#expected - countOffsets(part.offsets))
+        events.push(create(ConsumeEventSchema, { ...head, event: { case: 'handedOut', value: part } }))
+        bytes += messageBytes(part)
+        if (!part.more && bytes < RESPONSE_BYTES) continue
+        this.#hold?.resize(bytes)
+        yield create(ConsumeResponseSchema, { events })
+        this.#release()
+        events = []
+        bytes = 0
+        if (part.more && !(this.#reserve() || (yield* this.#waitForRoom()))) return
+      }
+    }
+    const pong = this.#pong
+    this.#pong = 0n
+    const [withdrawn] = this.#withdrawn.splice(0, 1)
+    this.#hold?.resize(bytes)
+    yield create(ConsumeResponseSchema, {
+      events,
+      waiting,
+      pong,
+      ...(withdrawn !== undefined && { withdrawn }),
+    })
+    this.#release()
+  }
+
+  /** @returns whether there is room for the next records */
+  #reserve(): boolean {
+    this.#hold ??= this.#room.reserve()
+    return this.#hold !== undefined
+  }
+
+  /** @returns false if the call is over */
+  async *#waitForRoom(): AsyncGenerator<ConsumeResponse, boolean> {
+    this.#hold = yield* this.#room.wait(() => create(ConsumeResponseSchema))
+    return this.#hold !== undefined
+  }
+
+  #release(): void {
+    this.#hold?.release()
+    this.#hold = undefined
+  }
+
+  /** Ends the link to the partition if its records cannot be read here now. */
+  async *#records(number: number, handOut: HandOut) {
+    const link = this.#links.get(number)
+    if (link === undefined) return
+    const removed = (offsets: readonly number[]): void => {
+      this.credit.left += offsets.length
+      link.host.settle(this.#group.id, this.member, [{ fence: handOut.fence, offsets, outcome: 'returned' }])
+    }
+    try {
+      yield* handedOutParts(link.partition, handOut, removed)
+    } catch (error) {
+      if (this.#links.get(number) !== link) return
+      link.host.leave(this.#group.id, link, false)
+      this.left(number, toMillraceError(error))
+    }
+  }
+}
+
+function eventOf(message: Exclude<Message, { type: 'handOut' | 'waiting' }>): ConsumeEvent['event'] {
+  if (message.type === 'left') return { case: 'left', value: errorDetail(message.error) }
+  const { fence, offsets } = message
+  const value = create(HandOutPartSchema, { fence: BigInt(fence), offsets: encodeOffsets(offsets) })
+  if (message.type === 'ended') value.endedAs = ENDED_AS[message.as]
+  if (message.type === 'ended' && message.refusal !== undefined) value.refusal = errorDetail(message.refusal)
+  return { case: message.type, value }
+}
+
+const ENDED_AS = {
+  settled: EndedAs.SETTLED,
+  parked: EndedAs.PARKED,
+  taken: EndedAs.TAKEN,
+  refused: EndedAs.REFUSED,
+  inDoubt: EndedAs.IN_DOUBT,
+} as const
+
+const OUTCOMES: Readonly<Record<number, Settlement['outcome']>> = {
+  [SettledAs.DONE]: 'done',
+  [SettledAs.DONE_WITH_RESULTS]: 'done',
+  [SettledAs.FAILED]: 'failed',
+  [SettledAs.PARKED]: 'parked',
+  [SettledAs.RETURNED]: 'returned',
+}
+
+/** @throws MillraceError INVALID_ARGUMENT */
+export function outcomeOf(outcome: SettledAs): Settlement['outcome'] {
+  const known = OUTCOMES[outcome]
+  if (known === undefined) throw new MillraceError('INVALID_ARGUMENT', `outcome: ${outcome} is not known`)
+  return known
+}
+
+function workOf(items: readonly { readonly offsets?: OffsetRuns | undefined }[]): number {
+  return items.reduce((sum, { offsets }) => sum + MESSAGE_WORK + countOffsets(offsets), 0)
+}
+
+/** For settlements that go into several entries: a failure takes back later records of its key that are not settled yet. */
+function inSafeOrder(settlements: readonly SettledRecords[]): readonly SettledRecords[] {
+  const isDone = ({ outcome }: SettledRecords): boolean => OUTCOMES[outcome] === 'done'
+  return [...settlements.filter(isDone), ...settlements.filter(settled => !isDone(settled)).reverse()]
+}
+
+/** Of one hand-out. A few bytes can name billions. @throws MillraceError INVALID_ARGUMENT */
+function offsetsOf(encoded: OffsetRuns | undefined): readonly number[] {
+  const { openMax } = CONSUMER_LIMITS
+  if (countOffsets(encoded) > openMax)
+    throw new MillraceError('INVALID_ARGUMENT', `offsets: there are more than ${openMax}`)
+  return decodeOffsets(encoded)
+}
+
+/** @throws MillraceError INVALID_ARGUMENT */
+function settlementOf({ fence, offsets, outcome, delayMs, error }: SettledRecords): Settlement {
+  return {
+    fence: Number(fence),
+    offsets: offsetsOf(offsets),
+    outcome: outcomeOf(outcome),
+    ...(delayMs !== undefined && { delayMs }),
+    ...(error !== '' && { error }),
+  }
+}

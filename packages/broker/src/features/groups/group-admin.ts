@@ -1,0 +1,180 @@
+/** Creates, changes, deletes and lists consumer groups. Changes run on the leader of the catalogue. */
+import { create } from '@bufbuild/protobuf'
+import {
+  type GroupOptions,
+  GroupService,
+  ListOffsetsRequestSchema,
+  LogService,
+  Permission,
+  type StartPosition,
+} from '@millrace/proto'
+import { MillraceError, validateGroupName, validateNewGroupName } from '@millrace/record'
+import type { TopicInfo } from '@millrace/topics'
+import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
+import { announceChange } from '../../core/catalogue/announce-change.ts'
+import { levelHasRisen } from '../../core/catalogue/level-rise.ts'
+import { catchUp, findTopic } from '../../core/catalogue/topic-lookup.ts'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import type { HandledCall, Handler, RequestOf, Run } from '../../core/cluster/node-call.ts'
+import { fromWirePosition } from '../../core/read/start-position.ts'
+import { changedSettings, GROUP_DEFAULTS, groupMessage, orderOf } from './group-message.ts'
+
+type Calls = typeof GroupService.method
+
+export interface GroupInTopic {
+  readonly topic: TopicInfo
+  readonly group: ConsumerGroupInfo
+}
+
+/** @throws MillraceError INVALID_NAME, UNKNOWN_TOPIC, UNKNOWN_GROUP */
+export async function findGroup(
+  context: BrokerContext,
+  { topic: topicName, group: name }: { readonly topic: string; readonly group: string },
+): Promise<GroupInTopic> {
+  const topic = await findTopic(context, topicName)
+  validateGroupName(name)
+  const { consumers } = context.topics
+  const known = consumers.find(topic.id, name)
+  if (known !== undefined) return { topic, group: known }
+  await catchUp(context)
+  const group = consumers.find(topic.id, name)
+  if (group !== undefined) return { topic, group }
+  throw new MillraceError('UNKNOWN_GROUP', `topic ${topicName} has no consumer group ${name}`, {
+    details: { topic: topicName, group: name },
+  })
+}
+
+/** The group, which is created if it does not exist. @throws MillraceError as {@link createGroup} */
+export async function ensureGroup(
+  context: BrokerContext,
+  topic: TopicInfo,
+  group: string,
+  options: GroupOptions | undefined,
+): Promise<ConsumerGroupInfo> {
+  const known = context.topics.consumers.find(topic.id, group)
+  if (known !== undefined) return known
+  const names = { topic: topic.name, group }
+  await context.call(GroupService.method.createGroup, { ...names, ...(options !== undefined && { options }) })
+  return (await findGroup(context, names)).group
+}
+
+/** @throws MillraceError INVALID_NAME, INVALID_ARGUMENT; UNSUPPORTED naming the nodes to upgrade; NO_LEADER */
+export const createGroup: Handler<Calls['createGroup']> = async (
+  context,
+  { topic: topicName, group: name, options },
+) => {
+  const topic = await findTopic(context, topicName)
+  const { order = 0, start, settings } = options ?? {}
+  const { group, created } = await context.topics.consumers.create({
+    topicId: topic.id,
+    name,
+    order: orderOf(order),
+    start: await startOffsets(context, topic, start),
+    ...changedSettings(orderOf(order), GROUP_DEFAULTS, settings),
+  })
+  return { group: groupMessage(topic, group), created }
+}
+
+/** An older leader of the catalogue would leave out what it does not know. */
+export async function checkNewGroup(
+  context: BrokerContext,
+  { options }: RequestOf<Calls['createGroup']>,
+  { signal }: HandledCall,
+): Promise<void> {
+  const settings = changedSettings(orderOf(options?.order ?? 0), GROUP_DEFAULTS, options?.settings)
+  await levelHasRisen(context, signal)
+  context.topics.consumers.assertSupported(settings)
+}
+
+type Creation = ReturnType<Run<Calls['createGroup']>>
+
+/** Groups that are being created for callers of this node. */
+const creations = new WeakMap<BrokerContext, Map<string, Creation>>()
+
+/**
+ * Asks nobody where the group is known, and once where many callers ask for the same group: workers start together.
+ *
+ * @param create asks the leader of the catalogue
+ */
+export function createdOnce(create: Run<Calls['createGroup']>): Run<Calls['createGroup']> {
+  return async (context, request, call) => {
+    const topic = await findTopic(context, request.topic)
+    const known = context.topics.consumers.find(topic.id, request.group)
+    if (known !== undefined) return { group: groupMessage(topic, known), created: false }
+    validateNewGroupName(request.group)
+    if (call.forwarded) return create(context, request, call)
+    const key = `${topic.id} ${request.group}`
+    const running = creations.get(context) ?? new Map<string, Creation>()
+    creations.set(context, running)
+    const other = running.get(key)
+    // Others may wait for this as well, so it does not end with its caller.
+    const creation = other ?? create(context, request, { ...call, signal: context.stopping })
+    if (other === undefined) running.set(key, creation)
+    try {
+      const answer = await creation
+      return other === undefined ? answer : { ...answer, created: false }
+    } finally {
+      if (running.get(key) === creation) running.delete(key)
+    }
+  }
+}
+
+/** Resolves when every reachable node follows the new settings. */
+export const alterGroup: Handler<Calls['alterGroup']> = async (context, request) => {
+  const { topic, group } = await findGroup(context, request)
+  const changed = await context.topics.consumers.alter(group.id, settings =>
+    changedSettings(group.order, settings, request.settings),
+  )
+  await announceChange(context, topic.name)
+  return { group: groupMessage(topic, changed) }
+}
+
+/** An older leader of the catalogue would leave out what it does not know. */
+export async function checkSettings(context: BrokerContext, request: RequestOf<Calls['alterGroup']>): Promise<void> {
+  const { group } = await findGroup(context, request)
+  context.topics.consumers.assertSupported(changedSettings(group.order, group, request.settings))
+}
+
+/** Resolves when no reachable node hands out records for the group. */
+export const deleteGroup: Handler<Calls['deleteGroup']> = async (context, request) => {
+  const { topic, group } = await findGroup(context, request)
+  await context.topics.consumers.delete(group.id)
+  await announceChange(context, topic.name)
+  return {}
+}
+
+/** The groups of a topic, or of all topics where the name is empty, that the caller may know; sorted by topic and name. */
+export const listGroups: Handler<Calls['listGroups']> = async (context, { topic: topicName }, { access }) => {
+  if (topicName !== '') access?.require(Permission.KNOW_TOPIC, topicName)
+  await catchUp(context)
+  const topics = topicName === '' ? context.topics.list() : [await findTopic(context, topicName)]
+  const byId = new Map(topics.map(topic => [topic.id, topic]))
+  const groups = context.topics.consumers
+    .list()
+    .flatMap(group => {
+      const topic = byId.get(group.topicId)
+      const isKnown = topic !== undefined && (access?.may(Permission.KNOW_TOPIC, topic.name, group.name) ?? true)
+      return isKnown ? [{ topic, group }] : []
+    })
+    .sort((a, b) => compare(a.topic.name, b.topic.name) || compare(a.group.name, b.group.name))
+  return { groups: groups.map(({ topic, group }) => groupMessage(topic, group)) }
+}
+
+function compare(a: string, b: string): number {
+  return a < b ? -1 : Number(a > b)
+}
+
+/** The offsets for all partitions that a position means now; none for the earliest record. */
+async function startOffsets(
+  context: BrokerContext,
+  topic: TopicInfo,
+  start: StartPosition | undefined,
+): Promise<readonly number[]> {
+  const from = fromWirePosition(start)
+  if (from.type === 'earliest') return []
+  if (from.type === 'offset') return topic.partitions.map(() => from.offset)
+  const request = create(ListOffsetsRequestSchema, { topic: topic.name, topicId: BigInt(topic.id) })
+  if (from.type === 'time') request.time = BigInt(from.timeMs)
+  const { partitions } = await context.call(LogService.method.listOffsets, request)
+  return partitions.map(({ highWatermark, timeOffset }) => Number(timeOffset ?? highWatermark))
+}

@@ -1,0 +1,157 @@
+/** Moves a consumer group to another position, releases its parked records, and takes records from its members. */
+import { GroupService, type OpenRecord, OpenRecordState, Permission } from '@millrace/proto'
+import { MillraceError, reasonMatcher } from '@millrace/record'
+import type { Partition, TopicInfo } from '@millrace/topics'
+import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
+import { toMillraceError } from '../../base/support/connect-error.ts'
+import { checkPartition } from '../../core/catalogue/topic-lookup.ts'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import type { CallOptions, PartitionMethod, RequestOf, Run } from '../../core/cluster/node-call.ts'
+import { fromWirePosition, startOffset } from '../../core/read/start-position.ts'
+import { findGroup } from './group-admin.ts'
+
+type Calls = typeof GroupService.method
+
+/** @throws MillraceError OFFSET_OUT_OF_RANGE */
+export const seekGroup: PartitionMethod<Calls['seekGroup']> = {
+  split: async (context, request) => {
+    const { topic } = await findGroup(context, request)
+    const partitions = chosen(topic, request.partitions)
+    return {
+      topic,
+      requests: new Map(partitions.map(partition => [partition, { ...request, partitions: [partition] }])),
+    }
+  },
+  handle: async (context, partition, request) => {
+    const { group } = await findGroup(context, request)
+    const to = await startOffset(partition, fromWirePosition(request.to))
+    const host = context.topics.consumers.host(partition)
+    const from = host.state(group.id)?.cursor ?? startOf(group, partition)
+    if (!request.dryRun) await host.seek(group, to)
+    return { partitions: [{ partition: partition.partition, from: BigInt(from), to: BigInt(to) }] }
+  },
+  join: answers => ({ partitions: answers.flatMap(({ partitions }) => partitions ?? []) }),
+}
+
+/** Answers with the number of records that were parked and are not any more. */
+export const releaseParked: PartitionMethod<Calls['releaseParked']> = {
+  split: inOneOrAll,
+  handle: async (context, partition, request) => {
+    const { group } = await findGroup(context, request)
+    const host = context.topics.consumers.host(partition)
+    const parked = parkedOffsets(host.state(group.id)?.listed ?? new Map())
+    const wanted = new Set(request.offsets.map(Number))
+    const offsets = wanted.size === 0 ? parked : parked.filter(offset => wanted.has(offset))
+    if (offsets.length > 0) await host.release(group, { offsets, drop: request.drop })
+    return { released: offsets.length }
+  },
+  join: answers => ({ released: answers.reduce((sum, { released = 0 }) => sum + released, 0) }),
+}
+
+/** Parked records that are looked at in one call. */
+const PAGE_SIZE = 1_000
+
+/**
+ * Looks for the records first, and then releases them by their offsets: leaders of older versions understand that too, and
+ * what is parked meanwhile stays.
+ */
+export const releaseMatching: Run<Calls['releaseMatching']> = async (context, request, { access, signal }) => {
+  const { topic, group, drop, recordsMax } = request
+  const options = { signal, ...(access !== undefined && { access }) }
+  const found = new Map<number, bigint[]>()
+  let count = 0
+  let more = false
+  for await (const { partition, record } of matching(context, request, options)) {
+    more = count === recordsMax && recordsMax > 0
+    if (more) break
+    const offsets = found.get(partition)
+    if (offsets === undefined) found.set(partition, [record!.offset])
+    else offsets.push(record!.offset)
+    count++
+  }
+  // The last check of the caller. Clients repeat a call that was refused for its token, and would get more than `recordsMax`.
+  access?.require(Permission.MANAGE, topic, group)
+  let released = 0
+  try {
+    for (const [partition, offsets] of found) {
+      const release = { topic, group, partition, offsets, drop }
+      released += (await context.call(GroupService.method.releaseParked, release, { signal })).released
+    }
+  } catch (error) {
+    throw released === 0 ? error : partlyReleased(toMillraceError(error), released)
+  }
+  return { released, more }
+}
+
+/** Its outcome keeps clients from repeating the call at another node. */
+function partlyReleased(error: MillraceError, records: number): MillraceError {
+  const message = `${error.message} (records that are not parked any more: ${records}; call again for the others)`
+  return new MillraceError(error.code, message, { cause: error, outcome: 'unknown', details: error.details })
+}
+
+/** @throws MillraceError NO_LEADER where a partition cannot be asked */
+async function* matching(
+  context: BrokerContext,
+  { topic, group, partition: wanted, error, parkedBefore, drop }: RequestOf<Calls['releaseMatching']>,
+  options: CallOptions,
+): AsyncGenerator<OpenRecord> {
+  const list = { topic, group, state: OpenRecordState.PARKED, error, size: PAGE_SIZE }
+  // The list has more: numbers other than codes do not count for it, and none do for older leaders.
+  const hasReason = reasonMatcher(error, drop ? 'numbers' : 'codes')
+  let after = {}
+  for (;;) {
+    const page = await context.call(GroupService.method.listOpenRecords, { ...list, ...after }, options)
+    if (page.nodesMissing.length > 0) {
+      const message = `parked records of group ${group}: no answer from node ${page.nodesMissing.join(', ')}; try again`
+      throw new MillraceError('NO_LEADER', message)
+    }
+    for (const found of page.records) {
+      const isOld = parkedBefore === undefined || found.since === undefined || found.since < parkedBefore
+      if (isOld && (wanted === undefined || wanted === found.partition) && hasReason(found.record!.error)) yield found
+    }
+    const last = page.records.at(-1)
+    if (last === undefined || !page.more) return
+    after = { afterPartition: last.partition, afterOffset: last.record!.offset }
+  }
+}
+
+/** Answers with the number of records that members had, and others get. */
+export const takeBack: PartitionMethod<Calls['takeBack']> = {
+  split: inOneOrAll,
+  handle: async (context, partition, request) => {
+    const { group } = await findGroup(context, request)
+    const taken = await context.topics.consumers.host(partition).takeBack(group, {
+      member: Number(request.member) || undefined,
+      offsets: request.offsets.length === 0 ? undefined : new Set(request.offsets.map(Number)),
+    })
+    return { taken }
+  },
+  join: answers => ({ taken: answers.reduce((sum, { taken = 0 }) => sum + taken, 0) }),
+}
+
+/** Where a group begins in a partition that it has not read yet. */
+export function startOf({ start }: ConsumerGroupInfo, { partition, logStartOffset }: Partition): number {
+  return Math.max(start[partition] ?? 0, logStartOffset)
+}
+
+function parkedOffsets(listed: ReadonlyMap<number, { readonly dueMs: number | undefined }>): readonly number[] {
+  return [...listed].flatMap(([offset, { dueMs }]) => (dueMs === undefined ? [offset] : [])).sort((a, b) => a - b)
+}
+
+/** For the partition that the request names, or for all. */
+export async function inOneOrAll<
+  R extends { readonly topic: string; readonly group: string; readonly partition?: number | undefined },
+>(
+  context: BrokerContext,
+  request: R,
+): Promise<{ readonly topic: TopicInfo; readonly requests: ReadonlyMap<number, R> }> {
+  const { topic } = await findGroup(context, request)
+  const partitions = chosen(topic, request.partition === undefined ? [] : [request.partition])
+  return { topic, requests: new Map(partitions.map(partition => [partition, { ...request, partition }])) }
+}
+
+/** @param partitions empty: all */
+function chosen(topic: TopicInfo, partitions: readonly number[]): readonly number[] {
+  for (const partition of partitions) checkPartition(topic, partition)
+  return partitions.length === 0 ? topic.partitions.map(({ partition }) => partition) : [...new Set(partitions)]
+}

@@ -1,0 +1,177 @@
+/** A consumer group in all partitions of its topic. Each node answers for those that it leads. */
+import { create } from '@bufbuild/protobuf'
+import {
+  DescribeGroupResponseSchema,
+  type GroupMember,
+  GroupMemberSchema,
+  type GroupPartition,
+  GroupPartitionSchema,
+  type GroupService,
+  MemberInfoSchema,
+  type OpenRecord as OpenRecordMessage,
+  OpenRecordState,
+} from '@millrace/proto'
+import type { Frame } from '@millrace/record'
+import type { ConsumerHost, Partition, PartitionInfo } from '@millrace/topics'
+import { type ConsumerGroupInfo, fenceTimeMs } from '@millrace/topics/consumers'
+import { giveWay } from '../../base/support/give-way.ts'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import type { SharedMethod } from '../../core/cluster/node-call.ts'
+import { otherNodes } from '../../core/cluster/other-nodes.ts'
+import { hasOnlyControl, isControlAt } from '../../core/read/control-records.ts'
+import { findGroup } from './group-admin.ts'
+import { groupMessage } from './group-message.ts'
+import { startOf } from './group-moves.ts'
+import { addKafkaMembers, kafkaMembersOf } from './kafka-member-view.ts'
+import { type Holders, type OpenRecord, openRecordMessage, openRecords } from './open-records.ts'
+
+const { HANDED_OUT, WAITING, PARKED } = OpenRecordState
+
+/** Records of each kind that are shown for each partition. */
+const SHOWN_MAX = 20
+/** Each may have thousands of open records, and reads two batches for their times. */
+const PARTITIONS_AT_ONCE = 8
+
+export const describeGroup: SharedMethod<typeof GroupService.method.describeGroup> = {
+  handle: async (context, request) => {
+    const { topic, group } = await findGroup(context, request)
+    const viewsOf = ({ partition }: PartitionInfo): (GroupPartition | Promise<GroupPartition>)[] => {
+      const local = context.topics.partition(topic.name, partition)
+      if (local?.halt) return [create(GroupPartitionSchema, { partition, haltReason: local.halt.error.message })]
+      return local?.leading ? [partitionView(context, group, local, !request.withoutRecords)] : []
+    }
+    const partitions: GroupPartition[] = []
+    for (let at = 0; at < topic.partitions.length; at += PARTITIONS_AT_ONCE) {
+      if (at > 0) await giveWay()
+      partitions.push(...(await Promise.all(topic.partitions.slice(at, at + PARTITIONS_AT_ONCE).flatMap(viewsOf))))
+    }
+    const kafkaMembers = kafkaMembersOf(context, topic, group.name)
+    return create(DescribeGroupResponseSchema, { group: groupMessage(topic, group), partitions, kafkaMembers })
+  },
+  others: (context, { partitions }, { topic }) => {
+    const coordinator = otherNodes(context).filter(node => node === context.topics.catalogue.leaderNode)
+    return [...new Set([...othersUnlessWhole(context, topic, partitions), ...coordinator])]
+  },
+  // Partitions that nobody describes are shown without a leader.
+  join: (context, request, [own, ...others]) => {
+    const { partitions } = context.topics.describe(request.topic)
+    const known = new Map([own, ...others].flatMap(answer => answer.partitions.map(view => [view.partition, view])))
+    const views = partitions.map(({ partition }) => known.get(partition) ?? create(GroupPartitionSchema, { partition }))
+    const kafkaMembers = [own, ...others].flatMap(answer => answer.kafkaMembers)
+    addKafkaMembers(views, kafkaMembers)
+    return { ...own, partitions: views, kafkaMembers }
+  },
+}
+
+/** Each node answers for the partitions that it leads. */
+export function othersUnlessWhole(
+  context: BrokerContext,
+  topic: string,
+  answered: readonly unknown[],
+): readonly number[] {
+  return answered.length === context.topics.describe(topic).partitions.length ? [] : otherNodes(context)
+}
+
+async function partitionView(
+  context: BrokerContext,
+  group: ConsumerGroupInfo,
+  partition: Partition,
+  withRecords: boolean,
+): Promise<GroupPartition> {
+  const host = context.topics.consumers.host(partition)
+  const state = host.state(group.id)
+  const { highWatermark } = partition
+  const holders = holdersOf(host, group.id)
+  const view = create(GroupPartitionSchema, {
+    partition: partition.partition,
+    leaderNode: context.nodeId,
+    highWatermark: BigInt(highWatermark),
+    cursor: BigInt(state?.cursor ?? startOf(group, partition)),
+    unsettled: BigInt(state?.unsettledBelow(highWatermark) ?? highWatermark - startOf(group, partition)),
+    members: [...holders.members.values()],
+  })
+  const oldest = state?.firstUnsettled ?? startOf(group, partition)
+  await addOldest(view, partition, oldest, state?.firstOpen ?? oldest, state?.listed.size ?? 0)
+  if (state === undefined) return view
+  const open = openRecords(state).sort((a, b) => a.offset - b.offset)
+  const of = (wanted: OpenRecordState): readonly OpenRecord[] => open.filter(record => record.state === wanted)
+  const [held, waiting, parked] = [of(HANDED_OUT), of(WAITING), of(PARKED)]
+  const shown = (records: readonly OpenRecord[]): OpenRecordMessage[] =>
+    records.slice(0, SHOWN_MAX).map(record => openRecordMessage(partition.partition, record, holders))
+  view.handedOut = held.length
+  view.parked = parked.length
+  view.waiting = waiting.length
+  view.removed = BigInt(state.removed)
+  view.full = state.roomForNew <= 0
+  view.stoppedAt = BigInt(state.stoppedAt)
+  if (!withRecords) return view
+  view.handedOutRecords = shown(held.toSorted((a, b) => a.sinceMs! - b.sinceMs!))
+  view.waitingRecords = shown(waiting)
+  view.parkedRecords = shown(parked)
+  view.failed = shown(open.filter(({ state: of }) => of !== HANDED_OUT)).map(({ record }) => record!)
+  return view
+}
+
+/**
+ * Adds the times of the first record that is not done, and of the first one that is not parked either. Where only control
+ * records of streams are left to do, they are no lag: some Kafka clients never commit those.
+ */
+async function addOldest(
+  view: GroupPartition,
+  partition: Partition,
+  oldest: number,
+  oldestOpen: number,
+  listed: number,
+): Promise<void> {
+  const end = Number(view.highWatermark)
+  const open = oldestOpen < end ? await frameOf(partition, oldestOpen) : undefined
+  const isAtEnd =
+    open !== undefined && isControlAt(open, oldestOpen) && (await hasOnlyControl(partition, oldestOpen, end))
+  if (isAtEnd) view.unsettled = BigInt(listed)
+  else if (open !== undefined) view.oldestOpenTime = BigInt(open.header.timestamp)
+  const timeMs = oldest === oldestOpen ? view.oldestOpenTime : (await frameOf(partition, oldest))?.header.timestamp
+  if (timeMs !== undefined) view.oldestTime = BigInt(timeMs)
+}
+
+export function holdersOf(host: ConsumerHost, group: number): Holders {
+  return { members: membersOf(host, group), reportOf: (fence, offset) => host.reportOf(group, fence, offset) }
+}
+
+/** Those that are connected, or have records. */
+function membersOf(host: ConsumerHost, group: number): ReadonlyMap<number, GroupMember> {
+  const views = new Map<number, GroupMember>()
+  const view = (member: number): GroupMember => {
+    const known = views.get(member) ?? create(GroupMemberSchema, { member: BigInt(member) })
+    views.set(member, known)
+    return known
+  }
+  for (const { member, fence, records } of host.state(group)?.handOuts.values() ?? []) {
+    const holder = view(member)
+    holder.handedOut += records.size
+    const since = BigInt(fenceTimeMs(fence))
+    if (holder.heldSince === undefined || since < holder.heldSince) holder.heldSince = since
+  }
+  for (const { member, connection, info, overdueHandlers, done } of host.members(group)) {
+    if (connection !== 'open' && !views.has(member)) continue
+    const known = view(member)
+    known.connected = connection === 'open'
+    known.overdueHandlers = overdueHandlers
+    known.done = BigInt(done)
+    if (info === undefined) continue
+    const { joinedMs, ...who } = info
+    known.info = create(MemberInfoSchema, who)
+    known.joinedTime = BigInt(joinedMs)
+  }
+  return views
+}
+
+/** The frame with a record; undefined if it cannot be read now. */
+async function frameOf(partition: Partition, offset: number): Promise<Frame | undefined> {
+  try {
+    const { frames } = await partition.read(Math.max(offset, partition.logStartOffset), 1)
+    return frames[0]
+  } catch {
+    // Retention removes it just now, or a part of the log is being repaired. The rest of the view is right without it.
+    return undefined
+  }
+}

@@ -1,0 +1,112 @@
+/** The open records of a consumer group in pages, from all partitions. Each node answers for those that it leads. */
+import { create } from '@bufbuild/protobuf'
+import {
+  type GroupService,
+  type ListOpenRecordsRequest,
+  type ListOpenRecordsResponse,
+  ListOpenRecordsResponseSchema,
+  type OpenRecord as OpenRecordMessage,
+  OpenRecordState,
+} from '@millrace/proto'
+import { checkNumber, reasonMatcher } from '@millrace/record'
+import type { PartitionInfo, TopicInfo } from '@millrace/topics'
+import { giveWay } from '../../base/support/give-way.ts'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import type { SharedMethod } from '../../core/cluster/node-call.ts'
+import { findGroup, type GroupInTopic } from './group-admin.ts'
+import { holdersOf, othersUnlessWhole } from './group-view.ts'
+import { FailureReasons, openRecordMessage, openRecords } from './open-records.ts'
+
+const SIZE_DEFAULT = 100
+
+/** @throws MillraceError INVALID_ARGUMENT */
+export const listOpenRecords: SharedMethod<typeof GroupService.method.listOpenRecords> = {
+  handle: async (context, request) => listHere(context, await findGroup(context, request), request, sizeOf(request)),
+  others: (context, { partitions }, { topic }) => othersUnlessWhole(context, topic, partitions),
+  join: (context, request, answers) => {
+    const topic = context.topics.describe(request.topic)
+    const size = sizeOf(request)
+    const records = answers.flatMap(answer => answer.records).sort(byPlace)
+    const reasons = new FailureReasons()
+    for (const answer of answers)
+      for (const { error, records: count, lastTime } of answer.reasons)
+        reasons.add(error, count, lastTime === undefined ? undefined : Number(lastTime))
+    const seen = new Set(answers.flatMap(answer => answer.partitions))
+    const unseen = topic.partitions.filter(({ partition }) => !seen.has(partition))
+    return {
+      records: records.slice(0, size),
+      reasons: reasons.list(),
+      more: records.length > size || answers.some(({ more }) => more),
+      partitions: [...seen].sort((a, b) => a - b),
+      nodesMissing: [...new Set(unseen.flatMap(partition => missingFor(context, topic, partition)))].sort(
+        (a, b) => a - b,
+      ),
+    }
+  },
+}
+
+function sizeOf(request: ListOpenRecordsRequest): number {
+  const size = request.size || SIZE_DEFAULT
+  checkNumber('pageMax', size, 'max')
+  return size
+}
+
+/** The leader that did not answer; where none is known, the nodes that keep the partition from having one. */
+function missingFor(
+  { topics, nodeId, isConnected }: BrokerContext,
+  topic: TopicInfo,
+  { partition, replicas }: PartitionInfo,
+): readonly number[] {
+  const leader = topics.leaderOf(topic.name, partition)
+  if (leader !== 0 && leader !== nodeId) return [leader]
+  return replicas.map(({ node }) => node).filter(node => node !== nodeId && !isConnected(node))
+}
+
+async function listHere(
+  context: BrokerContext,
+  { topic, group }: GroupInTopic,
+  { state: wanted, error, member, afterPartition, afterOffset }: ListOpenRecordsRequest,
+  size: number,
+): Promise<ListOpenRecordsResponse> {
+  const isFirstPage = afterPartition === undefined
+  const hasReason = reasonMatcher(error, 'codes')
+  const reasons = new FailureReasons()
+  const records: OpenRecordMessage[] = []
+  const partitions: number[] = []
+  for (const { partition: number } of topic.partitions) {
+    await giveWay()
+    const partition = context.topics.partition(topic.name, number)
+    if (!partition?.leading) continue
+    partitions.push(number)
+    // One more than the page has room for says that there are more.
+    if (!isFirstPage && (number < afterPartition || records.length > size)) continue
+    const host = context.topics.consumers.host(partition)
+    const state = host.state(group.id)
+    if (state === undefined) continue
+    const open = openRecords(state).filter(record => isWanted(record.state, wanted))
+    if (isFirstPage) for (const record of open) reasons.add(record.error, 1, record.sinceMs)
+    const after = number === afterPartition ? Number(afterOffset) : -1
+    const holders = holdersOf(host, group.id)
+    const page = open
+      .filter(record => record.offset > after)
+      .filter(record => hasReason(record.error))
+      .filter(record => member === 0n || record.member === Number(member))
+      .sort((a, b) => a.offset - b.offset)
+      .slice(0, size + 1 - records.length)
+    records.push(...page.map(record => openRecordMessage(number, record, holders)))
+  }
+  return create(ListOpenRecordsResponseSchema, {
+    records: records.slice(0, size),
+    reasons: reasons.list(),
+    more: records.length > size,
+    partitions,
+  })
+}
+
+function isWanted(state: OpenRecordState, wanted: OpenRecordState): boolean {
+  return wanted === OpenRecordState.UNSPECIFIED || wanted === state
+}
+
+function byPlace(a: OpenRecordMessage, b: OpenRecordMessage): number {
+  return a.partition - b.partition || Number(a.record!.offset - b.record!.offset)
+}

@@ -1,0 +1,60 @@
+/** Asks the leader of a partition for which keys another partition has to wait. */
+import { GroupService, type OpenKeysResponse } from '@millrace/proto'
+import { MillraceError } from '@millrace/record'
+import { performance } from '@millrace/record/real-timers'
+import type { ConsumerGroupInfo, KeyAnswer, KeyQuestion } from '@millrace/topics/consumers'
+import { checkPartition } from '../../core/catalogue/topic-lookup.ts'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import type { PartitionMethod } from '../../core/cluster/node-call.ts'
+import { findGroup } from './group-admin.ts'
+
+const ANSWER_TIMEOUT_MS = 2_000
+
+/** @throws MillraceError UNKNOWN_TOPIC where it was deleted; NO_LEADER */
+export async function askOpenKeys(
+  context: BrokerContext,
+  group: ConsumerGroupInfo,
+  question: KeyQuestion,
+): Promise<KeyAnswer> {
+  const topic = context.topics.list().find(({ id }) => id === group.topicId)
+  if (topic === undefined)
+    throw new MillraceError('UNKNOWN_TOPIC', `the topic of consumer group ${group.name} was deleted`)
+  const { partition, keys, from, times } = question
+  const names = { topic: topic.name, group: group.name }
+  const order = Number.isFinite(from) ? { from, times: times.map(BigInt) } : {}
+  const deadline = performance.now() + ANSWER_TIMEOUT_MS
+  const request = { ...names, partition, keys: [...keys], ...order }
+  const response = await context.call(GroupService.method.openKeys, request, { deadline })
+  return response.inOrder ? orderedAnswer(response) : olderAnswer(response, question)
+}
+
+export const openKeys: PartitionMethod<typeof GroupService.method.openKeys> = {
+  split: async (context, request) => {
+    const { topic } = await findGroup(context, request)
+    checkPartition(topic, request.partition)
+    return { topic, requests: new Map([[request.partition, request]]) }
+  },
+  handle: async (context, local, request) => {
+    const { group } = await findGroup(context, request)
+    const { partition, keys, from, times } = request
+    // An older node waits for every record of a key that is not done here.
+    const last = Number.POSITIVE_INFINITY
+    const question = { partition, keys, from: from ?? last, times: keys.map((_, i) => Number(times[i] ?? last)) }
+    const { first, later, isOver } = await context.topics.consumers.host(local).openKeys(group, question)
+    return { keys: [...first], later: [...later], over: isOver, inOrder: true }
+  },
+  join: ([answer]) => answer!,
+}
+
+function orderedAnswer({ keys, later, over }: OpenKeysResponse): KeyAnswer {
+  return { first: keys, later, isOver: over }
+}
+
+/** An older node lets only higher partitions wait, for all that is not done. */
+function olderAnswer(
+  { keys, pending, over }: OpenKeysResponse,
+  { partition, from, keys: all }: KeyQuestion,
+): KeyAnswer {
+  if (partition > from) return { first: [], later: all, isOver: false }
+  return { first: pending ? all : keys, later: [], isOver: over }
+}

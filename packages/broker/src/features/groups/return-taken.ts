@@ -1,0 +1,65 @@
+/**
+ * Gives records back that were taken for a caller and do not reach it. They are free at once, and this counts neither as an
+ * attempt nor as a lost member.
+ */
+import { GroupService, SettledAs, type TakenRecord } from '@millrace/proto'
+import type { ErrorCode } from '@millrace/record'
+import { performance } from '@millrace/record/real-timers'
+import { toMillraceError } from '../../base/support/connect-error.ts'
+import { retry } from '../../base/support/retry.ts'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+
+interface GroupNames {
+  readonly topic: string
+  readonly group: string
+}
+
+const AGAIN_MS = 100
+/** Shorter than most leases, after which the records are free anyway. */
+const TRY_MS = 30_000
+
+/** Never rejects. */
+export async function returnRecords(
+  context: BrokerContext,
+  { topic, group }: GroupNames,
+  records: readonly Pick<TakenRecord, 'receipt'>[],
+): Promise<void> {
+  if (records.length === 0) return
+  const settlements = records.map(({ receipt }) => ({ receipt, outcome: SettledAs.RETURNED }))
+  await untilDone(context, () =>
+    context.call(GroupService.method.settleRecords, { topic, group, settlements }, { signal: NEVER }),
+  )
+}
+
+/**
+ * Gives back whatever a member holds. For a call whose answer was lost: nobody knows what it had taken. Never rejects.
+ */
+export async function returnAllOf(context: BrokerContext, { topic, group }: GroupNames, member: number): Promise<void> {
+  await untilDone(context, () =>
+    context.call(GroupService.method.takeBack, { topic, group, member: BigInt(member) }, { signal: NEVER }),
+  )
+}
+
+const GONE: ReadonlySet<ErrorCode> = new Set(['UNKNOWN_TOPIC', 'TOPIC_REPLACED', 'UNKNOWN_GROUP', 'GROUP_DELETED'])
+
+/** A node that stops still gives back what it has taken. */
+const NEVER = new AbortController().signal
+
+async function untilDone(context: BrokerContext, attempt: () => Promise<unknown>): Promise<void> {
+  const deadline = performance.now() + TRY_MS
+  const mayRetry = (reason: unknown): boolean => {
+    const { retryable, outcome } = toMillraceError(reason)
+    return (retryable || outcome === 'unknown') && !context.stopping.aborted && performance.now() < deadline
+  }
+  try {
+    await retry(attempt, { firstMs: AGAIN_MS, maxMs: AGAIN_MS, signal: context.stopping, mayRetry })
+  } catch (reason) {
+    const { code, message } = toMillraceError(reason)
+    // Of a deleted group nobody gets them.
+    if (GONE.has(code)) return
+    context.log.warn(
+      { code, reason: message },
+      'records that did not reach their caller are free only after their lease',
+    )
+  }
+}

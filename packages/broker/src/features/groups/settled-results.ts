@@ -1,0 +1,46 @@
+/** The results that come with settlements. */
+import { type AddressedRecords, countOffsets, decodeOffsets, SettledAs, type SettledRecords } from '@millrace/proto'
+import { MillraceError } from '@millrace/record'
+import type { JobResults } from '@millrace/topics/consumers'
+import { isStepEnd } from '../../base/pieces/in-pieces.ts'
+import { toMillraceError } from '../../base/support/connect-error.ts'
+import { giveWay } from '../../base/support/give-way.ts'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import { ResultsCheck } from '../results/check-results.ts'
+
+interface Settled {
+  readonly outcome: SettledAs
+  readonly results: readonly AddressedRecords[]
+}
+
+/** @throws MillraceError INVALID_ARGUMENT for results beside another outcome */
+export function hasResults({ outcome, results }: Settled): boolean {
+  if (results.length === 0) return false
+  if (outcome === SettledAs.DONE_WITH_RESULTS) return true
+  throw new MillraceError('INVALID_ARGUMENT', 'results: they need the outcome SETTLED_AS_DONE_WITH_RESULTS')
+}
+
+/**
+ * Checks the results in a message of a member. Those that are refused fail their record, and the member goes on.
+ *
+ * @throws MillraceError INVALID_ARGUMENT for what no member may send
+ */
+export async function jobResultsOf(
+  context: BrokerContext,
+  settlements: readonly SettledRecords[],
+): Promise<ReadonlyMap<SettledRecords, JobResults>> {
+  const check = new ResultsCheck(context)
+  const jobs = new Map<SettledRecords, JobResults>()
+  for (const [at, settled] of settlements.filter(hasResults).entries()) {
+    if (isStepEnd(at)) await giveWay()
+    if (countOffsets(settled.offsets) !== 1)
+      throw new MillraceError('INVALID_ARGUMENT', 'results: they belong to one record')
+    const job = { fence: Number(settled.fence), offset: decodeOffsets(settled.offsets)[0]! }
+    try {
+      jobs.set(settled, { ...job, results: await check.check(settled.results) })
+    } catch (error) {
+      jobs.set(settled, { ...job, results: [], refusal: toMillraceError(error) })
+    }
+  }
+  return jobs
+}

@@ -1,0 +1,100 @@
+/** Finds a record for a consumer group, and ends it wherever it is. On the leader of its partition. */
+import { type GroupService, RecordPlace } from '@millrace/proto'
+import { MillraceError } from '@millrace/record'
+import type { Partition, TopicInfo } from '@millrace/topics'
+import { CONSUMER_LIMITS, type ConsumerGroupInfo, type ConsumerGroupState } from '@millrace/topics/consumers'
+import { checkPartition } from '../../core/catalogue/topic-lookup.ts'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import type { PartitionMethod } from '../../core/cluster/node-call.ts'
+import { findGroup } from './group-admin.ts'
+import { startOf } from './group-moves.ts'
+import { holdersOf } from './group-view.ts'
+import { openRecordAt, openRecordMessage } from './open-records.ts'
+
+type Calls = typeof GroupService.method
+
+interface RecordRequest {
+  readonly topic: string
+  readonly group: string
+  readonly partition: number
+}
+
+/** @throws MillraceError UNSUPPORTED; OFFSET_OUT_OF_RANGE for a record that is not there, or too far ahead */
+export const cancelRecord: PartitionMethod<Calls['cancelRecord']> = {
+  split,
+  handle: async (context, partition, request) => {
+    const { consumers } = context.topics
+    const { group } = await findGroup(context, request)
+    const host = consumers.host(partition)
+    const offset = Number(request.offset)
+    checkThere(partition, offset)
+    const cursor = host.state(group.id)?.cursor ?? startOf(group, partition)
+    const { offsetsAheadMax } = CONSUMER_LIMITS
+    if (offset - cursor >= offsetsAheadMax) {
+      const message = `offset ${offset} of ${request.topic}/${request.partition}: group ${group.name} is at ${cursor}, and remembers at most ${offsetsAheadMax} offsets ahead of that; cancel it later`
+      throw new MillraceError('OFFSET_OUT_OF_RANGE', message, { details: { offset, cursor, offsetsAheadMax } })
+    }
+    return { cancelled: await host.cancel(group, offset) }
+  },
+  join: ([answer]) => answer!,
+}
+
+/** @throws MillraceError OFFSET_OUT_OF_RANGE for a record that is not there yet */
+export const findRecord: PartitionMethod<Calls['findRecord']> = {
+  split,
+  handle: async (context, partition, request) => {
+    const { group } = await findGroup(context, request)
+    const host = context.topics.consumers.host(partition)
+    const offset = Number(request.offset)
+    checkThere(partition, offset)
+    const state = host.state(group.id)
+    const record = state && openRecordAt(state, offset)
+    if (record !== undefined) {
+      const holders = holdersOf(host, group.id)
+      return { place: RecordPlace.OPEN, record: openRecordMessage(request.partition, record, holders) }
+    }
+    const place = placeOf(offset, partition, group, state)
+    const before = place === RecordPlace.AHEAD ? recordsBefore(offset, partition, group, state) : 0
+    return { place, before: BigInt(before) }
+  },
+  join: ([answer]) => answer!,
+}
+
+async function split<R extends RecordRequest>(
+  context: BrokerContext,
+  request: R,
+): Promise<{ readonly topic: TopicInfo; readonly requests: ReadonlyMap<number, R> }> {
+  const { topic } = await findGroup(context, request)
+  checkPartition(topic, request.partition)
+  return { topic, requests: new Map([[request.partition, request]]) }
+}
+
+function checkThere({ topic, partition, highWatermark }: Partition, offset: number): void {
+  if (offset < highWatermark) return
+  const message = `offset ${offset} of ${topic}/${partition}: the next record will have ${highWatermark}`
+  throw new MillraceError('OFFSET_OUT_OF_RANGE', message, { details: { offset, highWatermark } })
+}
+
+function placeOf(
+  offset: number,
+  partition: Partition,
+  group: ConsumerGroupInfo,
+  state: ConsumerGroupState | undefined,
+): RecordPlace {
+  // A seek may have moved the group to before its start.
+  const first = Math.min(
+    startOf(group, partition),
+    Math.max(state?.cursor ?? Number.POSITIVE_INFINITY, partition.logStartOffset),
+  )
+  if (offset < first) return RecordPlace.REMOVED
+  return state === undefined || state.isFree(offset) ? RecordPlace.AHEAD : RecordPlace.DONE
+}
+
+function recordsBefore(
+  offset: number,
+  partition: Partition,
+  group: ConsumerGroupInfo,
+  state: ConsumerGroupState | undefined,
+): number {
+  return state?.unsettledBelow(offset) ?? offset - startOf(group, partition)
+}

@@ -1,0 +1,232 @@
+/**
+ * Takes records for one call on all nodes that lead partitions of the topic.
+ *
+ * What a node hands out has an effect, so no question to a node is ever aborted: one that waits is told to finish, and its
+ * answer is awaited. The caller gets the first answer with records. Others go back at once, and so does whatever a node may
+ * have handed out whose answer is lost.
+ */
+import { GroupService, type TakenRecord, type TakeRecordsRequest } from '@millrace/proto'
+import { ERRORS, MillraceError } from '@millrace/record'
+import { performance, sleep, wallMs } from '@millrace/record/real-timers'
+import type { TopicInfo } from '@millrace/topics'
+import { toMillraceError } from '../../base/support/connect-error.ts'
+import { within } from '../../base/support/timing.ts'
+import { topicReplaced } from '../../core/catalogue/topic-lookup.ts'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import type { PlacedCall } from '../../core/cluster/node-call.ts'
+import type { GroupInTopic } from './group-admin.ts'
+import { joinedMember } from './member-info.ts'
+import { returnAllOf, returnRecords } from './return-taken.ts'
+import { fromAnywhere, LOOK_MS, randomMember, takeHere } from './take-here.ts'
+
+type Call = PlacedCall<typeof GroupService.method.takeRecords>
+
+/** The next node is asked although one has not answered yet. */
+const PATIENCE_MS = 500
+/** How much longer than it was to wait a node may take for its answer. */
+const ANSWER_MS = 10_000
+/** The answer has to reach the caller before its deadline, */
+const DEADLINE_MARGIN_MS = 250
+/** and before a node that stops closes its connections. */
+const STOPPING_MS = 300
+/** From this feature level on all nodes know FinishTake. Older ones do not wait: they are asked again and again. */
+const FINISH_LEVEL = 8
+const ASK_AGAIN_MS = 250
+/** FinishTake may arrive before the call that it is about. */
+const FINISH_AGAIN_MS = 50
+const NEVER = new AbortController().signal
+
+/** A question to a node that has not answered yet. */
+interface Question {
+  readonly answered: Promise<void>
+  finish(): void
+}
+
+/**
+ * @throws MillraceError if nobody had records, and a node that leads partitions could not answer; as `CallRights.require` if the
+ *   caller has lost its permission meanwhile
+ */
+export function takeAnywhere(
+  context: BrokerContext,
+  place: GroupInTopic,
+  request: TakeRecordsRequest,
+  call: Call,
+): Promise<readonly TakenRecord[]> {
+  return new ClusterTake(context, place, request, call).run()
+}
+
+class ClusterTake {
+  readonly #context: BrokerContext
+  readonly #place: GroupInTopic
+  readonly #request: TakeRecordsRequest
+  readonly #call: Call
+  readonly #waitUntil: number
+  /** By node. */
+  readonly #questions = new Map<number, Question>()
+  /** Nodes that could not answer when they were asked last. */
+  readonly #troubles = new Map<number, MillraceError>()
+  /** Fires when there is something to say to the caller. */
+  readonly #decided = new AbortController()
+  #failure: MillraceError | undefined
+  #records: readonly TakenRecord[] = []
+  #isAnswered = false
+
+  constructor(context: BrokerContext, place: GroupInTopic, request: TakeRecordsRequest, call: Call) {
+    this.#context = context
+    this.#place = place
+    this.#request = request
+    this.#call = call
+    this.#waitUntil = performance.now() + request.waitMs
+  }
+
+  async run(): Promise<readonly TakenRecord[]> {
+    const isGone = AbortSignal.any([this.#call.signal, this.#context.stopping])
+    try {
+      // One after the other, so that no node hands out what the caller does not need.
+      for (const node of fromAnywhere(this.#nodes())) {
+        if (this.#records.length > 0 || isGone.aborted) break
+        await within(PATIENCE_MS, this.#ask(node, 0))
+      }
+      await this.#wait(AbortSignal.any([isGone, this.#decided.signal]))
+      await this.#lastAnswers()
+      this.#call.access?.recheck()
+      if (this.#records.length === 0 && !isGone.aborted) this.#throwProblem()
+      return this.#records
+    } catch (error) {
+      void returnRecords(this.#context, this.#request, this.#records)
+      throw error
+    } finally {
+      this.#isAnswered = true
+      for (const question of this.#questions.values()) question.finish()
+    }
+  }
+
+  /** All nodes at the same time, also those that begin to lead meanwhile. */
+  async #wait(ended: AbortSignal): Promise<void> {
+    const until = Math.min(this.#waitUntil, this.#call.deadline - DEADLINE_MARGIN_MS)
+    for (let leftMs = until - performance.now(); leftMs > 0 && !ended.aborted; leftMs = until - performance.now()) {
+      this.#call.access?.recheck()
+      for (const node of this.#nodes()) if (!this.#questions.has(node)) void this.#ask(node, leftMs)
+      await sleep(Math.min(leftMs, this.#mayFinish ? LOOK_MS : ASK_AGAIN_MS), ended)
+    }
+  }
+
+  #throwProblem(): void {
+    if (this.#failure !== undefined) throw this.#failure
+    const [trouble] = this.#nodes().flatMap(node => this.#troubles.get(node) ?? [])
+    if (trouble === undefined) return
+    const { code, message, details } = trouble
+    // Whatever the node has handed out goes back.
+    throw new MillraceError(code, message, { cause: trouble, details, outcome: 'not_stored' })
+  }
+
+  /** What comes at the end of the wait is the caller's as well. */
+  async #lastAnswers(): Promise<void> {
+    const { stopping, nodeId, isConnected } = this.#context
+    const { signal, deadline } = this.#call
+    for (const question of this.#questions.values()) question.finish()
+    const until = stopping.aborted ? performance.now() + STOPPING_MS : deadline - DEADLINE_MARGIN_MS
+    const ended = AbortSignal.any([signal, this.#decided.signal])
+    for (let leftMs = until - performance.now(); leftMs > 0 && !ended.aborted; leftMs = until - performance.now()) {
+      const open = [...this.#questions].filter(([node]) => node === nodeId || isConnected(node))
+      if (open.length === 0) return
+      const answered = Promise.all(open.map(([, question]) => question.answered))
+      await Promise.race([answered, sleep(Math.min(leftMs, PATIENCE_MS), ended)])
+    }
+  }
+
+  /** This node, and those that lead partitions as far as it knows. */
+  #nodes(): readonly number[] {
+    const { topics, nodeId } = this.#context
+    const { name, id } = this.#place.topic
+    const topic = topics.describe(name)
+    if (topic.id !== id) throw topicReplaced(name, { id, now: topic.id })
+    const leaders = topic.partitions.flatMap(({ partition }) => possibleLeaders(this.#context, topic, partition))
+    return [...new Set([nodeId, ...leaders])]
+  }
+
+  get #mayFinish(): boolean {
+    return this.#context.topics.featureLevel >= FINISH_LEVEL
+  }
+
+  /** Resolves when the node has answered. */
+  #ask(node: number, waitMs: number): Promise<void> {
+    const member = randomMember()
+    const finish = new AbortController()
+    const ask =
+      node === this.#context.nodeId
+        ? this.#askHere(member, waitMs, finish.signal)
+        : this.#askThere(node, member, waitMs, finish.signal)
+    const answered = ask
+      .then(
+        records => this.#take(node, records),
+        (reason: unknown) => this.#failed(node, member, toMillraceError(reason)),
+      )
+      .then(() => void this.#questions.delete(node))
+    this.#questions.set(node, { answered, finish: () => finish.abort() })
+    return answered
+  }
+
+  #askHere(member: number, waitMs: number, over: AbortSignal): Promise<readonly TakenRecord[]> {
+    const { recordsMax, leaseMs, info } = this.#request
+    const request = {
+      member,
+      recordsMax,
+      waitMs,
+      leaseMs,
+      info: joinedMember(info!, wallMs()),
+      held: this.#call.access?.held,
+    }
+    return takeHere(this.#context, this.#place, request, over)
+  }
+
+  async #askThere(node: number, member: number, wantedMs: number, over: AbortSignal): Promise<readonly TakenRecord[]> {
+    const waitMs = this.#mayFinish ? Math.ceil(wantedMs) : 0
+    if (waitMs > 0) over.addEventListener('abort', () => void this.#finishThere(node, member), { once: true })
+    const request = { ...this.#request, waitMs, member: BigInt(member) }
+    const { records } = await this.#call.pass(node, request, { signal: NEVER, timeoutMs: waitMs + ANSWER_MS })
+    return records
+  }
+
+  async #finishThere(node: number, member: number): Promise<void> {
+    const question = this.#questions.get(node)
+    while (this.#questions.get(node) === question) {
+      try {
+        const { found } = await this.#context.forwarder.run(node, clients =>
+          clients.call(GroupService.method.finishTake, { member: BigInt(member) }, { timeoutMs: PATIENCE_MS }),
+        )
+        if (found) return
+      } catch {
+        // The question fails as well if the node has gone, and says why.
+      }
+      await sleep(FINISH_AGAIN_MS)
+    }
+  }
+
+  #take(node: number, records: readonly TakenRecord[]): void {
+    this.#troubles.delete(node)
+    if (records.length === 0) return
+    if (this.#records.length === 0 && !this.#isAnswered) this.#records = records
+    else void returnRecords(this.#context, this.#request, records)
+    this.#decided.abort()
+  }
+
+  #failed(node: number, member: number, error: MillraceError): void {
+    if (error.outcome === 'unknown') void returnAllOf(this.#context, this.#request, member)
+    // A partition that has halted does not end the wait for the others.
+    if (ERRORS[error.code].otherNodeMayHelp || error.code === 'PARTITION_HALTED') {
+      this.#troubles.set(node, error)
+      return
+    }
+    this.#failure ??= error
+    this.#decided.abort()
+  }
+}
+
+/** Only a node with a replica knows the leader. For others, it is one of the replicas. */
+function possibleLeaders(context: BrokerContext, topic: TopicInfo, partition: number): readonly number[] {
+  const leader = context.topics.leaderOf(topic.name, partition)
+  if (leader !== 0) return [leader]
+  const nodes = topic.partitions[partition]?.replicas.map(({ node }) => node) ?? []
+  return nodes.filter(node => context.isConnected(node))
+}

@@ -1,0 +1,270 @@
+/**
+ * Takes records in the partitions that this node leads, for one call. The call is a member of the group until it ends, and
+ * then keeps what it was given for its lease.
+ *
+ * Invariant: what the member was given is in the answer, or free again. Only where a partition got another leader meanwhile
+ * this node cannot know, and says so.
+ */
+import { create, toBinary } from '@bufbuild/protobuf'
+import { type ReadRecord, type TakenRecord, TakenRecordSchema } from '@millrace/proto'
+import { MillraceError } from '@millrace/record'
+import { nextTurn, performance, sleep } from '@millrace/record/real-timers'
+import type { ConsumerHost, MemberChannel, Partition } from '@millrace/topics'
+import type { Credit, HandOut, MemberInfo } from '@millrace/topics/consumers'
+import type { Allowance } from '../../access/allowance.ts'
+import { messageBytes } from '../../base/support/message-bytes.ts'
+import { topicReplaced } from '../../core/catalogue/topic-lookup.ts'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import { isLeaderMoved } from '../../core/cluster/not-leader.ts'
+import type { GroupInTopic } from './group-admin.ts'
+import { handedOutRecords } from './handed-out.ts'
+import { formatReceipt } from './receipts.ts'
+import { returnRecords } from './return-taken.ts'
+
+export interface TakeHere {
+  /** A random number below 2^53. */
+  readonly member: number
+  readonly info: MemberInfo
+  readonly recordsMax: number
+  readonly waitMs: number
+  readonly leaseMs: number
+  /** The caller's share. Undefined: a node itself calls. */
+  readonly held: Allowance | undefined
+}
+
+/** How often a call that waits looks for partitions that have been added, or have other leaders. */
+export const LOOK_MS = 1_000
+/** An answer with so many bytes of records is full: many clients of gRPC take 4 MiB. */
+const ANSWER_BYTES = 2_097_152
+/** The leases run while a call waits for room for its answer. Hundreds of calls may get records at the same moment. */
+const ROOM_MS = 5_000
+
+export function randomMember(): number {
+  return 1 + Math.floor(Math.random() * (Number.MAX_SAFE_INTEGER - 1))
+}
+
+/** The same items, beginning anywhere: what comes first must not keep the others from being served. */
+export function fromAnywhere<T>(items: readonly T[]): readonly T[] {
+  const start = Math.floor(Math.random() * items.length)
+  return [...items.slice(start), ...items.slice(0, start)]
+}
+
+/**
+ * @param over fires when no more records are wanted. The answer has what was handed out until then
+ * @throws MillraceError GROUP_DELETED; LEADERSHIP_LOST where the member may hold records that this node does not know of; the
+ *   error of a read if there are no other records
+ */
+export async function takeHere(
+  context: BrokerContext,
+  place: GroupInTopic,
+  request: TakeHere,
+  over: AbortSignal,
+): Promise<readonly TakenRecord[]> {
+  const unreadable = new Map<number, unknown>()
+  for (let { waitMs } = request; ; waitMs = 0) {
+    const before = unreadable.size
+    const records = await new LocalTake(context, place, { ...request, waitMs }, unreadable).run(over)
+    if (records.length > 0 || unreadable.size === 0) return records
+    // The other partitions got no room, and may have records as well.
+    if (unreadable.size === before) throw unreadable.values().next().value
+  }
+}
+
+/** The member's way to one partition. */
+interface Place {
+  readonly partition: Partition
+  readonly host: ConsumerHost
+  readonly channel: MemberChannel
+  readonly handOuts: HandOut[]
+}
+
+class LocalTake {
+  readonly #context: BrokerContext
+  readonly #place: GroupInTopic
+  readonly #request: TakeHere
+  /** Partitions whose records cannot be read now, with the reason. */
+  readonly #unreadable: Map<number, unknown>
+  readonly #credit: Credit
+  readonly #places: Place[] = []
+  /** Those of them that this node still leads, by partition. */
+  readonly #open = new Map<number, Place>()
+  /** Fires when there is no reason to wait any longer. */
+  readonly #decided = new AbortController()
+  #handedOut = 0
+  #deleted: MillraceError | undefined
+
+  constructor(context: BrokerContext, place: GroupInTopic, request: TakeHere, unreadable: Map<number, unknown>) {
+    this.#context = context
+    this.#place = place
+    this.#request = request
+    this.#unreadable = unreadable
+    this.#credit = { left: request.recordsMax }
+  }
+
+  async run(over: AbortSignal): Promise<readonly TakenRecord[]> {
+    const ended = AbortSignal.any([this.#decided.signal, over, this.#context.stopping])
+    const until = performance.now() + this.#request.waitMs
+    const leftMs = (): number => until - performance.now()
+    try {
+      this.#join()
+      // Even without waiting, what is there has to be handed out first.
+      await this.#settled()
+      while (leftMs() > 0 && !ended.aborted) {
+        await sleep(Math.min(leftMs(), LOOK_MS), ended)
+        if (!ended.aborted) this.#join()
+      }
+      await this.#finish()
+      return this.#handedOut === 0 ? await this.#records() : await this.#recordsWithRoom()
+    } finally {
+      // Whoever gets nothing does not come back.
+      for (const place of this.#open.values()) this.#leave(place, true)
+    }
+  }
+
+  /** Takes part in the partitions that this node leads by now. */
+  #join(): void {
+    const { topics } = this.#context
+    const { topic, group } = this.#place
+    const { id, partitions } = topics.describe(topic.name)
+    if (id !== topic.id) throw topicReplaced(topic.name, { id: topic.id, now: id })
+    for (const { partition: number } of fromAnywhere(partitions)) {
+      if (this.#open.has(number) || this.#unreadable.has(number)) continue
+      const partition = topics.partition(topic.name, number)
+      if (partition?.halt !== undefined) this.#unreadable.set(number, partition.halt.error)
+      if (!partition?.leading) continue
+      const place = this.#placeIn(partition)
+      try {
+        place.host.join(group, place.channel, this.#request.leaseMs, [])
+      } catch (error) {
+        if (isLeaderMoved(error)) continue
+        throw error
+      }
+      this.#places.push(place)
+      this.#open.set(number, place)
+    }
+  }
+
+  #placeIn(partition: Partition): Place {
+    const { member, info, recordsMax } = this.#request
+    const credit = this.#credit
+    const handOuts: HandOut[] = []
+    const channel: MemberChannel = {
+      member,
+      credit,
+      info,
+      send: message => {
+        if (message.type !== 'handOut') return
+        handOuts.push(message.handOut)
+        this.#handedOut += message.handOut.records.size
+        this.#decided.abort()
+      },
+      end: reason => {
+        this.#open.delete(partition.partition)
+        if (reason.code === 'GROUP_DELETED') this.#deleted = reason
+        // Room that was planned in a partition does not come back from there.
+        if (reason.code === 'GROUP_DELETED' || credit.left < recordsMax) this.#decided.abort()
+      },
+    }
+    return { partition, host: this.#context.topics.consumers.host(partition), channel, handOuts }
+  }
+
+  /** Resolves when nothing is under way for the group any more that could hand out records. */
+  async #settled(): Promise<void> {
+    // A partition that is led elsewhere by now hands out nothing.
+    await Promise.allSettled(Array.from(this.#open.values(), ({ host }) => host.committed(this.#place.group)))
+  }
+
+  /** Makes sure that nothing more is handed out, and that everything is known that was. */
+  async #finish(): Promise<void> {
+    const credit = this.#credit
+    let planned = this.#request.recordsMax
+    // Room that was planned for records which retention took comes back, and others must not get it.
+    do {
+      planned -= credit.left
+      credit.left = 0
+      await this.#settled()
+    } while (credit.left > 0)
+    if (this.#deleted !== undefined) throw this.#deleted
+    if (this.#handedOut >= planned) return
+    const { topic, group } = this.#place
+    const what = `consumer group ${group.name} of ${topic.name}`
+    throw new MillraceError('LEADERSHIP_LOST', `${what}: a partition got another leader while it handed out records`)
+  }
+
+  /** What the answer needs of the room is kept until the port has counted it. @throws MillraceError THROTTLED */
+  async #recordsWithRoom(): Promise<readonly TakenRecord[]> {
+    const limits = { ms: Math.min(ROOM_MS, this.#request.leaseMs / 2), signal: new AbortController().signal }
+    const hold = await this.#request.held?.waitToHold('answer', 2 * ANSWER_BYTES, limits)
+    try {
+      const records = await this.#records()
+      hold?.resize(2 * messageBytes({ records }))
+      return records
+    } finally {
+      if (hold !== undefined) void nextTurn().then(hold.release)
+    }
+  }
+
+  /** As many records as an answer can have. The others go back. */
+  async #records(): Promise<readonly TakenRecord[]> {
+    const taken: TakenRecord[] = []
+    const room = { bytes: ANSWER_BYTES }
+    for (const place of this.#places) {
+      const records: TakenRecord[] = []
+      try {
+        for await (const record of recordsOf(place)) {
+          if (room.bytes <= 0) break
+          room.bytes -= toBinary(TakenRecordSchema, record).length
+          records.push(record)
+        }
+      } catch (error) {
+        if (records.length === 0) this.#unreadable.set(place.partition.partition, error)
+      }
+      this.#giveBack(place, records)
+      taken.push(...records)
+    }
+    return taken
+  }
+
+  /** @param kept those that the caller gets */
+  #giveBack(place: Place, kept: readonly TakenRecord[]): void {
+    const isOpen = this.#open.get(place.partition.partition) === place
+    if (isOpen) this.#leave(place, kept.length === 0)
+    if (isOpen && kept.length === 0) return
+    const receipts = new Set(kept.map(({ receipt }) => receipt))
+    const all = place.handOuts.flatMap(handOut =>
+      handOut.records.offsets().map(offset => ({ receipt: receiptOf(place, handOut, offset) })),
+    )
+    const others = all.filter(({ receipt }) => !receipts.has(receipt))
+    const { topic, group } = this.#place
+    void returnRecords(this.#context, { topic: topic.name, group: group.name }, others)
+  }
+
+  /** @param hasLeft what it holds is free at once, and not after its lease */
+  #leave({ partition, host, channel }: Place, hasLeft: boolean): void {
+    this.#open.delete(partition.partition)
+    host.leave(this.#place.group.id, channel, hasLeft)
+  }
+}
+
+async function* recordsOf(place: Place): AsyncGenerator<TakenRecord> {
+  const { partition, handOuts } = place
+  for (const handOut of handOuts) {
+    for await (const record of handedOutRecords(partition, handOut)) yield takenRecord(place, handOut, record)
+  }
+}
+
+function takenRecord(place: Place, handOut: HandOut, record: ReadRecord): TakenRecord {
+  const offset = Number(record.offset)
+  const { attempts = 0, deaths = 0 } = handOut.records.get(offset) ?? {}
+  return create(TakenRecordSchema, {
+    receipt: receiptOf(place, handOut, offset),
+    partition: place.partition.partition,
+    attempt: attempts + deaths + 1,
+    fence: BigInt(handOut.fence),
+    record,
+  })
+}
+
+function receiptOf({ partition: { partition } }: Place, { fence }: HandOut, offset: number): string {
+  return formatReceipt({ partition, fence, offset })
+}

@@ -1,0 +1,77 @@
+/**
+ * Takes records of a consumer group for callers without a stream. Each call is a member of its own, which keeps what it
+ * was given for `leaseMs`. Any node takes the call, and asks those that lead partitions.
+ */
+import type { GroupService, TakenRecord, TakeRecordsRequest } from '@millrace/proto'
+import { checkNumber } from '@millrace/record'
+import { wallMs } from '@millrace/record/real-timers'
+import { findTopic } from '../../core/catalogue/topic-lookup.ts'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import type { HandledCall, Handler, Run } from '../../core/cluster/node-call.ts'
+import { ensureGroup, findGroup } from './group-admin.ts'
+import { joinedMember, memberInfo } from './member-info.ts'
+import { returnRecords } from './return-taken.ts'
+import { takeAnywhere } from './take-anywhere.ts'
+import { randomMember, takeHere } from './take-here.ts'
+
+type Calls = typeof GroupService.method
+
+const LEASE_DEFAULT_MS = 60_000
+
+/** @throws MillraceError UNKNOWN_TOPIC, INVALID_ARGUMENT, UNSUPPORTED, GROUP_DELETED */
+export const takeRecords: Run<Calls['takeRecords']> = async (context, request, call) => {
+  const { recordsMax, leaseMs, waitMs } = request
+  // 0 stands for the default, as in all messages.
+  if (recordsMax !== 0) checkNumber('takeMax', recordsMax, 'max')
+  if (leaseMs !== 0) checkNumber('leaseMs', leaseMs)
+  checkNumber('waitMs', waitMs)
+  const topic = await findTopic(context, request.topic, request.topicId)
+  const asked = {
+    ...request,
+    topicId: BigInt(topic.id),
+    recordsMax: recordsMax || 1,
+    leaseMs: leaseMs || LEASE_DEFAULT_MS,
+    info: memberInfo(request.info, { access: call.access!, forwarded: call.forwarded }),
+  }
+  const records = call.forwarded
+    ? await takeForNode(context, asked, call)
+    : await takeAnywhere(
+        context,
+        { topic, group: await ensureGroup(context, topic, request.group, request.options) },
+        asked,
+        call,
+      )
+  if (records.length > 0) call.whenLost(() => void returnRecords(context, request, records))
+  return { records: [...records] }
+}
+
+/** Calls of other nodes that are being answered, by member. */
+const running = new WeakMap<BrokerContext, Map<number, AbortController>>()
+
+async function takeForNode(
+  context: BrokerContext,
+  asked: TakeRecordsRequest,
+  { signal, access }: HandledCall,
+): Promise<readonly TakenRecord[]> {
+  // The other node has made sure that the group exists. This one may not have heard of it yet.
+  const place = await findGroup(context, asked)
+  const { recordsMax, waitMs, leaseMs, info } = asked
+  // Older nodes do not name the member.
+  const member = Number(asked.member) || randomMember()
+  const calls = running.get(context) ?? new Map<number, AbortController>()
+  running.set(context, calls)
+  const finish = new AbortController()
+  calls.set(member, finish)
+  try {
+    const request = { member, info: joinedMember(info!, wallMs()), recordsMax, waitMs, leaseMs, held: access?.held }
+    return await takeHere(context, place, request, AbortSignal.any([finish.signal, signal]))
+  } finally {
+    calls.delete(member)
+  }
+}
+
+export const finishTake: Handler<Calls['finishTake']> = (context, { member }) => {
+  const call = running.get(context)?.get(Number(member))
+  call?.abort()
+  return { found: call !== undefined }
+}

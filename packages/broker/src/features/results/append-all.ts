@@ -1,0 +1,82 @@
+/** Appends to several partitions, all or none: on the leader of the first one. */
+import type { AppendAllRequest, ResultService } from '@millrace/proto'
+import { LIMITS, MillraceError, OpenCalls } from '@millrace/record'
+import type { AppendBatch } from '@millrace/topics'
+import { appendedMessage } from '../../core/append/appended-message.ts'
+import { withShortLists } from '../../core/append/key-conditions.ts'
+import { requireKeys } from '../../core/catalogue/keyed-topic.ts'
+import { levelHasRisen } from '../../core/catalogue/level-rise.ts'
+import { checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import type { PartitionMethod, Run } from '../../core/cluster/node-call.ts'
+import { assertResultsSupported, checkPlainBatch, ResultsCheck } from './check-results.ts'
+import { inTime } from './in-time.ts'
+
+type Method = typeof ResultService.method.appendAll
+
+export const appendAll: PartitionMethod<Method> = {
+  split: async (context, request) => {
+    await levelHasRisen(context, context.stopping)
+    assertResultsSupported(context)
+    checkCall(request)
+    const topic = await findTopic(context, request.topic, request.topicId, request.partition)
+    checkPartition(topic, request.partition)
+    if (batchOf(request).conditions !== undefined) await requireKeys(context, topic)
+    const others = await new ResultsCheck(context).check(request.others)
+    return { topic, requests: new Map([[request.partition, { ...request, topicId: BigInt(topic.id), others }]]) }
+  },
+  handle: async (context, partition, request, call) => {
+    const { caller, number, openFrom, retryAfterMs, others } = request
+    const numbers = { number: Number(number), openFrom: Number(openFrom), retryAfterMs }
+    const decided = context.topics.results
+      .host(partition)
+      .appendAll({ caller, ...numbers, batch: batchOf(request), others })
+    const places = await inTime(decided, call).catch((error: unknown) => {
+      throw withShortLists(error)
+    })
+    return { appended: [request, ...others].map((part, i) => appendedMessage(part.partition, places[i]!)) }
+  },
+  join: ([answer]) => answer!,
+}
+
+/** For each node and deciding partition. */
+const callsOfNodes = new WeakMap<BrokerContext, Map<string, OpenCalls>>()
+/** Names come from requests, so the map must not grow with them. */
+const NODE_CALLERS_MAX = 4_096
+
+/** A call without a caller becomes one of this node. With a caller each, such calls would push all others out of memory. */
+export function withCaller(run: Run<Method>): Run<Method> {
+  return async (context, request, call) => {
+    if (request.caller.length > 0) return run(context, request, call)
+    const calls = callsOf(context, `${request.topic}/${request.partition}`)
+    const number = calls.begin()
+    try {
+      const named = { caller: calls.caller, number: BigInt(number), openFrom: BigInt(calls.openFrom), retryAfterMs: 0 }
+      return await run(context, { ...request, ...named }, call)
+    } finally {
+      calls.end(number)
+    }
+  }
+}
+
+function callsOf(context: BrokerContext, partition: string): OpenCalls {
+  const all = callsOfNodes.get(context) ?? new Map<string, OpenCalls>()
+  callsOfNodes.set(context, all)
+  // Calls that are open go on with the caller that they have.
+  if (all.size >= NODE_CALLERS_MAX && !all.has(partition)) all.clear()
+  const calls = all.get(partition) ?? new OpenCalls()
+  all.set(partition, calls)
+  return calls
+}
+
+function batchOf({ recordSet, expect, keyConditions }: AppendAllRequest): AppendBatch {
+  return checkPlainBatch({ payload: recordSet, expect, keyConditions })
+}
+
+function checkCall({ caller, number, openFrom }: AppendAllRequest): void {
+  if (caller.length !== 16)
+    throw new MillraceError('INVALID_ARGUMENT', `caller: must have 16 bytes, not ${caller.length}`)
+  if (openFrom <= number && number - openFrom < LIMITS.openCallsMax && number <= Number.MAX_SAFE_INTEGER) return
+  const message = `number: ${number} must be from open_from (${openFrom}) on, and less than ${LIMITS.openCallsMax} above it`
+  throw new MillraceError('INVALID_ARGUMENT', message)
+}

@@ -1,0 +1,68 @@
+/** Checks records that go into an outbox. Their partition appends them later, and must have no reason to refuse them. */
+import { type AddressedRecords, PartitionCommandSchema } from '@millrace/proto'
+import { LIMITS, MillraceError } from '@millrace/record'
+import type { AppendBatch, TopicInfo } from '@millrace/topics'
+import { type BatchParts, checkBatch } from '../../core/append/partition-append.ts'
+import { checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+
+/** @throws MillraceError UNSUPPORTED, CHANGE_IN_PROGRESS while a node could not read results and flows */
+export function assertResultsSupported({ topics }: Pick<BrokerContext, 'topics'>): void {
+  topics.level.assert(PartitionCommandSchema.field.results)
+}
+
+/** @throws MillraceError as `checkBatch`; INVALID_ARGUMENT for ids and times */
+export function checkPlainBatch(parts: Omit<BatchParts, 'producer' | 'forwarded'>): AppendBatch {
+  const batch = checkBatch(parts)
+  if (batch.isCommand !== true && batch.notes?.ids === undefined) return batch
+  const message = 'results, last records of flows and records that are appended all or none take no id and no delay'
+  throw new MillraceError('INVALID_ARGUMENT', message)
+}
+
+export class ResultsCheck {
+  readonly #context: BrokerContext
+  /** One request often has thousands of results for the same topic. */
+  readonly #topics = new Map<string, Promise<TopicInfo>>()
+
+  constructor(context: BrokerContext) {
+    this.#context = context
+  }
+
+  /**
+   * @returns the same records, with the ids of their topics
+   * @throws MillraceError UNSUPPORTED, UNKNOWN_TOPIC, TOPIC_REPLACED, UNKNOWN_PARTITION, RECORD_TOO_LARGE, and as
+   *   {@link checkPlainBatch}
+   */
+  async check(results: readonly AddressedRecords[]): Promise<AddressedRecords[]> {
+    assertResultsSupported(this.#context)
+    const size = results.reduce((sum, { recordSet }) => sum + recordSet.length, 0)
+    const max = LIMITS.resultBytesMax
+    if (size > max) {
+      const message = `bytes for other partitions: ${size} is above the limit of ${max} (resultBytesMax)`
+      throw new MillraceError('RECORD_TOO_LARGE', message, { details: { limit: 'resultBytesMax', size, max } })
+    }
+    const checked: AddressedRecords[] = []
+    for (const records of results) {
+      const { $typeName, topic: name, partition } = records
+      checkPlainBatch({ payload: records.recordSet })
+      const topic = await this.#find(records)
+      checkPartition(topic, partition)
+      // Without unknown fields, which would be stored. A view would keep the whole request while they wait.
+      checked.push({
+        $typeName,
+        topic: name,
+        topicId: BigInt(topic.id),
+        partition,
+        recordSet: new Uint8Array(records.recordSet),
+      })
+    }
+    return checked
+  }
+
+  #find({ topic, topicId, partition }: AddressedRecords): Promise<TopicInfo> {
+    const key = `${topic} ${topicId} ${partition}`
+    const found = this.#topics.get(key) ?? findTopic(this.#context, topic, topicId, partition)
+    this.#topics.set(key, found)
+    return found
+  }
+}

@@ -1,0 +1,172 @@
+/** Starts, shows and ends flows, on the leader of the partition where their last records wait. */
+import { create } from '@bufbuild/protobuf'
+import {
+  type EndFlowRequest,
+  type Flow,
+  type FlowCondition,
+  FlowConditionSchema,
+  FlowService,
+  FlowState,
+  Permission,
+} from '@millrace/proto'
+import { checkRecordId, MillraceError, validateGroupName } from '@millrace/record'
+import { compareIds, type TopicInfo } from '@millrace/topics'
+import type { CallRights } from '../../access/call-rights.ts'
+import { alsoRequire } from '../../access/named-topics.ts'
+import { levelHasRisen } from '../../core/catalogue/level-rise.ts'
+import { findTopic } from '../../core/catalogue/topic-lookup.ts'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import type { HandledCall, PartitionMethod, Run } from '../../core/cluster/node-call.ts'
+import { assertResultsSupported, checkPlainBatch } from './check-results.ts'
+import { inTime } from './in-time.ts'
+import { forPartitions } from './outbox-calls.ts'
+
+type Calls = typeof FlowService.method
+
+const PAGE_DEFAULT = 100
+const PAGE_MAX = 1_000
+
+export const startFlow: PartitionMethod<Calls['startFlow']> = {
+  split: async (context, request) => {
+    if (checkPlainBatch({ payload: request.recordSet }).count !== 1)
+      throw new MillraceError('INVALID_ARGUMENT', 'a flow has exactly one last record')
+    if (request.after.length === 0)
+      throw new MillraceError('INVALID_ARGUMENT', 'after: a flow has to wait for something')
+    for (const condition of request.after) await checkCondition(context, condition)
+    return toHome(context, { ...request, after: request.after.map(known) }, request.topicId)
+  },
+  handle: async (context, partition, request, call) => ({
+    flow: await inTime(context.topics.results.host(partition).flows.start(request), call),
+  }),
+  join: ([answer]) => answer!,
+}
+
+export const describeFlow: PartitionMethod<Calls['describeFlow']> = {
+  split: (context, request) => toHome(context, request),
+  handle: async (context, partition, { id }) => {
+    const flow = await context.topics.results.host(partition).flows.describe(id)
+    return flow === undefined ? {} : { flow }
+  },
+  join: ([answer]) => answer!,
+}
+
+/** Each partition answers with one flow more than a page, where it has them. */
+export const listFlows: PartitionMethod<Calls['listFlows']> = {
+  split: async (context, request) => {
+    if (request.size > PAGE_MAX)
+      throw new MillraceError('INVALID_ARGUMENT', `size: ${request.size} is above ${PAGE_MAX}`)
+    const topic = await findTopic(context, request.topic, 0n, request.partition)
+    const sized = { ...request, size: request.size || PAGE_DEFAULT }
+    return { topic, requests: context.topics.results.isSupported ? forPartitions(topic, sized) : new Map() }
+  },
+  handle: async (context, partition, request) => ({
+    flows: await context.topics.results.host(partition).flows.list(request),
+  }),
+  join: answers => ({ flows: answers.flatMap(({ flows = [] }) => flows) }),
+}
+
+/** Makes one page of the answers of all partitions. */
+export function asPage(run: Run<Calls['listFlows']>): Run<Calls['listFlows']> {
+  return async (context, request, call) => {
+    const { flows } = create(FlowService.method.listFlows.output, await run(context, request, call))
+    if (call.forwarded) return { flows: flows.map(flow => shownTo(call.access, flow)) }
+    const size = request.size || PAGE_DEFAULT
+    const page = flows.sort((a, b) => compareIds(a.id, b.id)).slice(0, size)
+    return { flows: page.map(flow => shownTo(call.access, flow)), more: flows.length > size }
+  }
+}
+
+export const endFlow: PartitionMethod<Calls['endFlow']> = {
+  split: (context, request) => toHome(context, { ...request, cancels: request.cancels.map(known) }),
+  handle: async (context, partition, request, call) => {
+    const { flow, ended } = await inTime(context.topics.results.host(partition).flows.end(request), call)
+    return { ended, ...(flow && { flow }) }
+  },
+  join: ([answer]) => answer!,
+}
+
+/** Finds out for which groups jobs are to be cancelled, on the node that knows who calls. */
+export function withCancels(run: Run<Calls['endFlow']>): Run<Calls['endFlow']> {
+  return async (context, request, call) => {
+    const { access, forwarded } = call
+    const cancels = forwarded ? request.cancels : await cancelsOf(context, request, call)
+    // A token that has ended meanwhile would have left out all groups, and the flow would end without its jobs.
+    access?.recheck()
+    // Any caller can say that it passes a call on.
+    if (access !== undefined) for (const one of cancels) alsoRequire(access, Permission.CONSUME, one.topic, one.group)
+    return run(context, { ...request, cancels }, call)
+  }
+}
+
+/** Leaves out the topics that the caller may not know of. */
+export function shown<M extends Calls['startFlow' | 'describeFlow' | 'endFlow']>(run: Run<M>): Run<M> {
+  return async (context, request, call) => {
+    const answer = await run(context, request, call)
+    const { flow } = answer as { readonly flow?: Flow }
+    return flow === undefined ? answer : { ...answer, flow: shownTo(call.access, flow) }
+  }
+}
+
+function shownTo(access: CallRights | undefined, flow: Flow): Flow {
+  const isKnown = (topic = ''): boolean => topic === '' || access?.may(Permission.KNOW_TOPIC, topic) !== false
+  // The caller that scheduled a flow has chosen what it shows. Before that, its conditions only say where its jobs are.
+  const after = flow.after.filter(({ condition }) => flow.state !== FlowState.UNSPECIFIED || isKnown(condition?.topic))
+  return { ...flow, after: after.map(one => ({ ...one, open: one.open.filter(({ topic }) => isKnown(topic)) })) }
+}
+
+/**
+ * A condition about any topic stands for the topics that are known to have open jobs, and for those where the caller may consume
+ * with its group: their reports may be on their way.
+ */
+async function cancelsOf(
+  context: BrokerContext,
+  { topic, id, cancelJobs }: EndFlowRequest,
+  { access, signal, deadline }: HandledCall,
+): Promise<FlowCondition[]> {
+  if (!cancelJobs) return []
+  const { flow } = await context.call(FlowService.method.describeFlow, { topic, id }, { signal, deadline })
+  if (flow === undefined) return []
+  if (flow.state === FlowState.UNSPECIFIED) {
+    const message = `the jobs of flow ${id} cannot be cancelled: without its last record it is not known which consumer groups are meant`
+    throw new MillraceError('INVALID_ARGUMENT', message)
+  }
+  const { topics: all } = context
+  const consumedBy = (group: string): string[] =>
+    all
+      .list()
+      .filter(({ id }) => all.consumers.find(id, group) !== undefined)
+      .map(({ name }) => name)
+      .filter(name => access?.may(Permission.CONSUME, name, group) !== false)
+  return flow.after.flatMap(({ condition, open }) => {
+    const { topic, group } = condition!
+    const topics = topic === '' ? new Set([...open.map(jobs => jobs.topic), ...consumedBy(group)]) : [topic]
+    return Array.from(topics, name => create(FlowConditionSchema, { topic: name, group }))
+  })
+}
+
+/** Without unknown fields, which would be stored. */
+function known({ topic, group, done }: FlowCondition): FlowCondition {
+  return create(FlowConditionSchema, { topic, group, done })
+}
+
+/** The group may be created later, by its first worker. A topic with a wrong name would be waited for indefinitely. */
+async function checkCondition(context: BrokerContext, { topic, group, done }: FlowCondition): Promise<void> {
+  validateGroupName(group)
+  if (done > Number.MAX_SAFE_INTEGER)
+    throw new MillraceError('INVALID_ARGUMENT', `after.done: ${done} is above 2^53 - 1`)
+  if (topic !== '') await findTopic(context, topic)
+}
+
+async function toHome<R extends { readonly topic: string; readonly id: string }>(
+  context: BrokerContext,
+  request: R,
+  topicId = 0n,
+): Promise<{ readonly topic: TopicInfo; readonly requests: ReadonlyMap<number, R> }> {
+  checkRecordId(request.id)
+  await levelHasRisen(context, context.stopping)
+  assertResultsSupported(context)
+  const topic = await findTopic(context, request.topic, topicId)
+  // As it is stored. JSON can hold half of a character.
+  const id = request.id.toWellFormed()
+  return { topic, requests: new Map([[context.topics.results.homeOf(topic.name, id), { ...request, id }]]) }
+}

@@ -1,0 +1,30 @@
+/** Asks the leader of a partition whether a consumer group has finished records that had waited in another one. */
+import { LogService } from '@millrace/proto'
+import { performance } from '@millrace/record/real-timers'
+import type { UnfinishedQuestion } from '@millrace/topics'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import type { PartitionMethod } from '../../core/cluster/node-call.ts'
+import { inPartition } from './waiting-records.ts'
+
+const ANSWER_TIMEOUT_MS = 2_000
+
+/** @throws MillraceError */
+export async function askUnfinished(
+  context: BrokerContext,
+  topic: string,
+  question: UnfinishedQuestion,
+): Promise<readonly number[]> {
+  const deadline = performance.now() + ANSWER_TIMEOUT_MS
+  const request = { topic, ...question, offsets: question.offsets.map(BigInt) }
+  const { offsets } = await context.call(LogService.method.findUnfinished, request, { deadline })
+  return offsets.map(Number)
+}
+
+export const findUnfinished: PartitionMethod<typeof LogService.method.findUnfinished> = {
+  split: inPartition,
+  handle: async ({ topics }, local, { group, partition, offsets }) => {
+    const unfinished = await topics.schedules.findUnfinished(local, { group, partition, offsets: offsets.map(Number) })
+    return { offsets: unfinished.map(BigInt) }
+  },
+  join: ([answer]) => answer!,
+}

@@ -1,0 +1,118 @@
+/** Cancels and lists records that wait, on the nodes that lead their partitions. */
+import type { MessageInitShape } from '@bufbuild/protobuf'
+import type { ConsoleService, LogService, ScheduledRecordSchema } from '@millrace/proto'
+import { checkIdPrefix, checkRecordId, schedulePartitionOf } from '@millrace/record'
+import { recordHash, type TopicInfo, type WaitingContent, type WaitingList } from '@millrace/topics'
+import { giveWay } from '../../base/support/give-way.ts'
+import { checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import type { PartitionMethod } from '../../core/cluster/node-call.ts'
+
+const utf8 = new TextEncoder()
+const LIST_SIZE = 100
+const LIST_SIZE_MAX = 1_000
+
+/** @throws MillraceError UNKNOWN_TOPIC, INVALID_ARGUMENT, UNSUPPORTED; LEADERSHIP_LOST if the outcome is unknown */
+export const cancelScheduled: PartitionMethod<typeof LogService.method.cancelScheduled> = {
+  split: async (context, request) => {
+    checkRecordId(request.id)
+    const topic = await findTopic(context, request.topic)
+    const partition = schedulePartitionOf(request.id, request.key ?? null, schedulePartitions(context, topic))
+    return { topic, requests: new Map([[partition, request]]) }
+  },
+  handle: async ({ topics }, partition, { id, key }) => {
+    return { cancelled: await topics.schedules.host(partition).cancel(recordHash(utf8.encode(id), key ?? null)) }
+  },
+  join: ([answer]) => answer!,
+}
+
+/** Below it an older node may lead one of the partitions, and the others would be cancelled before that shows. */
+const PREFIX_LEVEL = 12
+
+/** @throws MillraceError as {@link cancelScheduled}; UNKNOWN_PARTITION */
+export const cancelScheduledByPrefix: PartitionMethod<typeof LogService.method.cancelScheduledByPrefix> = {
+  split: async (context, request) => {
+    checkIdPrefix(request.prefix)
+    context.topics.level.assertReached(PREFIX_LEVEL, 'cancellations by a prefix')
+    return inPartition(context, request)
+  },
+  handle: async ({ topics }, partition, { prefix, after }) => {
+    const { cancelled, next } = await topics.schedules.host(partition).cancelByPrefix(prefix, Number(after))
+    return { cancelled, ...(next !== undefined && { next: BigInt(next) }) }
+  },
+  join: ([answer]) => answer!,
+}
+
+/** @throws MillraceError UNKNOWN_TOPIC, UNKNOWN_PARTITION, UNSUPPORTED */
+export const listScheduled: PartitionMethod<typeof LogService.method.listScheduled> = {
+  split: inPartition,
+  handle: async ({ topics }, partition, { after, size }) =>
+    listMessage(await topics.schedules.host(partition).list(Number(after), pageSize(size))),
+  join: ([answer]) => answer!,
+}
+
+/** @throws MillraceError UNKNOWN_TOPIC, UNKNOWN_PARTITION, UNSUPPORTED */
+export const listNextScheduled: PartitionMethod<typeof ConsoleService.method.listNextScheduled> = {
+  split: inPartition,
+  handle: async ({ topics }, partition, { afterDue, after, size }) => {
+    const place = { dueMs: Number(afterDue), number: Number(after) }
+    return listMessage(await topics.schedules.host(partition).listNext(place, pageSize(size), giveWay))
+  },
+  join: ([answer]) => answer!,
+}
+
+/** For a request that names its partition. @throws MillraceError UNKNOWN_TOPIC, UNKNOWN_PARTITION, UNSUPPORTED */
+export async function inPartition<R extends { readonly topic: string; readonly partition: number }>(
+  context: BrokerContext,
+  request: R,
+): Promise<{ readonly topic: TopicInfo; readonly requests: ReadonlyMap<number, R> }> {
+  const topic = await findTopic(context, request.topic, 0n, request.partition)
+  checkPartition(topic, request.partition)
+  schedulePartitions(context, topic)
+  return { topic, requests: new Map([[request.partition, request]]) }
+}
+
+function pageSize(size: number): number {
+  return Math.min(size || LIST_SIZE, LIST_SIZE_MAX)
+}
+
+function listMessage({ records, more }: WaitingList): {
+  records: MessageInitShape<typeof ScheduledRecordSchema>[]
+  more: boolean
+} {
+  return {
+    more,
+    records: records.map(({ number, data, schedule, dueMs, isPast, ruleState }) => {
+      const { id, cron, timeZone, everyMs } = schedule
+      return {
+        number: BigInt(number),
+        id,
+        ...(data.key !== null && { key: data.key }),
+        ...(!isPast && { due: BigInt(dueMs) }),
+        cron,
+        timeZone,
+        everyMs,
+        ...(ruleState && rulesMessage(schedule, ruleState)),
+      }
+    }),
+  }
+}
+
+function rulesMessage(
+  { rules }: WaitingContent['schedule'],
+  { times, came, skipped, latestMs }: NonNullable<WaitingContent['ruleState']>,
+) {
+  return {
+    times,
+    timesLeft: Math.max(0, times - came),
+    skipped,
+    overlapGroup: rules?.overlapGroup ?? '',
+    ...(rules?.untilMs !== undefined && { until: rules.untilMs }),
+    ...(Number.isFinite(latestMs) && { latestDue: BigInt(latestMs) }),
+  }
+}
+
+function schedulePartitions({ topics }: BrokerContext, { name }: TopicInfo): number {
+  topics.schedules.assertSupported()
+  return topics.schedules.partitionsOf(name)
+}

@@ -1,0 +1,137 @@
+/**
+ * Looks through the log of a partition, from its end backwards, for the records that created streams. It reads index parts only,
+ * and a bounded number of bytes in one call.
+ */
+import { create } from '@bufbuild/protobuf'
+import {
+  type FindCreationsRequest,
+  type PartitionCreations,
+  PartitionCreationsSchema,
+  type StreamCreation,
+  StreamCreationSchema,
+  type StreamService,
+} from '@millrace/proto'
+import { type Frame, framePayload, MillraceError, recordSetIndex } from '@millrace/record'
+import { decodeStreamState, type Partition, type ReadResult } from '@millrace/topics'
+import { giveWay } from '../../base/support/give-way.ts'
+import { mapSomeAtOnce } from '../../base/support/some-at-once.ts'
+import { checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
+import type { LeaderWiseRead } from '../../core/cluster/node-call.ts'
+import { confirmLeaderships } from '../../core/read/leader-confirmation.ts'
+
+const PARTITIONS_AT_ONCE = 4
+const READ_BYTES_MAX = 262_144
+const FIRST_WINDOW_RECORDS = 256
+/** A window is meant to fill this much of a read, so that it mostly fits although records differ in size. */
+const WINDOW_SHARE = 0.75
+
+export const findCreations: LeaderWiseRead<typeof StreamService.method.findCreations> = {
+  split: async (context, request) => {
+    const partitions = request.ends.map(({ partition }) => partition)
+    const topic = await findTopic(context, request.topic, request.topicId, Math.max(0, ...partitions))
+    for (const partition of partitions) checkPartition(topic, partition)
+    if (partitions.length === 0 || request.creationsMax === 0 || request.bytesMax === 0)
+      throw new MillraceError('INVALID_ARGUMENT', 'ends, creations_max and bytes_max: none may be empty or 0')
+    return {
+      topic,
+      partitions,
+      requestFor: some => ({ ...request, ends: request.ends.filter(({ partition }) => some.includes(partition)) }),
+    }
+  },
+  handle: async ({ topics }, partitions, request) => {
+    const ends = new Map(request.ends.map(({ partition, end }) => [partition, end]))
+    // Only the first page depends on where the log ends now.
+    if (request.ends.some(({ end }) => end === undefined)) await confirmLeaderships(topics, partitions)
+    const found = await mapSomeAtOnce(partitions, PARTITIONS_AT_ONCE, partition =>
+      creationsBelow(partition, Number(ends.get(partition.partition) ?? partition.highWatermark), request),
+    )
+    return { partitions: [...found] }
+  },
+  join: answers => ({ partitions: answers.flatMap(({ partitions }) => partitions ?? []) }),
+}
+
+type ScannedPartition = Pick<Partition, 'partition' | 'read' | 'offsetAtTime' | 'logStartOffset' | 'highWatermark'>
+type Search = Pick<FindCreationsRequest, 'prefix' | 'since' | 'creationsMax' | 'bytesMax'>
+
+/**
+ * The log is read forwards only, so this reads windows of offsets, each before the last one. A window that does not fit into
+ * one read is given up for its later part. Every call gets through one window at least.
+ */
+export async function creationsBelow(
+  partition: ScannedPartition,
+  below: number,
+  { prefix, since, creationsMax, bytesMax }: Search,
+): Promise<PartitionCreations> {
+  const wanted = since === undefined ? 0 : await partition.offsetAtTime(Number(since))
+  const first = (): number => Math.max(wanted, partition.logStartOffset)
+  const prefixBytes = Buffer.from(prefix)
+  const readBytes = Math.min(bytesMax, READ_BYTES_MAX)
+  const creations: StreamCreation[] = []
+  let end = Math.min(below, partition.highWatermark)
+  let endTime: number | undefined
+  let length = FIRST_WINDOW_RECORDS
+  for (let bytes = 0; end > first() && creations.length < creationsMax; ) {
+    if (bytes >= bytesMax && endTime !== undefined) break
+    const start = Math.max(first(), end - length)
+    const read = await readUnlessRemoved(partition, start, readBytes)
+    if (read === undefined) continue
+    const { frames, nextOffset } = read
+    const { baseOffset, timestamp } = frames[0]!.header
+    const frameBytes = frames.reduce((sum, frame) => sum + frame.bytes.length, 0)
+    bytes += frameBytes
+    length = Math.ceil((WINDOW_SHARE * readBytes * (nextOffset - baseOffset)) / frameBytes)
+    if (nextOffset < end) {
+      length = Math.min(length, Math.ceil((end - start) / 2))
+      continue
+    }
+    for (const frame of frames.toReversed()) {
+      if (frame.header.baseOffset >= end) continue
+      await giveWay()
+      creations.push(...creationsIn(frame, first(), end, prefixBytes))
+      if (creations.length >= creationsMax) break
+    }
+    const last = creations[creationsMax - 1]
+    end = Number(last?.offset ?? baseOffset)
+    endTime = Number(last?.timestamp ?? timestamp)
+  }
+  return create(PartitionCreationsSchema, {
+    partition: partition.partition,
+    creations: creations.slice(0, creationsMax),
+    first: BigInt(first()),
+    end: BigInt(Math.max(first(), end)),
+    endTime: BigInt(endTime ?? 0),
+    isIncomplete: partition.logStartOffset > 0 && wanted <= partition.logStartOffset,
+  })
+}
+
+/** Undefined: retention has just removed the record at `offset`. */
+async function readUnlessRemoved(
+  partition: ScannedPartition,
+  offset: number,
+  bytesMax: number,
+): Promise<ReadResult | undefined> {
+  try {
+    return await partition.read(offset, bytesMax)
+  } catch (error) {
+    const isOutOfRange = error instanceof MillraceError && error.code === 'OFFSET_OUT_OF_RANGE'
+    if (isOutOfRange && offset < partition.logStartOffset) return undefined
+    throw error
+  }
+}
+
+/** The newest first, of the offsets from `first` up to the one before `end`. */
+function* creationsIn(frame: Frame, first: number, end: number, prefix: Buffer): Generator<StreamCreation> {
+  const { baseOffset, timestamp } = frame.header
+  const index = recordSetIndex(framePayload(frame))
+  if (!index.hasStreams) return
+  for (let offset = Math.min(end, baseOffset + index.count) - 1; offset >= Math.max(first, baseOffset); offset--) {
+    const i = offset - baseOffset
+    if (!index.isControl(i)) continue
+    const key = index.key(i)!
+    if (!prefix.equals(key.subarray(0, prefix.length))) continue
+    const { id, previous } = decodeStreamState(index.streamState(i)!, offset, true)
+    if (previous !== offset) continue
+    const name = Buffer.from(key).toString()
+    yield create(StreamCreationSchema, { name, id: BigInt(id), offset: BigInt(offset), timestamp: BigInt(timestamp) })
+  }
+}

@@ -1,0 +1,134 @@
+/**
+ * Lists the streams of a topic, the newest first. There is no index of names: the leaders find the records that created streams,
+ * and a stream is listed if it still exists with the id of such a record. So none comes twice.
+ */
+import { create, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf'
+import {
+  type PartitionCreations,
+  type PartitionEnd,
+  PartitionEndSchema,
+  RecordSetSchema,
+  type StreamCreation,
+  type StreamInfoSchema,
+  type StreamListCursor,
+  StreamListCursorSchema,
+  StreamService,
+} from '@millrace/proto'
+import { checkNumber, LIMITS, MillraceError } from '@millrace/record'
+import { mapSomeAtOnce } from '../../base/support/some-at-once.ts'
+import { requireKeys } from '../../core/catalogue/keyed-topic.ts'
+import { findTopic } from '../../core/catalogue/topic-lookup.ts'
+import type { Run } from '../../core/cluster/node-call.ts'
+import { streamsOf } from './node-streams.ts'
+import { streamInfoMessage } from './stream-service.ts'
+import type { Streams } from './streams.ts'
+
+const SIZE_DEFAULT = 100
+/** What one call reads of all partitions together. */
+const SCAN_BYTES = 8_388_608
+/** Partitions have about equal shares of the newest streams. Each is asked for so many more, to fill the page all the same. */
+const SPARE_CREATIONS = 4
+const DESCRIBED_AT_ONCE = 256
+
+/** @throws MillraceError UNKNOWN_TOPIC, TOPIC_REPLACED, INVALID_ARGUMENT; UNSUPPORTED without `keys` */
+export const listStreams: Run<typeof StreamService.method.listStreams> = async (context, request, call) => {
+  const { prefix, since } = request
+  const size = checkNumber('pageMax', request.size, 'size') || SIZE_DEFAULT
+  const cursor = request.cursor.length === 0 ? undefined : readCursor(request.cursor)
+  const topic = await findTopic(context, request.topic, cursor?.topicId)
+  await requireKeys(context, topic)
+  // Older nodes do not know the next call.
+  context.topics.level.assert(RecordSetSchema.field.streamStates)
+  const topicId = BigInt(topic.id)
+  const ends = cursor?.ends ?? topic.partitions.map(({ partition }) => ({ partition }))
+  const { partitions } = await context.call(
+    StreamService.method.findCreations,
+    {
+      topic: topic.name,
+      topicId,
+      ends,
+      prefix,
+      ...(since !== undefined && { since }),
+      creationsMax: Math.min(size, Math.ceil(size / ends.length) + SPARE_CREATIONS),
+      bytesMax: Math.ceil(SCAN_BYTES / ends.length),
+    },
+    { signal: call.signal, deadline: call.deadline },
+  )
+  const { creations, rest, left } = newestCreations(partitions, size)
+  const streams = streamsOf(context)
+  const found = await mapSomeAtOnce(creations, DESCRIBED_AT_ONCE, creation => existing(streams, topic.name, creation))
+  const next = create(StreamListCursorSchema, { topicId, ends: rest })
+  return {
+    streams: found.filter(info => info !== undefined),
+    ...(rest.length > 0 && { cursor: toBinary(StreamListCursorSchema, next) }),
+    left,
+    isIncomplete: partitions.some(({ isIncomplete }) => isIncomplete),
+  }
+}
+
+interface Page {
+  readonly creations: readonly StreamCreation[]
+  /** Where the next page begins. */
+  readonly rest: PartitionEnd[]
+  /** Records in `rest`. */
+  readonly left: bigint
+}
+
+/** Merges partitions by time. It stops where one of them may have a newer creation among the records that were not looked at. */
+function newestCreations(partitions: readonly PartitionCreations[], size: number): Page {
+  const queues = partitions.map(found => ({ found, waiting: [...found.creations] }))
+  const timeOf = ({ found, waiting }: (typeof queues)[number]): bigint =>
+    waiting[0]?.timestamp ?? (found.end > found.first ? found.endTime : -1n)
+  const creations: StreamCreation[] = []
+  while (creations.length < size) {
+    const newest = queues.reduce((best, queue) => {
+      const lead = timeOf(queue) - timeOf(best)
+      return lead > 0n || (lead === 0n && best.waiting.length === 0) ? queue : best
+    })
+    const creation = newest.waiting.shift()
+    if (creation === undefined) break
+    creations.push(creation)
+  }
+  const rest: PartitionEnd[] = []
+  let left = 0n
+  for (const { found, waiting } of queues) {
+    const end = waiting[0] === undefined ? found.end : waiting[0].offset + 1n
+    if (end <= found.first) continue
+    rest.push(create(PartitionEndSchema, { partition: found.partition, end }))
+    left += end - found.first
+  }
+  return { creations, rest, left }
+}
+
+/** Undefined: it was deleted or has expired. Another stream may have its name now. */
+async function existing(
+  streams: Streams,
+  topic: string,
+  { name, id }: StreamCreation,
+): Promise<MessageInitShape<typeof StreamInfoSchema> | undefined> {
+  const stream = await streams.find(topic, name)
+  try {
+    const info = await streams.describe(stream)
+    return BigInt(info.id) === id ? streamInfoMessage(stream, info) : undefined
+  } catch (error) {
+    const code = error instanceof MillraceError ? error.code : undefined
+    if (code === 'UNKNOWN_STREAM' || code === 'STREAM_GONE') return undefined
+    throw error
+  }
+}
+
+function readCursor(bytes: Uint8Array): StreamListCursor {
+  const message = 'cursor: pass on the one of the last answer as it is, or none to begin the list'
+  let cursor: StreamListCursor
+  try {
+    // An end takes at most 16 bytes.
+    if (bytes.length > 16 * (LIMITS.partitionsPerTopicMax + 1)) throw new RangeError('too long')
+    cursor = fromBinary(StreamListCursorSchema, bytes)
+  } catch (cause) {
+    throw new MillraceError('INVALID_ARGUMENT', message, { cause })
+  }
+  const partitions = new Set(cursor.ends.map(({ partition }) => partition))
+  if (partitions.size === 0 || partitions.size < cursor.ends.length)
+    throw new MillraceError('INVALID_ARGUMENT', message)
+  return cursor
+}

@@ -1,0 +1,235 @@
+/**
+ * One live read of a stream. While it is behind, it asks the leader for pages. At the end of the stream it takes records from the
+ * feed of the partition, and as soon as its reader does not keep up, it is behind again. So it holds one page at most.
+ *
+ * Invariant: a record is taken from the feed only if it names the one that was taken last as the one before it.
+ */
+import { MillraceError } from '@millrace/record'
+import { performance, wallMs } from '@millrace/record/real-timers'
+import { parseStreamOffset, type ReadStart, type StreamState, streamOffset, unknownStream } from '@millrace/topics'
+import type { Hold } from '../../access/allowance.ts'
+import type { FeedListener, HeardRecord, StreamFeed } from './stream-feed.ts'
+import { chunkOf, type FoundChunks, pageOf } from './stream-pages.ts'
+import type { FollowOptions, StreamChunk, StreamFollower, StreamPage } from './streams.ts'
+
+export interface LiveReadOptions extends FollowOptions {
+  readonly name: string
+  readonly from: string
+  readonly feed: StreamFeed
+  readonly findChunks: (from: ReadStart, bytesMax: number) => Promise<FoundChunks>
+  /** Hears of the chunks of each page, and their size. */
+  readonly count: (chunks: number, bytes: number) => void
+  readonly onClose: (read: LiveRead) => void
+}
+
+const PAGE_BYTES = 65_536
+const PAGE_CHUNKS_MAX = 256
+/** Of chunks that are kept while the reader is busy with the last page. Nothing counts them. */
+const KEPT_BYTES_MAX = 4_096
+const ROOM_MS = 30_000
+/** However soon a stream expires, it is not asked for more often. */
+const CHECK_MS_MIN = 250
+
+export class LiveRead implements StreamFollower, FeedListener {
+  isBehind = true
+  readonly #options: LiveReadOptions
+  /** Behind the last page. */
+  #offset: string
+  /** As of the last record that was taken. Undefined before the first page. */
+  #state: StreamState | undefined
+  /** The newest record of the stream's key that was taken or passed over, and the newest that the feed has told of. */
+  #taken = -1
+  #heard = -1
+  /** The feed has skipped records since the leader was last asked. */
+  #hasMissed = false
+  #chunks: StreamChunk[] = []
+  #bytes = 0
+  #hold: Hold | undefined
+  #idleAtMs = 0
+  /** When the leader has to hear of this reader, or be asked whether the stream has expired. */
+  #checkAtMs = Number.POSITIVE_INFINITY
+  #wake: (() => void) | undefined
+  #waitForRoom: AbortController | undefined
+  #failure: { readonly error: unknown } | undefined
+  #isOver = false
+
+  constructor(options: LiveReadOptions) {
+    this.#options = options
+    this.#offset = options.from
+    options.feed.add(options.name, this)
+  }
+
+  async next(): Promise<StreamPage | undefined> {
+    this.#hold?.release()
+    this.#hold = undefined
+    this.#idleAtMs = performance.now() + this.#options.idleMs
+    while (!this.#isOver) {
+      if (this.#failure !== undefined) throw this.#failure.error
+      const page = this.isBehind ? await this.#catchUp() : this.#takeHeard()
+      if (this.#isOver) break
+      if (page !== undefined) return this.#deliver(page)
+      if (this.isBehind || this.#hasNews || this.#failure !== undefined) continue
+      await new Promise<void>(resolve => {
+        this.#wake = resolve
+      })
+    }
+    return undefined
+  }
+
+  close(): void {
+    this.#isOver = true
+    this.#hold?.release()
+    this.#waitForRoom?.abort()
+    this.#options.feed.remove(this.#options.name, this)
+    this.#options.onClose(this)
+    this.#wakeUp()
+  }
+
+  tick(nowMs: number): void {
+    if (nowMs >= this.#checkAtMs) {
+      this.#checkAtMs = Number.POSITIVE_INFINITY
+      if (this.#wake === undefined) this.#checkWhileBusy().catch(error => this.fail(error))
+      else this.#fallBehind()
+    } else if (nowMs >= this.#idleAtMs) this.#wakeUp()
+  }
+
+  hear({ offset, timestamp, value, isPacked, note }: HeardRecord): void {
+    const state = this.#state!
+    this.#heard = offset
+    if (offset <= this.#taken) return
+    const isNext = note.id === state.id && note.previous === state.end && note.state?.isDeleted !== true
+    if (!isNext || (value !== null && !this.#hasRoomFor(value.length))) {
+      this.#fallBehind()
+      return
+    }
+    this.#taken = offset
+    this.#state = note.state ?? (value === null ? state : { ...state, end: offset })
+    if (value !== null) {
+      this.#chunks.push(chunkOf(state, { offset, timestamp, data: Buffer.from(value), isPacked }))
+      this.#bytes += value.length
+      // A write is a use.
+      this.#checkLater(state)
+    }
+    if (this.#hasNews) this.#wake?.()
+  }
+
+  hearOf(offset: number): void {
+    this.#heard = offset
+  }
+
+  missed(): void {
+    this.#hasMissed = true
+    this.#fallBehind()
+  }
+
+  fail(error: unknown): void {
+    this.#failure ??= { error }
+    this.#waitForRoom?.abort()
+    this.#wakeUp()
+  }
+
+  get #hasNews(): boolean {
+    return this.#chunks.length > 0 || this.#state?.isClosed === true
+  }
+
+  #hasRoomFor(bytes: number): boolean {
+    if (this.#chunks.length >= PAGE_CHUNKS_MAX) return false
+    const total = this.#bytes + bytes
+    if (total <= KEPT_BYTES_MAX) return true
+    return this.#wake !== undefined && total <= PAGE_BYTES && this.#options.held.hasRoom('answer', total)
+  }
+
+  /** Undefined: there is nothing to say yet. */
+  #takeHeard(): StreamPage | undefined {
+    this.#wake = undefined
+    if (!this.#hasNews && performance.now() < this.#idleAtMs) return undefined
+    const state = this.#state!
+    const { id, contentType, isClosed } = state
+    const chunks = this.#chunks
+    this.#chunks = []
+    this.#bytes = 0
+    return { id, contentType, chunks, offset: streamOffset(state, state.end), isUpToDate: true, isClosed }
+  }
+
+  async #catchUp(): Promise<StreamPage | undefined> {
+    const { feed, findChunks, name } = this.#options
+    const before = this.#state
+    this.#wake = undefined
+    await feed.started
+    const hold = await this.#room()
+    if (hold === undefined) return undefined
+    this.#hasMissed = false
+    let found: FoundChunks
+    try {
+      found = await findChunks(parseStreamOffset(this.#offset), PAGE_BYTES)
+    } catch (error) {
+      if (this.#isOver) return undefined
+      // Its offset was valid, so another stream has the name now.
+      const isReplaced = before !== undefined && error instanceof MillraceError && error.code === 'INVALID_ARGUMENT'
+      throw isReplaced ? unknownStream(name) : error
+    } finally {
+      hold.release()
+    }
+    const { state, newest } = found.view
+    if (before !== undefined && before.id !== state.id) throw unknownStream(name)
+    const page = pageOf(found)
+    this.#state = state
+    this.#taken = newest
+    this.isBehind = !page.isUpToDate || this.#heard > newest || this.#hasMissed
+    this.#checkLater(state)
+    const isNews = before === undefined || page.chunks.length > 0 || page.isClosed
+    return isNews || performance.now() >= this.#idleAtMs ? page : undefined
+  }
+
+  /** Undefined: the read has ended meanwhile. @throws MillraceError THROTTLED */
+  async #room(): Promise<Hold | undefined> {
+    const { held } = this.#options
+    if (this.#isOver || this.#failure !== undefined) return undefined
+    if (held.hasRoom('answer', PAGE_BYTES)) return held.count('answer', PAGE_BYTES)
+    this.#waitForRoom = new AbortController()
+    const { signal } = this.#waitForRoom
+    try {
+      return await held.waitToHold('answer', PAGE_BYTES, { ms: ROOM_MS, signal })
+    } catch (error) {
+      if (signal.aborted) return undefined
+      throw error
+    } finally {
+      this.#waitForRoom = undefined
+    }
+  }
+
+  #deliver(page: StreamPage): StreamPage {
+    const bytes = page.chunks.reduce((sum, { data }) => sum + data.length, 0)
+    if (bytes > 0) this.#hold = this.#options.held.count('answer', bytes)
+    this.#options.count(page.chunks.length, bytes)
+    this.#offset = page.offset
+    this.#isOver = page.isClosed
+    return page
+  }
+
+  /** A reader that does not ask for its next page yet still uses the stream. */
+  async #checkWhileBusy(): Promise<void> {
+    const { findChunks, name } = this.#options
+    const { state } = (await findChunks('now', 1)).view
+    if (state.id !== this.#state?.id) throw unknownStream(name)
+    this.#checkLater(state)
+  }
+
+  #checkLater({ ttlSeconds, expireTimeMs = Number.POSITIVE_INFINITY }: StreamState): void {
+    const leftMs = ttlSeconds === undefined ? expireTimeMs - wallMs() : (ttlSeconds * 1_000) / 3
+    this.#checkAtMs = performance.now() + Math.max(CHECK_MS_MIN, leftMs)
+  }
+
+  /** What was heard and not delivered is read again. */
+  #fallBehind(): void {
+    this.isBehind = true
+    this.#chunks = []
+    this.#bytes = 0
+    this.#wakeUp()
+  }
+
+  #wakeUp(): void {
+    this.#wake?.()
+    this.#wake = undefined
+  }
+}

@@ -1,0 +1,88 @@
+/** Runs steps of streams in the partitions that this node leads, for itself and for other nodes. */
+import type { MessageInitShape } from '@bufbuild/protobuf'
+import type { RunStepsRequest, RunStepsResponseSchema, StreamStep as StepMessage } from '@millrace/proto'
+import { keyHash, MillraceError, partitionOf } from '@millrace/record'
+import { performance } from '@millrace/record/real-timers'
+import type { Partition, StepAnswer, StreamStep, TopicInfo } from '@millrace/topics'
+import { errorDetail, toMillraceError } from '../../base/support/connect-error.ts'
+import { requireKeys } from '../../core/catalogue/keyed-topic.ts'
+import { findTopic, localPartition } from '../../core/catalogue/topic-lookup.ts'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import { notLeader } from '../../core/cluster/not-leader.ts'
+import { Outbox } from './outbox.ts'
+import { type AnswerInit, answerMessage, stepOf } from './step-messages.ts'
+
+export function partitionOfStream(topic: TopicInfo, name: string): number {
+  return partitionOf(keyHash(Buffer.from(name)), topic.partitions.length)
+}
+
+export async function runLocally(
+  { counters }: BrokerContext,
+  partition: Partition,
+  name: string,
+  step: StreamStep,
+): Promise<StepAnswer> {
+  const startedMs = performance.now()
+  const answer = await partition.runStreamStep(name, step)
+  const { stored } = answer
+  if (stored === 0) return answer
+  counters.appendSeconds.observe((performance.now() - startedMs) / 1_000)
+  counters.recordsAppended += stored
+  counters.topicRecords.set(partition.topic, (counters.topicRecords.get(partition.topic) ?? 0) + stored)
+  if ('body' in step) counters.bytesAppended += step.body.length
+  return answer
+}
+
+/** StreamLeaderService/RunSteps. Each step is answered when it is done, so no partition waits for another one. */
+export async function* runSteps(
+  context: BrokerContext,
+  requests: AsyncIterable<RunStepsRequest>,
+  signal: AbortSignal,
+): AsyncGenerator<MessageInitShape<typeof RunStepsResponseSchema>> {
+  const outbox = new Outbox<AnswerInit>()
+  let open = 0
+  let isReceiving = true
+  let failure: { readonly error: unknown } | undefined
+  const endIfDone = (): void => {
+    if (open === 0 && (!isReceiving || signal.aborted)) outbox.end()
+  }
+  const answer = async (message: StepMessage): Promise<void> => {
+    const { number } = message
+    open++
+    try {
+      const found = await runStep(context, message)
+      outbox.add(answerMessage(number, found), found.chunks?.reduce((sum, { data }) => sum + data.length, 0) ?? 0)
+    } catch (cause) {
+      const error = toMillraceError(cause)
+      if (error.code === 'INTERNAL') context.log.error({ err: cause }, 'a step of a stream failed')
+      outbox.add({ number, error: errorDetail(error) }, 0)
+    }
+    open--
+    endIfDone()
+  }
+  const receive = async (): Promise<void> => {
+    try {
+      for await (const { steps } of requests) for (const step of steps) void answer(step)
+    } catch (error) {
+      failure = { error }
+    }
+    isReceiving = false
+    endIfDone()
+  }
+  signal.addEventListener('abort', endIfDone, { once: true })
+  void receive()
+  endIfDone()
+  for (let answers = await outbox.take(); answers.length > 0; answers = await outbox.take()) yield { answers }
+  if (failure !== undefined) throw failure.error
+}
+
+async function runStep(context: BrokerContext, message: StepMessage): Promise<StepAnswer> {
+  if (context.stopping.aborted) throw new MillraceError('SHUTTING_DOWN', `node ${context.nodeId} is stopping`)
+  const topic = await findTopic(context, message.topic, message.topicId)
+  await requireKeys(context, topic)
+  const index = partitionOfStream(topic, message.stream)
+  const partition = await localPartition(context, topic, index)
+  if (partition?.leading) return runLocally(context, partition, message.stream, stepOf(message))
+  const leadership = { leaderNode: partition?.leaderNode ?? 0, term: partition?.term ?? 0 }
+  throw partition?.halt?.error ?? notLeader(context.directory, { what: `${topic.name}/${index}`, ...leadership })
+}

@@ -1,0 +1,244 @@
+/** Makes the calls of users out of steps on the leaders of partitions. */
+import { randomInt } from 'node:crypto'
+import { RecordSetSchema } from '@millrace/proto'
+import { MillraceError, validateStreamName } from '@millrace/record'
+import {
+  type CreateStep,
+  checkStep,
+  mediaTypeOf,
+  parseStreamOffset,
+  type ReadStart,
+  STREAM_ID_MAX,
+  type StepAnswer,
+  type StreamOrigin,
+  type StreamStep,
+  type StreamView,
+  streamOffset,
+  type TopicInfo,
+} from '@millrace/topics'
+import { requireKeys } from '../../core/catalogue/keyed-topic.ts'
+import { catchUp, findTopic } from '../../core/catalogue/topic-lookup.ts'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import { LiveReads } from './live-reads.ts'
+import { partitionOfStream } from './local-steps.ts'
+import { StepRouter } from './step-router.ts'
+import { askedOrigin, deletedIdIn, planFork, releaseForks } from './stream-forks.ts'
+import { type FoundChunks, findChunks, pageOf, siblingOf } from './stream-pages.ts'
+import type {
+  AppendedToStream,
+  FollowOptions,
+  NewStream,
+  StreamAppend,
+  StreamFollower,
+  StreamInfo,
+  StreamPage,
+  StreamRef,
+  Streams,
+} from './streams.ts'
+
+const NO_BYTES = new Uint8Array(0)
+const DEFAULT_TYPE = 'application/octet-stream'
+
+const ofNodes = new WeakMap<BrokerContext, Streams>()
+
+export function streamsOf(context: BrokerContext): Streams {
+  const streams = ofNodes.get(context) ?? new NodeStreams(context)
+  ofNodes.set(context, streams)
+  return streams
+}
+
+class NodeStreams implements Streams {
+  readonly #context: BrokerContext
+  readonly #router: StepRouter
+  readonly #live: LiveReads
+
+  constructor(context: BrokerContext) {
+    this.#context = context
+    this.#router = new StepRouter(context)
+    this.#live = new LiveReads(context)
+  }
+
+  async find(topicName: string, name: string): Promise<StreamRef> {
+    const context = this.#context
+    const { level } = context.topics
+    validateStreamName(name)
+    let topic = await findTopic(context, topicName).catch((error: unknown) => {
+      throw withAdvice(error, topicName)
+    })
+    if (topic.config.keys !== true) {
+      await requireKeys(context, topic)
+      topic = await findTopic(context, topicName, BigInt(topic.id))
+    }
+    if (!level.allows(RecordSetSchema.field.streamStates)) {
+      await catchUp(context)
+      level.assert(RecordSetSchema.field.streamStates)
+    }
+    return { topic, name, partition: partitionOfStream(topic, name) }
+  }
+
+  async create(stream: StreamRef, request: NewStream): Promise<{ info: StreamInfo; isCreated: boolean }> {
+    checkKeepsRecords(stream.topic)
+    const id = randomInt(1, STREAM_ID_MAX + 1)
+    const { contentType = DEFAULT_TYPE, ttlSeconds, expireTimeMs, isClosed = false, body = NO_BYTES, fork } = request
+    const origin = fork && askedOrigin(fork)
+    const step = { type: 'create', id, contentType, ttlSeconds, expireTimeMs, isClosed, body } as const
+    checkStep(stream.name, { ...step, origin: origin && { ...origin, parts: [] } })
+    try {
+      const view = await (origin === undefined
+        ? this.#run(stream, { ...step, origin }).then(answer => answer.stream!)
+        : this.#fork(stream, id, request, origin))
+      const isCreated = view.state.id === id
+      const difference = isCreated ? undefined : differenceOf(view, request, origin)
+      if (difference === undefined) return { info: infoOf(view), isCreated }
+      throw new MillraceError('STREAM_CONFLICT', `stream ${stream.name} exists, ${difference}`)
+    } catch (cause) {
+      if (deletedIdIn(cause) === undefined) throw cause
+      throw new MillraceError('STREAM_CONFLICT', (cause as MillraceError).message, { cause })
+    }
+  }
+
+  /** @returns the fork, or the stream that has its name */
+  async #fork(
+    stream: StreamRef,
+    id: number,
+    request: NewStream,
+    asked: Omit<StreamOrigin, 'parts'>,
+  ): Promise<StreamView> {
+    // A repeated request must not depend on what has become of the source.
+    const existing = await this.#run(stream, { type: 'describe' }).catch((error: unknown) => {
+      if (!(error instanceof MillraceError && error.code === 'UNKNOWN_STREAM')) throw error
+    })
+    if (existing?.stream !== undefined) return existing.stream
+    const source = siblingOf(stream, asked.source)
+    const plan = await this.#unlessReleased(source, () => planFork(this.#router, source, request, asked))
+    const step: CreateStep = { ...plan.step, id }
+    checkStep(stream.name, step)
+    await this.#run(source, { type: 'fork', id: plan.sourceId, fork: { name: stream.name, id } })
+    return (await this.#run(stream, step)).stream!
+  }
+
+  async append(stream: StreamRef, request: StreamAppend): Promise<AppendedToStream> {
+    const { body, closes = false, producer, order } = request
+    // Without a body it is not checked, so it must not travel to another node.
+    const contentType = body.length === 0 ? '' : (request.contentType ?? '')
+    const answer = await this.#run(stream, { type: 'append', contentType, body, closes, producer, order })
+    const { state } = answer.stream!
+    return {
+      offset: streamOffset(state, state.end),
+      isClosed: state.isClosed,
+      isDuplicate: answer.stored === 0,
+      producerSequence: answer.producerSequence,
+    }
+  }
+
+  async delete(stream: StreamRef): Promise<void> {
+    await this.#run(stream, { type: 'delete' })
+  }
+
+  async describe(stream: StreamRef): Promise<StreamInfo> {
+    return infoOf((await this.#run(stream, { type: 'describe' })).stream!)
+  }
+
+  async read(stream: StreamRef, from: string, bytesMax: number): Promise<StreamPage> {
+    const page = pageOf(await this.#findChunks(stream, parseStreamOffset(from), bytesMax))
+    this.#count(
+      page.chunks.length,
+      page.chunks.reduce((sum, { data }) => sum + data.length, 0),
+    )
+    return page
+  }
+
+  follow(stream: StreamRef, from: string, { held, idleMs }: FollowOptions): StreamFollower {
+    return this.#live.open(stream, {
+      held,
+      idleMs,
+      from,
+      findChunks: (start, bytesMax) => this.#findChunks(stream, start, bytesMax),
+      count: this.#count,
+    })
+  }
+
+  readonly #count = (chunks: number, bytes: number): void => {
+    this.#context.counters.recordsRead += chunks
+    this.#context.counters.bytesRead += bytes
+  }
+
+  #findChunks(stream: StreamRef, from: ReadStart, bytesMax: number): Promise<FoundChunks> {
+    return this.#unlessReleased(stream, () => findChunks(this.#router, stream, from, bytesMax))
+  }
+
+  #run(stream: StreamRef, step: StreamStep): Promise<StepAnswer> {
+    return this.#unlessReleased(stream, () => this.#router.run(stream, step))
+  }
+
+  /** A deleted stream whose last fork is gone makes way, and then the call is made again. */
+  async #unlessReleased<T>(stream: StreamRef, call: () => Promise<T>): Promise<T> {
+    try {
+      return await call()
+    } catch (error) {
+      const id = deletedIdIn(error)
+      if (id === undefined || !(await releaseForks(this.#router, stream, id))) throw error
+      return await call()
+    }
+  }
+}
+
+/** @throws MillraceError UNSUPPORTED */
+function checkKeepsRecords({ name, config }: TopicInfo): void {
+  const problem =
+    (config.cleanupPolicy !== undefined &&
+      `its cleanup policy ${config.cleanupPolicy} promises only the newest record of a key`) ||
+    (config.untilConsumed === true && 'it removes records as soon as they are consumed')
+  if (problem === false) return
+  const message = `topic ${name} cannot have streams: ${problem}. Use one with a limit of age, such as: millrace topics create NAME --keys --retention 30d`
+  throw new MillraceError('UNSUPPORTED', message, { details: { topic: name } })
+}
+
+/** Undefined: the request would have made such a stream. What a fork leaves to its source is not compared. */
+function differenceOf(
+  { state, origin }: StreamView,
+  { contentType, ttlSeconds, expireTimeMs, isClosed = false }: NewStream,
+  asked: Omit<StreamOrigin, 'parts'> | undefined,
+): string | undefined {
+  if (state.isFork !== (asked !== undefined)) return state.isFork ? 'as a fork' : 'and is no fork'
+  if (asked !== undefined && origin !== undefined) {
+    const isSamePlace = asked.offset === '' || asked.offset === (origin.offset || endOf(origin))
+    if (asked.source !== origin.source || !isSamePlace || asked.subOffset !== origin.subOffset)
+      return 'as a fork of another stream, or at another offset'
+  }
+  const type = contentType ?? (asked === undefined ? DEFAULT_TYPE : state.contentType)
+  if (mediaTypeOf(type) !== mediaTypeOf(state.contentType)) return `with the content type ${state.contentType}`
+  const isInherited = asked !== undefined && (ttlSeconds ?? expireTimeMs) === undefined
+  if (!isInherited && (ttlSeconds !== state.ttlSeconds || expireTimeMs !== state.expireTimeMs))
+    return 'with another time to live or expiry'
+  if (isClosed !== state.isClosed) return state.isClosed ? 'and is closed' : 'and is not closed'
+  return undefined
+}
+
+function endOf({ parts }: StreamOrigin): string | undefined {
+  const last = parts.at(-1)
+  return last && streamOffset({ generation: parts.length - 1, id: last.id }, last.end)
+}
+
+function infoOf({ state, origin, updateTimeMs }: StreamView): StreamInfo {
+  const { id, contentType, isClosed, ttlSeconds, expireTimeMs, createTimeMs } = state
+  const offset = streamOffset(state, state.end)
+  return {
+    id,
+    contentType,
+    offset,
+    isClosed,
+    ttlSeconds,
+    expireTimeMs,
+    createTimeMs,
+    updateTimeMs,
+    source: origin?.source,
+  }
+}
+
+/** Adds the command that creates a topic for streams to the error for a missing one. */
+function withAdvice(error: unknown, topic: string): unknown {
+  if (!(error instanceof MillraceError && error.code === 'UNKNOWN_TOPIC')) return error
+  const message = `${error.message}; create it with: millrace topics create ${topic} --keys`
+  return new MillraceError(error.code, message, { cause: error, details: error.details })
+}

@@ -1,0 +1,103 @@
+/** The one call on which this node passes steps of streams to another node. After a failure it is replaced. */
+import type { MessageInitShape } from '@bufbuild/protobuf'
+import type { RunStepsRequestSchema } from '@millrace/proto'
+import { MillraceError } from '@millrace/record'
+import type { StepAnswer, StreamStep } from '@millrace/topics'
+import { fromErrorDetail, toMillraceError } from '../../base/support/connect-error.ts'
+import type { PeerClients } from '../../core/cluster/node-directory.ts'
+import { Outbox } from './outbox.ts'
+import { answerOf, type StepInit, stepMessage } from './step-messages.ts'
+import type { StreamRef } from './streams.ts'
+
+/** What a part of a fork takes in a message beside its name, at most. */
+const PART_BYTES = 36
+
+export interface PassedStep {
+  readonly stream: StreamRef
+  readonly step: StreamStep
+  readonly resolve: (answer: StepAnswer) => void
+  readonly reject: (error: unknown) => void
+}
+
+export class StepLink {
+  readonly #node: number
+  readonly #outbox = new Outbox<number>()
+  readonly #unanswered = new Map<number, PassedStep>()
+  readonly #over = new AbortController()
+  #lastNumber = 0
+  /** Steps up to this one were given to the connection. */
+  #lastSent = 0
+
+  constructor(node: number, clients: PeerClients) {
+    this.#node = node
+    void this.#run(clients)
+  }
+
+  get isOver(): boolean {
+    return this.#over.signal.aborted || this.#lastNumber >= 0xffff_ffff
+  }
+
+  get isIdle(): boolean {
+    return this.#unanswered.size === 0
+  }
+
+  /** @returns what takes the step back: it is not answered, and not sent unless it has been */
+  pass(passed: PassedStep): () => void {
+    const number = ++this.#lastNumber
+    this.#unanswered.set(number, passed)
+    this.#outbox.add(number, bytesOf(passed.step))
+    return () => this.#unanswered.delete(number)
+  }
+
+  close(reason: MillraceError = this.#lost()): void {
+    this.#outbox.end()
+    this.#over.abort()
+    const unsent = new MillraceError('UNREACHABLE', reason.message, { cause: reason })
+    for (const [number, { reject }] of this.#unanswered) reject(number > this.#lastSent ? unsent : reason)
+    this.#unanswered.clear()
+  }
+
+  async #run(clients: PeerClients): Promise<void> {
+    try {
+      for await (const { answers } of clients.streams.runSteps(this.#requests(), { signal: this.#over.signal })) {
+        for (const answer of answers) {
+          const passed = this.#unanswered.get(answer.number)
+          this.#unanswered.delete(answer.number)
+          if (answer.error === undefined) passed?.resolve(answerOf(answer))
+          else passed?.reject(fromErrorDetail(answer.error))
+        }
+      }
+      this.close()
+    } catch (cause) {
+      const error = toMillraceError(cause)
+      // Any other error of the call says nothing about the steps that it has carried.
+      this.close(error.code === 'UNREACHABLE' ? error : this.#lost(error))
+    }
+  }
+
+  async *#requests(): AsyncGenerator<MessageInitShape<typeof RunStepsRequestSchema>> {
+    for (let numbers = await this.#outbox.take(); numbers.length > 0; numbers = await this.#outbox.take()) {
+      this.#lastSent = numbers.at(-1)!
+      yield { steps: numbers.flatMap(number => this.#message(number) ?? []) }
+    }
+  }
+
+  #message(number: number): StepInit | undefined {
+    const passed = this.#unanswered.get(number)
+    if (passed === undefined) return undefined
+    const { topic, name } = passed.stream
+    return { number, topic: topic.name, topicId: BigInt(topic.id), stream: name, step: stepMessage(passed.step) }
+  }
+
+  #lost(cause?: MillraceError): MillraceError {
+    const message = `the connection to node ${this.#node} has ended${cause === undefined ? '' : `: ${cause.message}`}`
+    return new MillraceError('CONNECTION_LOST', message, { cause })
+  }
+}
+
+/** Counts the fields that can be large. A message has room for the others of all its steps. */
+function bytesOf(step: StreamStep): number {
+  if (step.type !== 'create') return step.type === 'append' ? step.body.length : 0
+  const parts = step.origin?.parts ?? []
+  return parts.reduce((sum, { name }) => sum + Buffer.byteLength(name) + PART_BYTES, step.body.length)
+}

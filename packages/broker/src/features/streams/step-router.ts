@@ -1,0 +1,192 @@
+/**
+ * Brings each step of a stream to the leader of its partition, within a time limit. A step is sent again if nothing was stored,
+ * or if the leader would recognise it. Steps have no timers: one looks after all that are under way.
+ */
+import { ERRORS, type ErrorCode, MillraceError } from '@millrace/record'
+import { clearInterval, performance, setInterval, sleep } from '@millrace/record/real-timers'
+import { checkStep, isRepeatable, type PartitionInfo, type StepAnswer, type StreamStep } from '@millrace/topics'
+import { toMillraceError } from '../../base/support/connect-error.ts'
+import { knownTopic, localPartition } from '../../core/catalogue/topic-lookup.ts'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import { callLeader } from '../../core/cluster/leader-call.ts'
+import { runLocally } from './local-steps.ts'
+import { StepLink } from './step-link.ts'
+import type { StreamRef } from './streams.ts'
+
+const TICK_MS = 100
+const RETRY_MIN_MS = 20
+const RETRY_MAX_MS = 250
+/** How long steps may still take once the node stops. Its connections are closed later. */
+const STOPPING_MS = 300
+
+/** The leader would have recognised a stored attempt before it refused a step with one of these. */
+const CERTAIN_REFUSALS: ReadonlySet<ErrorCode> = new Set([
+  'STREAM_CLOSED',
+  'STREAM_CONFLICT',
+  'PRODUCER_SEQUENCE_GAP',
+  'INVALID_ARGUMENT',
+  'RECORD_TOO_LARGE',
+])
+
+/** Resolves or rejects a step that a node has got. */
+interface Attempt {
+  readonly stream: StreamRef
+  readonly node: number
+  /** The leader that this node knew when it began; 0: none. */
+  readonly knownLeader: number
+  readonly deadline: number
+  readonly reject: (error: unknown) => void
+  takeBack?: () => void
+}
+
+export class StepRouter {
+  readonly #context: BrokerContext
+  readonly #links = new Map<number, StepLink>()
+  /** Of partitions without a replica here, which would tell who leads: the node that was asked last, unless it could not answer. */
+  readonly #lastAsked = new WeakMap<PartitionInfo, number>()
+  readonly #attempts = new Set<Attempt>()
+  #timer: NodeJS.Timeout | undefined
+  #stopsAtMs = Number.POSITIVE_INFINITY
+
+  constructor(context: BrokerContext) {
+    this.#context = context
+    const stop = (): void => {
+      this.#stopsAtMs = performance.now() + STOPPING_MS
+      this.#startTicking()
+    }
+    context.stopping.addEventListener('abort', stop, { once: true })
+  }
+
+  /** @throws MillraceError as `Partition.runStreamStep`; APPEND_TIMEOUT, CONNECTION_LOST, SHUTTING_DOWN */
+  async run(stream: StreamRef, step: StreamStep): Promise<StepAnswer> {
+    const { stopping, settings, nodeId } = this.#context
+    checkStep(stream.name, step)
+    const deadline = performance.now() + settings.appendTimeoutMs
+    let uncertain: MillraceError | undefined
+    for (let delayMs = RETRY_MIN_MS; !stopping.aborted; delayMs = Math.min(2 * delayMs, RETRY_MAX_MS)) {
+      try {
+        return await this.#attempt(stream, step, deadline)
+      } catch (cause) {
+        const error = toMillraceError(cause)
+        const isPassing = ERRORS[error.code].otherNodeMayHelp || error.code === 'REPLICA_BEHIND'
+        if (error.outcome === 'unknown' && isPassing) uncertain = error
+        const isFinal = !isPassing && error.code !== 'THROTTLED' && error.code !== 'DISK_FULL'
+        if (isFinal) throw uncertain === undefined ? error : refusalAfterDoubt(step, error)
+        const mayRetry = isPassing && (uncertain === undefined || isRepeatable(step))
+        if (!mayRetry || performance.now() + delayMs >= deadline) throw answerFor(step, error, uncertain)
+      }
+      await sleep(delayMs, stopping)
+    }
+    const stopped = new MillraceError('SHUTTING_DOWN', `node ${nodeId} is stopping; send it again, to any node`)
+    throw answerFor(step, stopped, uncertain)
+  }
+
+  async #attempt(stream: StreamRef, step: StreamStep, deadline: number): Promise<StepAnswer> {
+    const context = this.#context
+    const { topic, partition } = stream
+    const local = await localPartition(context, topic, partition)
+    if (local?.leading) {
+      return this.#watched(stream, context.nodeId, deadline, (resolve, reject) => {
+        runLocally(context, local, stream.name, step).then(resolve, reject)
+      })
+    }
+    const pass = (node: number): Promise<StepAnswer> =>
+      this.#watched(stream, node, deadline, (resolve, reject) => {
+        context.counters.forwards++
+        return this.#linkTo(node).pass({ stream, step, resolve, reject })
+      })
+    const remote = { topic, partition, local, forwarded: false }
+    if (local !== undefined) return callLeader(context, remote, pass)
+    const place = topic.partitions[partition]!
+    const passAndNote = (node: number): Promise<StepAnswer> => {
+      this.#lastAsked.set(place, node)
+      return pass(node).catch((error: unknown) => {
+        if (error instanceof MillraceError && ERRORS[error.code].otherNodeMayHelp) this.#lastAsked.delete(place)
+        throw error
+      })
+    }
+    const last = this.#lastAsked.get(place)
+    return last === undefined ? callLeader(context, remote, passAndNote) : passAndNote(last)
+  }
+
+  /** @param start may return what takes the step back */
+  #watched(
+    stream: StreamRef,
+    node: number,
+    deadline: number,
+    start: (resolve: (answer: StepAnswer) => void, reject: (error: unknown) => void) => (() => void) | undefined,
+  ): Promise<StepAnswer> {
+    const { promise, resolve, reject } = Promise.withResolvers<StepAnswer>()
+    const attempt: Attempt = { stream, node, knownLeader: this.#leaderOf(stream), deadline, reject }
+    const takeBack = start(resolve, reject)
+    if (takeBack !== undefined) attempt.takeBack = takeBack
+    this.#attempts.add(attempt)
+    this.#startTicking()
+    return promise.finally(() => this.#attempts.delete(attempt))
+  }
+
+  #linkTo(node: number): StepLink {
+    const known = this.#links.get(node)
+    if (known !== undefined && !known.isOver) return known
+    known?.close()
+    const link = new StepLink(node, this.#context.directory.clients(node))
+    this.#links.set(node, link)
+    return link
+  }
+
+  #startTicking(): void {
+    this.#timer ??= setInterval(() => this.#tick(), TICK_MS).unref()
+  }
+
+  #tick(): void {
+    const nowMs = performance.now()
+    for (const attempt of this.#attempts) {
+      const error = this.#problemOf(attempt, nowMs)
+      if (error === undefined) continue
+      attempt.takeBack?.()
+      attempt.reject(error)
+    }
+    if (this.#attempts.size > 0) return
+    clearInterval(this.#timer)
+    this.#timer = undefined
+    if (this.#context.stopping.aborted) for (const link of this.#links.values()) link.close()
+  }
+
+  #problemOf({ stream, node, knownLeader, deadline }: Attempt, nowMs: number): MillraceError | undefined {
+    const { nodeId } = this.#context
+    if (nowMs >= this.#stopsAtMs)
+      return new MillraceError('SHUTTING_DOWN', `node ${nodeId} stopped before it had the answer`, {
+        outcome: 'unknown',
+      })
+    if (nowMs >= deadline) return new MillraceError('APPEND_TIMEOUT', `node ${node} has not answered in time`)
+    if (node === nodeId) return undefined
+    // A node that is frozen or cut off would be waited for until the time is over.
+    const leader = this.#leaderOf(stream)
+    const isReplaced = leader === 0 ? !this.#context.isConnected(node) : leader !== node && leader !== knownLeader
+    return isReplaced ? new MillraceError('LEADERSHIP_LOST', `node ${node} has stopped leading`) : undefined
+  }
+
+  #leaderOf({ topic, partition }: StreamRef): number {
+    const { topics } = this.#context
+    return knownTopic(topics, topic.name)?.id === topic.id ? topics.leaderOf(topic.name, partition) : 0
+  }
+}
+
+/** The other steps store nothing that their caller has to know of. */
+function isWrite({ type }: StreamStep): boolean {
+  return type === 'create' || type === 'append' || type === 'delete'
+}
+
+/** An earlier attempt may have been stored before the producer was fenced, the stream deleted, or the partition halted. */
+function refusalAfterDoubt(step: StreamStep, refusal: MillraceError): MillraceError {
+  const { code, message, retryable, details } = refusal
+  if (!isWrite(step) || CERTAIN_REFUSALS.has(code)) return refusal
+  const options = { cause: refusal, outcome: 'unknown', retryable, details } as const
+  return new MillraceError(code, `${message}; an earlier attempt of this call may have been stored`, options)
+}
+
+/** @param uncertain the error of an attempt that may have been stored */
+function answerFor(step: StreamStep, last: MillraceError, uncertain: MillraceError | undefined): MillraceError {
+  if (isWrite(step)) return uncertain ?? last
+  return last.outcome === 'unknown' ? new MillraceError('NO_LEADER', last.message, { cause: last }) : last
+}

@@ -1,0 +1,109 @@
+/** What the StreamService adds to the streams of a node: permissions, limits, and the end of reads. */
+
+import { Readable } from 'node:stream'
+import type { MessageInitShape } from '@bufbuild/protobuf'
+import { Code, createClient } from '@connectrpc/connect'
+import { createConnectTransport } from '@connectrpc/connect-node'
+import { hashToken } from '@millrace/credentials'
+import { AccessService, type IdentitySchema, Permission, StreamService, TopicService } from '@millrace/proto'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { changesNothing } from '../../calls/node-calls.ts'
+import { type MemoryNode, startMemoryNodes } from '../../testing/memory-nodes.ts'
+
+const { APPEND, READ } = Permission
+const CHAT = { topic: 'chats', stream: 'chat/1' }
+const TEXT = { ...CHAT, contentType: 'text/plain', body: Buffer.from('a'), creates: true }
+
+let node: MemoryNode
+beforeEach(async () => {
+  // No idle message ends a read in place of what is tested.
+  node = (await startMemoryNodes(1, { 'auth.enabled': true, readIdleMs: 600_000 }))[0]!
+  await node.context.call(TopicService.method.createTopic, { name: 'chats', config: { partitions: 1, keys: true } })
+  await callerWith('admin', Permission.ADMINISTER)
+  await append()
+})
+afterEach(() => node.close())
+
+const append = (fields = {}) => node.context.call(StreamService.method.appendToStream, { ...TEXT, ...fields })
+
+async function callerWith(
+  name: string,
+  permission: Permission,
+  limits?: MessageInitShape<typeof IdentitySchema>['limits'],
+) {
+  const grants = [{ permission, topics: permission === Permission.ADMINISTER ? '' : 'chats' }]
+  const identity = { name, grants, ...(limits && { limits }) }
+  await node.context.call(AccessService.method.createIdentity, { identity, tokenHash: hashToken(name) })
+  const transport = createConnectTransport({
+    baseUrl: node.url,
+    httpVersion: '2',
+    interceptors: [
+      next => request => {
+        request.header.set('authorization', `Bearer ${name}`)
+        return next(request)
+      },
+    ],
+  })
+  return createClient(StreamService, transport)
+}
+
+async function openRead(caller: Awaited<ReturnType<typeof callerWith>>, signal?: AbortSignal) {
+  const read = caller.readStream({ ...CHAT, live: true }, signal && { signal })[Symbol.asyncIterator]()
+  expect((await read.next()).value).toMatchObject({ contentType: 'text/plain', isUpToDate: true, isLeader: true })
+  return read
+}
+
+test('the answer to a write is never held back or refused as that of a read', () => {
+  const { createStream, appendToStream, deleteStream, describeStream } = StreamService.method
+  expect([createStream, appendToStream, deleteStream, describeStream].map(changesNothing)).toEqual([
+    false,
+    false,
+    false,
+    true,
+  ])
+})
+
+test('a fork needs to read its source', async () => {
+  const writer = await callerWith('writer', APPEND)
+  await writer.createStream({ ...CHAT, stream: 'own' })
+  const fork = { ...CHAT, stream: 'fork', fork: { source: CHAT.stream } }
+  await expect(writer.createStream(fork)).rejects.toMatchObject({ code: Code.PermissionDenied })
+})
+
+test('a live read gets nothing after its token was revoked', async () => {
+  const read = await openRead(await callerWith('reader', READ))
+  await node.context.call(AccessService.method.revokeIdentity, { name: 'reader' })
+  await append()
+  await expect(read.next()).rejects.toMatchObject({ code: Code.Unauthenticated })
+})
+
+test('a read counts for its identity until its caller has gone, and holds nothing then', async () => {
+  const reader = await callerWith('reader', READ, { reads: 1 })
+  const abort = new AbortController()
+  await openRead(reader, abort.signal)
+  await expect(openRead(reader)).rejects.toMatchObject({ code: Code.ResourceExhausted })
+  abort.abort()
+  await expect.poll(() => Readable.from(reader.readStream(CHAT)).toArray()).toHaveLength(1)
+  await expect.poll(() => node.access.held.bytes).toBe(0)
+})
+
+test('appended bytes count for their identity', async () => {
+  const writer = await callerWith('writer', APPEND, { bytesPerSecond: 1_024n })
+  await writer.appendToStream({ ...TEXT, body: Buffer.alloc(500_000) })
+  await expect(writer.appendToStream(TEXT)).rejects.toMatchObject({ code: Code.ResourceExhausted })
+})
+
+test('a reader that is slowed down hears from the node', async () => {
+  await append({ body: Buffer.alloc(50_000) })
+  const read = await openRead(await callerWith('reader', READ, { bytesPerSecond: 1_024n }))
+  expect((await read.next()).value).toMatchObject({ offset: '', chunks: [] })
+})
+
+test('a node that stops ends a live read with an error', async () => {
+  const read = await openRead(await callerWith('reader', READ))
+  await Promise.all([expect(read.next()).rejects.toMatchObject({ code: Code.Unavailable }), node.close()])
+})
+
+test('a number without a producer is refused', async () => {
+  await expect(append({ producerSequence: 1n })).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
+})

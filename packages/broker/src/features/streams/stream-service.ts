@@ -1,0 +1,170 @@
+/**
+ * The methods of the StreamService: converts between their messages and calls of {@link Streams}. The permission for the stream
+ * that a request names was checked before (`checkRequest`), and is checked again with each message of a read.
+ */
+import { create, type MessageInitShape } from '@bufbuild/protobuf'
+import {
+  Permission,
+  type ReadStreamRequest,
+  type ReadStreamResponse,
+  ReadStreamResponseSchema,
+  type StreamInfoSchema,
+  type StreamService,
+} from '@millrace/proto'
+import { MillraceError } from '@millrace/record'
+import type { CallRights } from '../../access/call-rights.ts'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import type { Handler } from '../../core/cluster/node-call.ts'
+import { streamsOf } from './node-streams.ts'
+import type { AppendedToStream, StreamAppend, StreamInfo, StreamPage, StreamRef, Streams } from './streams.ts'
+
+type Methods = typeof StreamService.method
+
+export const createStream: Handler<Methods['createStream']> = async (context, request, { access }) => {
+  const { topic, fork, body } = request
+  if (fork !== undefined) access?.requireStream(Permission.READ, topic, fork.source)
+  access?.count(body.length)
+  const streams = streamsOf(context)
+  const stream = await streams.find(topic, request.stream)
+  const { info, isCreated } = await streams.create(stream, {
+    contentType: request.contentType || undefined,
+    ttlSeconds: numberOf(request.ttlSeconds),
+    expireTimeMs: numberOf(request.expireTime),
+    isClosed: request.isClosed,
+    body: body.length > 0 ? body : undefined,
+    fork: fork && { source: fork.source, offset: fork.offset || undefined, subOffset: fork.subOffset || undefined },
+  })
+  return { info: streamInfoMessage(stream, info), isCreated }
+}
+
+export const appendToStream: Handler<Methods['appendToStream']> = async (context, request, { access }) => {
+  const { body, closes, producerId: id, producerEpoch, producerSequence } = request
+  if (id === '' && (producerEpoch > 0n || producerSequence > 0n))
+    throw new MillraceError('INVALID_ARGUMENT', 'producer_id: must be set with producer_epoch and producer_sequence')
+  access?.count(body.length)
+  const streams = streamsOf(context)
+  const stream = await streams.find(request.topic, request.stream)
+  const append: StreamAppend = {
+    contentType: request.contentType || undefined,
+    body,
+    closes,
+    producer: id === '' ? undefined : { id, epoch: Number(producerEpoch), sequence: Number(producerSequence) },
+  }
+  const { offset, isClosed, isDuplicate } = await appendOrDescribe(streams, stream, append).catch(async error => {
+    if (!request.creates || !hasCode(error, 'UNKNOWN_STREAM')) throw error
+    await ensureStream(streams, stream, append.contentType)
+    return appendOrDescribe(streams, stream, append)
+  })
+  return { offset, isClosed, isDuplicate, ...leadership(context, stream, access) }
+}
+
+async function appendOrDescribe(
+  streams: Streams,
+  stream: StreamRef,
+  append: StreamAppend,
+): Promise<Omit<AppendedToStream, 'producerSequence'>> {
+  if (append.body.length > 0 || append.closes) return await streams.append(stream, append)
+  const { offset, isClosed } = await streams.describe(stream)
+  return { offset, isClosed, isDuplicate: false }
+}
+
+/** Somebody else may create it at the same time, with other settings. The append that follows says whether these fit. */
+async function ensureStream(streams: Streams, stream: StreamRef, contentType: string | undefined): Promise<void> {
+  try {
+    await streams.create(stream, { contentType })
+  } catch (error) {
+    if (!hasCode(error, 'STREAM_CONFLICT')) throw error
+  }
+}
+
+export const deleteStream: Handler<Methods['deleteStream']> = async (context, request) => {
+  const streams = streamsOf(context)
+  await streams.delete(await streams.find(request.topic, request.stream))
+  return {}
+}
+
+export const describeStream: Handler<Methods['describeStream']> = async (context, request) => {
+  const streams = streamsOf(context)
+  const stream = await streams.find(request.topic, request.stream)
+  return { info: streamInfoMessage(stream, await streams.describe(stream)) }
+}
+
+/**
+ * Asks for the next page only when the connection has taken the one before.
+ *
+ * @param signal fires when the caller has gone, or the node stops
+ */
+export async function* serveStreamRead(
+  context: BrokerContext,
+  request: ReadStreamRequest,
+  signal: AbortSignal,
+  access: CallRights,
+): AsyncGenerator<ReadStreamResponse> {
+  access.countRequest()
+  const streams = streamsOf(context)
+  const stream = await streams.find(request.topic, request.stream)
+  const idleMs = context.settings.readIdleMs
+  const follower = streams.follow(stream, request.from || '-1', { held: access.held, idleMs })
+  const close = (): void => follower.close()
+  signal.addEventListener('abort', close)
+  try {
+    for (let isFirst = true; !signal.aborted; isFirst = false) {
+      const page = await follower.next()
+      if (page === undefined) break
+      const opening = isFirst && { contentType: page.contentType, idleMs, ...leadership(context, stream, access) }
+      yield create(ReadStreamResponseSchema, { ...pageFields(page), ...opening })
+      if (page.isClosed || (page.isUpToDate && !request.live)) return
+    }
+    // An orderly end would pass for the end of the stream.
+    if (context.stopping.aborted) throw new MillraceError('SHUTTING_DOWN', `node ${context.nodeId} is stopping`)
+    throw new MillraceError('CANCELLED', 'the read was given up')
+  } finally {
+    signal.removeEventListener('abort', close)
+    close()
+  }
+}
+
+function pageFields({ chunks, offset, isUpToDate, isClosed }: StreamPage) {
+  return {
+    chunks: chunks.map(chunk => ({ ...chunk, timestamp: BigInt(chunk.timestamp) })),
+    offset,
+    isUpToDate,
+    isClosed,
+  }
+}
+
+export function streamInfoMessage(
+  { name, partition }: StreamRef,
+  info: StreamInfo,
+): MessageInitShape<typeof StreamInfoSchema> {
+  const { contentType, offset, isClosed, ttlSeconds, expireTimeMs } = info
+  return {
+    name,
+    partition,
+    contentType,
+    offset,
+    isClosed,
+    ...(ttlSeconds !== undefined && { ttlSeconds: BigInt(ttlSeconds) }),
+    ...(expireTimeMs !== undefined && { expireTime: BigInt(expireTimeMs) }),
+    createTime: BigInt(info.createTimeMs),
+    updateTime: BigInt(info.updateTimeMs),
+  }
+}
+
+/** Tells a client whether to look for the leader. One that may not describe the topic would only be refused. */
+function leadership(
+  { topics, nodeId }: BrokerContext,
+  { topic, partition }: StreamRef,
+  access: CallRights | undefined,
+): { readonly isLeader?: boolean } {
+  if (access?.may(Permission.KNOW_TOPIC, topic.name) === false) return {}
+  return { isLeader: topics.leaderOf(topic.name, partition) === nodeId }
+}
+
+function numberOf(value: bigint | undefined): number | undefined {
+  return value === undefined ? undefined : Number(value)
+}
+
+function hasCode(error: unknown, code: MillraceError['code']): boolean {
+  return error instanceof MillraceError && error.code === code
+}

@@ -1,0 +1,281 @@
+/**
+ * `millrace backup create`: copies the groups of a running cluster one by one. Each group is copied up to its own point,
+ * which is at or after the start of the backup, and then read back and verified.
+ *
+ * The catalogue is copied first, to know what there is, and again after everything else. Partitions refer to what it has
+ * assigned, such as ids of consumer groups, so a copy that is older than theirs would assign the same ids again.
+ *
+ * Invariant: the backup gets its final name only when everything in it is durable and verified.
+ */
+import { createReadStream } from 'node:fs'
+import { join } from 'node:path'
+import { Credentials, readMaterial, type TlsSources } from '@millrace/credentials'
+import { checkOptions, MillraceError } from '@millrace/record'
+import { sleep } from '@millrace/record/real-timers'
+import { type CatalogueContents, catalogueOf, readState } from '@millrace/topics/offline'
+import { secureUrl } from '../../base/config/node-tls.ts'
+import { BackupError } from './backup-error.ts'
+import { chosenTopics, type GroupPlan, plansOf } from './backup-plan.ts'
+import { copyOrder } from './copy-order.ts'
+import { scanGroup } from './group-scan.ts'
+import {
+  type BackupSource,
+  type ClusterPlaces,
+  clusterPlaces,
+  type GroupCopy,
+  receiversOf,
+  withGroupCopy,
+} from './group-source.ts'
+import {
+  type BackupGroup,
+  type BackupManifest,
+  GROUPS_FOLDER,
+  groupFiles,
+  MANIFEST_FILE,
+  manifestBytes,
+  positionOf,
+  SUMS_FILE,
+  sumsText,
+} from './manifest.ts'
+import { PartialFolder } from './partial-folder.ts'
+
+export interface BackupProgress {
+  /** Number of copied groups. The total is known once the catalogue is copied. */
+  readonly groups: number
+  readonly groupsTotal: number
+  readonly bytes: number
+}
+
+export interface CreateBackupOptions {
+  /** Client addresses of one or more nodes. The other nodes are found through them. */
+  readonly urls: readonly string[]
+  /** For `https://` URLs: the CA, and a client certificate. PEM text or paths of files. */
+  readonly tls?: TlsSources | undefined
+  /** Who makes the backup, in clusters that ask. A function is asked before each copy, so that a renewed token counts. */
+  readonly token?: string | (() => string | undefined | Promise<string | undefined>) | undefined
+  /** The folder to create; it must not exist. */
+  readonly out: string
+  /** Topics to back up. Default: all topics. */
+  readonly topics?: readonly string[] | undefined
+  readonly onProgress?: ((progress: BackupProgress) => void) | undefined
+  /** Cancels the backup and removes what was written. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** How often all nodes of a group are tried. With the pauses, this takes longer than two elections. */
+const ROUNDS_MAX = 6
+const ROUND_PAUSE_MS = 1_000
+
+/**
+ * @returns the manifest of the finished backup
+ * @throws BackupError OUT_EXISTS, UNKNOWN_TOPIC, SOURCE_FAILED; MillraceError UNREACHABLE. Nothing remains at `out`
+ *   then
+ */
+export async function createBackup(options: CreateBackupOptions): Promise<BackupManifest> {
+  checkOptions('createBackup()', options, ['urls', 'tls', 'token', 'out', 'topics', 'onProgress', 'signal'])
+  const folder = await PartialFolder.make(options.out)
+  try {
+    await folder.makeFolder(GROUPS_FOLDER)
+    return await new BackupRun(options, folder).run()
+  } catch (error) {
+    await folder.remove()
+    throw error
+  }
+}
+
+class BackupRun {
+  readonly #options: CreateBackupOptions
+  readonly #folder: PartialFolder
+  readonly #signal: AbortSignal
+  /** What is copied, by group. */
+  readonly #groups = new Map<number, BackupGroup>()
+  #places: ClusterPlaces = { clusterId: '', nodes: [], asked: { node: 0, url: '' } }
+  #bytes = 0
+  #version = ''
+  #groupsTotal = 1
+
+  constructor(options: CreateBackupOptions, folder: PartialFolder) {
+    this.#options = options
+    this.#folder = folder
+    this.#signal = options.signal ?? new AbortController().signal
+  }
+
+  async run(): Promise<BackupManifest> {
+    const startedAt = new Date().toISOString()
+    this.#places = await this.#findPlaces()
+    let catalogue = await this.#copyCatalogue()
+    const topics = await this.#inOrder(catalogue, chosenTopics(catalogue, this.#options.topics))
+    for (;;) {
+      const plans = plansOf(catalogue, topics, this.#places)
+      const missing = plans.filter(({ group }) => !this.#groups.has(group))
+      this.#groupsTotal = 1 + plans.length
+      if (missing.length === 0) break
+      for (const plan of missing) await this.#copyPartition(plan, topics)
+      // Partitions that were added meanwhile may have what has left the others.
+      catalogue = await this.#copyCatalogue()
+    }
+    const copied = new Set([0, ...plansOf(catalogue, topics, this.#places).map(({ group }) => group)])
+    for (const { group } of this.#groups.values()) if (!copied.has(group)) await this.#dropCopy(group)
+    const leftOut = catalogue.topics.filter(({ info }) => !topics.has(info.id)).map(({ info }) => info.name)
+    return await this.#finish({ startedAt, clusterId: this.#places.clusterId, leftOut })
+  }
+
+  async #inOrder(catalogue: CatalogueContents, chosen: ReadonlySet<number>): Promise<ReadonlySet<number>> {
+    const asked = chosen.size > 1 ? catalogue.topics.map(({ info }) => info).filter(({ id }) => chosen.has(id)) : []
+    const receivers = await receiversOf(await this.#source(this.#places.asked.url), asked, this.#signal)
+    return new Set(copyOrder(catalogue, receivers).filter(id => chosen.has(id)))
+  }
+
+  async #finish(about: Pick<BackupManifest, 'startedAt' | 'clusterId' | 'leftOut'>): Promise<BackupManifest> {
+    const finishedAt = new Date().toISOString()
+    const groups = [...this.#groups.values()]
+    const manifest = { format: 1, version: this.#version, ...about, finishedAt, groups } as const
+    const bytes = manifestBytes(manifest)
+    await this.#folder.write(MANIFEST_FILE, [bytes])
+    await this.#folder.write(SUMS_FILE, [Buffer.from(sumsText(manifest, bytes))])
+    this.#signal.throwIfAborted()
+    await this.#folder.finish([GROUPS_FOLDER])
+    return manifest
+  }
+
+  /** Nodes may advertise http:// although they speak TLS. Who names https:// only must never send anything unencrypted. */
+  async #source(url: string): Promise<BackupSource> {
+    const { urls, tls, token } = this.#options
+    const isEncrypted = urls.every(given => given.startsWith('https:'))
+    const current = typeof token === 'function' ? await token() : token
+    const credentials = new Credentials({ ...(tls && { material: () => readMaterial(tls) }), token: () => current })
+    return { url: isEncrypted ? secureUrl(url) : url, credentials }
+  }
+
+  async #findPlaces(): Promise<ClusterPlaces> {
+    let failure: unknown
+    for (const url of this.#options.urls) {
+      try {
+        return await clusterPlaces(await this.#source(url), this.#signal)
+      } catch (error) {
+        this.#signal.throwIfAborted()
+        failure = error
+      }
+    }
+    throw failure
+  }
+
+  /** Replaces the copy from before. @returns what is in it */
+  async #copyCatalogue(): Promise<CatalogueContents> {
+    const urls = [...new Set([...this.#options.urls, ...this.#places.nodes.map(({ url }) => url)])]
+    const plan = { group: 0, topic: '', partition: 0, urls }
+    let failure: unknown
+    for (let round = 0; round < ROUNDS_MAX; round++) {
+      if (round > 0) await sleep(ROUND_PAUSE_MS, this.#signal)
+      failure = await this.#tryNodes(plan)
+      if (failure === undefined) return await this.#catalogue()
+    }
+    throw notCopied(plan, failure, 'see cluster status')
+  }
+
+  /** Does nothing where the partition has been deleted. */
+  async #copyPartition(plan: GroupPlan, topics: ReadonlySet<number>): Promise<void> {
+    let failure = await this.#tryNodes(plan)
+    for (let round = 1; failure !== undefined && round < ROUNDS_MAX; round++) {
+      await sleep(ROUND_PAUSE_MS, this.#signal)
+      // It may be on other nodes by now.
+      const plans = plansOf(await this.#copyCatalogue(), topics, this.#places)
+      const now = plans.find(({ group }) => group === plan.group)
+      if (now === undefined) return
+      failure = await this.#tryNodes(now)
+    }
+    if (failure !== undefined) throw notCopied(plan, failure, 'see cluster status')
+  }
+
+  /** Tries one node after the other until one sends the whole group. @returns why none did; undefined: one did */
+  async #tryNodes(plan: GroupPlan): Promise<MillraceError | undefined> {
+    let failure = new MillraceError('UNKNOWN_PARTITION', 'no node has it')
+    for (const url of plan.urls) {
+      this.#signal.throwIfAborted()
+      const before = this.#bytes
+      try {
+        this.#groups.set(plan.group, await this.#copyFrom(url, plan))
+        this.#reportProgress()
+        return undefined
+      } catch (error) {
+        this.#signal.throwIfAborted()
+        if (!(error instanceof MillraceError)) throw error
+        failure = error
+        this.#bytes = before
+      }
+    }
+    return failure
+  }
+
+  /** The topic was deleted after the partition had been copied. */
+  async #dropCopy(group: number): Promise<void> {
+    this.#groups.delete(group)
+    for (const file of Object.values(groupFiles(group))) await this.#folder.delete(file)
+  }
+
+  async #copyFrom(url: string, plan: GroupPlan): Promise<BackupGroup> {
+    const { group, topic, partition } = plan
+    const { clusterId } = this.#places
+    const files = groupFiles(group)
+    const source = await this.#source(url)
+    return await withGroupCopy(source, group, this.#signal, async copy => {
+      if (copy.clusterId !== clusterId) {
+        throw new BackupError('SOURCE_FAILED', `${url} belongs to cluster ${copy.clusterId}, not to ${clusterId}`)
+      }
+      this.#version = copy.version
+      const state = await this.#folder.write(files.state, this.#counted(copy.state))
+      const frames = await this.#folder.write(files.frames, this.#counted(copy.frames))
+      const { base, point, stateHash } = copy
+      const scan = await scanGroup(this.#folder.path, { group, base, point, stateHash })
+      const written = { state: state.sha256, frames: frames.sha256 }
+      const read = { state: scan.state.sha256, frames: scan.frames.sha256 }
+      for (const part of ['state', 'frames'] as const) {
+        if (read[part] === written[part]) continue
+        const path = join(this.#folder.path, files[part])
+        throw new BackupError('DAMAGED', `${path} differs from what was written: the disk is faulty`)
+      }
+      const [damage] = scan.damage
+      if (damage !== undefined) throw new MillraceError('INTERNAL', `${url} sent incomplete data: ${damage.what}`)
+      const { state: stateFile, frames: framesFile, configuration } = scan
+      return {
+        group,
+        topic,
+        partition,
+        base: baseJson(copy),
+        point: positionOf(point),
+        configuration,
+        frames: framesFile,
+        state: stateFile,
+      }
+    })
+  }
+
+  async *#counted(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    for await (const piece of pieces) {
+      this.#bytes += piece.length
+      this.#reportProgress()
+      yield piece
+    }
+  }
+
+  #reportProgress(): void {
+    const groups = this.#groups.size
+    this.#options.onProgress?.({ groups, groupsTotal: this.#groupsTotal, bytes: this.#bytes })
+  }
+
+  async #catalogue(): Promise<CatalogueContents> {
+    const path = join(this.#folder.path, groupFiles(0).state)
+    return catalogueOf((await readState(createReadStream(path) as AsyncIterable<Buffer>)).stored)
+  }
+}
+
+function baseJson({ base }: GroupCopy): BackupGroup['base'] {
+  const configuration = Buffer.from(base.configuration).toString('base64')
+  return { ...positionOf(base), configuration, configurationIndex: base.configurationIndex }
+}
+
+function notCopied({ topic, partition }: GroupPlan, failure: unknown, advice: string): BackupError {
+  const name = topic === '' ? 'the catalogue' : `${topic}/${partition}`
+  const reason = failure instanceof Error ? failure.message : String(failure)
+  return new BackupError('SOURCE_FAILED', `${name} cannot be copied: ${reason}; ${advice}`, failure)
+}

@@ -1,0 +1,205 @@
+/**
+ * Reads the two files of a group completely, and checks checksums, chain, order, counts, and that replaying the frames
+ * results in the stored state. The manifest is made of the results, and verification compares them with it. Holds one
+ * chunk and the state of the group in memory.
+ */
+import { createHash, type Hash } from 'node:crypto'
+import { createReadStream } from 'node:fs'
+import { join } from 'node:path'
+import type { BaseRecord, LogPosition } from '@millrace/log-store'
+import { isSamePosition } from '@millrace/log-store/offline'
+import { type Frame, FrameKind, framePayload } from '@millrace/record'
+import {
+  type CopiedResults,
+  copiedResults,
+  type ForgottenFlow,
+  forgottenIn,
+  GroupReplay,
+  isReplayable,
+  movedIn,
+  readState,
+} from '@millrace/topics/offline'
+import { isMissing } from '../../base/support/durable-file.ts'
+import { FrameScanner } from './frame-scanner.ts'
+import { type BackupGroup, groupFiles } from './manifest.ts'
+
+const CHUNK_BYTES = 1_048_576
+
+/** The range of the log that the files must have. */
+export interface GroupExtent {
+  readonly group: number
+  readonly base: BaseRecord
+  readonly point: LogPosition
+  readonly stateHash: number
+  /** Flows that were forgotten from this time on are listed. Default: none. */
+  readonly forgottenSinceMs?: number
+}
+
+/** A damaged file of a backup. */
+export interface BackupDamage {
+  /** Path relative to the backup. */
+  readonly file: string
+  readonly what: string
+}
+
+export interface GroupScan extends Pick<BackupGroup, 'frames' | 'state' | 'configuration'> {
+  readonly damage: readonly BackupDamage[]
+  /** Records that have waited in another partition before. */
+  readonly moved: readonly MovedRecord[]
+  readonly results: CopiedResults | undefined
+  readonly forgotten: readonly ForgottenFlow[]
+}
+
+/** A record for later that was moved to the partition that has its key now. */
+export interface MovedRecord {
+  /** Of the partition in which it had waited, under `number`. */
+  readonly group: number
+  readonly number: number
+}
+
+/** @param onBytes called with the number of bytes read since the last call */
+export async function scanGroup(
+  dir: string,
+  extent: GroupExtent,
+  onBytes: (bytes: number) => void = () => undefined,
+): Promise<GroupScan> {
+  const damage: BackupDamage[] = []
+  const { state, results } = await scanState(dir, extent, damage, onBytes)
+  const scan = new FramesScan(extent)
+  const file = groupFiles(extent.group).frames
+  const hash = createHash('sha256')
+  try {
+    for await (const chunk of chunksOf(join(dir, file), hash, onBytes)) scan.push(chunk)
+    for (const what of scan.end()) damage.push({ file, what })
+  } catch (error) {
+    damage.push({ file, what: unreadable(error) })
+  }
+  const { bytes, count, records, configuration, moved, forgotten } = scan
+  return {
+    state,
+    frames: { bytes, sha256: hash.digest('hex'), count, records },
+    configuration,
+    damage,
+    moved,
+    results,
+    forgotten,
+  }
+}
+
+/** Reads a file in chunks, and updates `hash` with them. */
+export async function* chunksOf(
+  path: string,
+  hash: Hash,
+  onBytes: (bytes: number) => void = () => undefined,
+): AsyncGenerator<Buffer> {
+  for await (const chunk of createReadStream(path, { highWaterMark: CHUNK_BYTES }) as AsyncIterable<Buffer>) {
+    hash.update(chunk)
+    onBytes(chunk.length)
+    yield chunk
+  }
+}
+
+async function scanState(
+  dir: string,
+  { group, point, stateHash }: GroupExtent,
+  damage: BackupDamage[],
+  onBytes: (bytes: number) => void,
+): Promise<Pick<GroupScan, 'state' | 'results'>> {
+  const file = groupFiles(group).state
+  const hash = createHash('sha256')
+  let bytes = 0
+  const counted = (length: number): void => {
+    bytes += length
+    onBytes(length)
+  }
+  const found = { entries: 0, hash: 0 }
+  let results: CopiedResults | undefined
+  try {
+    const read = await readState(chunksOf(join(dir, file), hash, counted))
+    found.entries = read.stored.entries.length
+    found.hash = read.hash
+    const { index, term } = read.stored.applied
+    if (index !== point.index || term !== point.term)
+      damage.push({ file, what: `it is the state at entry ${index} of term ${term}, not at the point` })
+    if (read.hash !== stateHash) damage.push({ file, what: 'the state does not match its hash' })
+    if (group !== 0) results = copiedResults(read.stored.entries)
+  } catch (error) {
+    damage.push({ file, what: unreadable(error) })
+  }
+  return { state: { bytes, sha256: hash.digest('hex'), ...found }, results }
+}
+
+class FramesScan {
+  readonly #extent: GroupExtent
+  readonly #scanner: FrameScanner
+  #replay: GroupReplay | undefined
+  #replayFault: string | undefined
+  bytes = 0
+  count = 0
+  records = 0
+  configuration: BackupGroup['configuration']
+  readonly moved: MovedRecord[] = []
+  readonly forgotten: ForgottenFlow[] = []
+
+  constructor(extent: GroupExtent) {
+    const { group, base } = extent
+    this.#extent = extent
+    this.#scanner = new FrameScanner(group, base)
+    this.#replay = isReplayable(base) ? new GroupReplay(group, base) : undefined
+    this.configuration = { index: base.configurationIndex, bytes: base64(base.configuration) }
+  }
+
+  push(chunk: Buffer): void {
+    this.bytes += chunk.length
+    const frames = this.#scanner.push(chunk)
+    for (const frame of frames) this.#count(frame)
+    if (this.#replayFault !== undefined || frames.length === 0) return
+    try {
+      this.#replay?.apply(frames)
+    } catch (error) {
+      this.#replayFault = unreadable(error)
+    }
+  }
+
+  /** Returns the damage. Must be called after the last chunk. */
+  end(): string[] {
+    const { point, stateHash } = this.#extent
+    this.#scanner.end()
+    const { fault, at } = this.#scanner
+    if (fault !== undefined) return [fault]
+    if (!isSamePosition(at, point)) {
+      return [
+        `it ends at entry ${at.index} of term ${at.term}, offset ${at.nextOffset}; the point is ${describe(point)}`,
+      ]
+    }
+    if (this.#replayFault !== undefined) return [this.#replayFault]
+    if (this.#replay !== undefined && this.#replay.stateHash() !== stateHash)
+      return ['replaying its entries does not result in the state of the group']
+    return []
+  }
+
+  #count(frame: Frame): void {
+    const { kind, recordCount, index, timestamp } = frame.header
+    const { group, forgottenSinceMs = Number.POSITIVE_INFINITY } = this.#extent
+    this.count++
+    this.records += recordCount
+    this.moved.push(...movedIn(frame))
+    if (group !== 0 && timestamp >= forgottenSinceMs) this.forgotten.push(...forgottenIn(frame))
+    // The state was made without entries that an operator has given up, so a replay does not lead to it.
+    if (kind === FrameKind.lostRange) this.#replay = this.#replayFault = undefined
+    if (kind === FrameKind.configuration) this.configuration = { index, bytes: base64(framePayload(frame)) }
+  }
+}
+
+function describe({ index, term, nextOffset }: LogPosition): string {
+  return `entry ${index} of term ${term}, offset ${nextOffset}`
+}
+
+function base64(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64')
+}
+
+function unreadable(error: unknown): string {
+  if (isMissing(error)) return 'the file is missing'
+  return error instanceof Error ? error.message : String(error)
+}

@@ -1,0 +1,206 @@
+/** Copies groups from running nodes by BackUpGroup calls, with one piece in memory at a time. */
+
+import { create } from '@bufbuild/protobuf'
+import type { Credentials } from '@millrace/credentials'
+import type { BaseRecord, LogPosition } from '@millrace/log-store'
+import {
+  BackUpGroupRequestSchema,
+  type BackUpGroupResponse,
+  type BackupHead,
+  type BackupPosition,
+} from '@millrace/proto'
+import { MillraceError } from '@millrace/record'
+import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
+import { toMillraceError } from '../../base/support/connect-error.ts'
+import { clusterClient, resultClient } from '../../core/cluster/single-calls.ts'
+import type { Receivers } from './copy-order.ts'
+
+/** A call is cancelled after this time without a message. */
+const SILENCE_MS = 30_000
+
+/** A group as one node sends it. */
+export interface GroupCopy {
+  readonly clusterId: string
+  readonly version: string
+  readonly base: BaseRecord
+  readonly point: LogPosition
+  readonly stateHash: number
+  /** Must be read to its end before `frames`. */
+  readonly state: AsyncIterable<Uint8Array>
+  readonly frames: AsyncIterable<Uint8Array>
+}
+
+export interface ClusterPlaces {
+  readonly clusterId: string
+  readonly nodes: readonly { readonly node: number; readonly url: string }[]
+  /** The node that said so, and where it answered. Behind a port-forward, that is not the address that it has in `nodes`. */
+  readonly asked: { readonly node: number; readonly url: string }
+}
+
+/** A node, and what to call it with. */
+export interface BackupSource {
+  readonly url: string
+  readonly credentials: Credentials
+}
+
+/** @throws MillraceError UNREACHABLE and others */
+export async function clusterPlaces({ url, credentials }: BackupSource, signal: AbortSignal): Promise<ClusterPlaces> {
+  try {
+    const { clusterId, node, nodes } = await clusterClient(url, credentials).describeCluster(
+      {},
+      { signal, timeoutMs: SILENCE_MS },
+    )
+    return { clusterId, nodes: nodes.map(({ node, clientUrl }) => ({ node, url: clientUrl })), asked: { node, url } }
+  } catch (error) {
+    throw toMillraceError(error)
+  }
+}
+
+/**
+ * Asks which topics depend on which. It ends with the first that gets no answer, as from an older cluster: the answers only
+ * improve the order of a backup, and a partition without a leader is reported when it is copied.
+ */
+export async function receiversOf(
+  { url, credentials }: BackupSource,
+  topics: readonly { readonly id: number; readonly name: string }[],
+  signal: AbortSignal,
+): Promise<Receivers> {
+  const client = resultClient(url, credentials)
+  const found = new Map<number, readonly number[]>()
+  for (const { id, name } of topics) {
+    try {
+      const request = { topic: name, withReceivers: true }
+      const { receivers } = await client.describeOutbox(request, { signal, timeoutMs: SILENCE_MS })
+      found.set(id, receivers.map(Number))
+    } catch (error) {
+      signal.throwIfAborted()
+      if (toMillraceError(error).code !== 'UNKNOWN_TOPIC') break
+    }
+  }
+  return found
+}
+
+/**
+ * Opens a copy of a group, passes it to `use`, and ends the call.
+ *
+ * @throws MillraceError errors of the node; UNREACHABLE, CONNECTION_LOST; errors of `use`
+ */
+export async function withGroupCopy<T>(
+  { url, credentials }: BackupSource,
+  group: number,
+  signal: AbortSignal,
+  use: (copy: GroupCopy) => Promise<T>,
+): Promise<T> {
+  const silence = new SilenceTimer()
+  const over = new AbortController()
+  const request = create(BackUpGroupRequestSchema, { group: BigInt(group) })
+  const options = { signal: AbortSignal.any([signal, silence.signal, over.signal]) }
+  const responses = clusterClient(url, credentials).backUpGroup(request, options)[Symbol.asyncIterator]()
+  const parts = new Parts(responses, silence, url)
+  try {
+    return await use(await openCopy(parts, url))
+  } finally {
+    silence.end()
+    over.abort()
+  }
+}
+
+async function openCopy(parts: Parts, url: string): Promise<GroupCopy> {
+  const first = await parts.take()
+  if (first?.case !== 'head') throw new MillraceError('INTERNAL', `${url} did not begin a backup with its head`)
+  const head = first.value
+  return {
+    clusterId: head.clusterId,
+    version: head.version,
+    base: baseOf(head),
+    point: positionOf(head.point),
+    stateHash: head.stateHash,
+    state: parts.while('state'),
+    frames: parts.while('frames'),
+  }
+}
+
+type Part = BackUpGroupResponse['part']
+
+class Parts {
+  readonly #responses: AsyncIterator<BackUpGroupResponse>
+  readonly #silence: SilenceTimer
+  readonly #url: string
+  /** Received while another kind of part was requested. */
+  #held: Part | undefined
+
+  constructor(responses: AsyncIterator<BackUpGroupResponse>, silence: SilenceTimer, url: string) {
+    this.#responses = responses
+    this.#silence = silence
+    this.#url = url
+  }
+
+  async take(): Promise<Part | undefined> {
+    const held = this.#held
+    this.#held = undefined
+    if (held !== undefined) return held
+    this.#silence.begin()
+    try {
+      const result = await this.#responses.next()
+      return result.done === true ? undefined : result.value.part
+    } catch (error) {
+      if (!this.#silence.signal.aborted) throw toMillraceError(error)
+      throw new MillraceError('CONNECTION_LOST', `${this.#url} sent nothing for ${SILENCE_MS / 1000} s`, {
+        cause: error,
+      })
+    } finally {
+      this.#silence.end()
+    }
+  }
+
+  async *while(kind: 'state' | 'frames'): AsyncGenerator<Uint8Array> {
+    for (;;) {
+      const part = await this.take()
+      if (part === undefined) return
+      if (part.case !== kind) {
+        this.#held = part
+        return
+      }
+      yield part.value
+    }
+  }
+}
+
+/** Measures the time only while waiting for a message, since writing the last one to disk may take long. */
+class SilenceTimer {
+  readonly #controller = new AbortController()
+  #timer: NodeJS.Timeout | undefined
+
+  get signal(): AbortSignal {
+    return this.#controller.signal
+  }
+
+  begin(): void {
+    this.#timer = setTimeout(() => this.#controller.abort(), SILENCE_MS)
+  }
+
+  end(): void {
+    clearTimeout(this.#timer)
+  }
+}
+
+function baseOf(head: BackupHead): BaseRecord {
+  return {
+    ...positionOf(head.base),
+    configuration: head.baseConfiguration,
+    configurationIndex: Number(head.baseConfigurationIndex),
+    voidBelow: 0,
+  }
+}
+
+function positionOf(position: BackupPosition | undefined): LogPosition {
+  if (position === undefined) throw new MillraceError('INTERNAL', 'a backup began without its point')
+  const { index, term, chain, timestamp, nextOffset } = position
+  return {
+    index: Number(index),
+    term: Number(term),
+    chain,
+    timestamp: Number(timestamp),
+    nextOffset: Number(nextOffset),
+  }
+}

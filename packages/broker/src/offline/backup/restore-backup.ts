@@ -1,0 +1,175 @@
+/**
+ * `millrace backup restore`: restores a backup into the empty data folder of one node of a new cluster. The frames are
+ * written as they are in the backup, so offsets, timestamps, keys and producers stay the same. Every node of the new
+ * cluster restores its own folder from the same backup, before the first of them starts.
+ *
+ * All replicas of a group get the same committed entries, so they cannot disagree, and each may start without having
+ * voted. The cluster gets a new id, so that nodes of the original cluster, whose logs may be longer, cannot connect to
+ * it.
+ *
+ * Invariant: while not everything in the folder is durable, it is marked as unfinished, and no node runs in it.
+ */
+
+import { createReadStream } from 'node:fs'
+import { join } from 'node:path'
+import type { GroupLog } from '@millrace/log-store'
+import { checkOptions } from '@millrace/record'
+import { type ResultMismatch, readState } from '@millrace/topics/offline'
+import pino from 'pino'
+import type { NodeConfig } from '../../base/config/node-config.ts'
+import { StartError } from '../../base/support/start-error.ts'
+import { checkClusterId, newClusterId } from '../../core/storage/cluster-id.ts'
+import { foundingNodes, foundingOf, writeIntent } from '../../core/storage/founding.ts'
+import { checkFreeSpace } from '../../core/storage/free-space.ts'
+import { lockStorage, type Storage } from '../../core/storage/node-storage.ts'
+import { OfflineLogWriter } from '../../core/storage/offline-log-writer.ts'
+import { writeRestored } from '../../core/storage/restored.ts'
+import { beginWork, endWork } from '../../core/storage/unfinished.ts'
+import { BackupError } from './backup-error.ts'
+import { FrameScanner } from './frame-scanner.ts'
+import { type BackupGroup, type BackupManifest, baseOf, groupFiles } from './manifest.ts'
+import { RestorePlan } from './restore-plan.ts'
+import { catalogueIn, readBackup, type VerifyBackupOptions } from './verify-backup.ts'
+
+export interface RestoreOptions extends VerifyBackupOptions {
+  /** Id of the new cluster, the same on all of its nodes. Default: a new id. */
+  readonly clusterId?: string | undefined
+}
+
+export interface Restored {
+  readonly clusterId: string
+  readonly manifest: BackupManifest
+  /** Groups with a replica on this node. */
+  readonly groups: readonly BackupGroup[]
+  /** Results and flows that the restore could not bring in line, in all partitions of the backup. */
+  readonly mismatches: readonly ResultMismatch[]
+}
+
+/**
+ * Restores the data folder of `config`, which must be empty.
+ *
+ * @throws BackupError NOT_A_BACKUP, DAMAGED; StartError FOLDER_NOT_EMPTY, FOLDER_IN_USE, DISK_FULL, CONFIG_INVALID.
+ *   If writing fails, the folder stays marked as unfinished
+ */
+export async function restoreBackup(dir: string, config: NodeConfig, options: RestoreOptions = {}): Promise<Restored> {
+  checkOptions('restoreBackup()', options, ['clusterId', 'onProgress'])
+  const { dataDir, node, storage } = config
+  const nodes = foundingNodes(config)
+  const { clusterId = newClusterId(nodes) } = options
+  checkClusterId(clusterId, nodes)
+  if ((await foundingOf(dataDir)).state !== 'none') throw notEmpty(dataDir)
+  const { manifest, manifestSha256, mismatches, ...others } = await wholeBackup(dir, options)
+  checkOther(manifest, clusterId)
+  const plan = new RestorePlan(manifest, await catalogueIn(dir), nodes, others)
+  const groups = manifest.groups.filter(group => plan.replicaOn(node, group) !== undefined)
+  const bytes = groups.reduce((sum, { frames, state }) => sum + frames.bytes + state.bytes, 0)
+  await checkFreeSpace(dataDir, bytes + storage.diskReserveBytes)
+  const disk = new OfflineLogWriter()
+  const identity = { clusterId, nodeId: node }
+  const { onFatal } = disk
+  const log = pino({ level: 'silent' })
+  const snapshotsRetained = config.snapshots.retained
+  const mine = { expected: identity, create: identity }
+  const folder = await lockStorage({ dataDir, storage, snapshotsRetained, ...mine, onFatal, log })
+  try {
+    await beginWork(dataDir, { what: 'a restore', advice: 'empty the folder, and restore again' })
+    await writeRestored(dataDir, manifestSha256)
+    await writeIntent(dataDir, nodes)
+  } catch (error) {
+    await folder.release()
+    throw StartError.from(error, `data folder ${dataDir}`)
+  }
+  const opened = await folder.open()
+  try {
+    for (const group of groups) await new GroupRestore(dir, group, plan, opened, disk).run(node)
+    await opened.stateStore.flush()
+    await endWork(dataDir)
+  } catch (error) {
+    throw StartError.from(error, `data folder ${dataDir}`)
+  } finally {
+    await opened.close()
+  }
+  return { clusterId, manifest, groups, mismatches }
+}
+
+class GroupRestore {
+  readonly #dir: string
+  readonly #group: BackupGroup
+  readonly #plan: RestorePlan
+  readonly #storage: Storage
+  readonly #disk: OfflineLogWriter
+
+  constructor(dir: string, group: BackupGroup, plan: RestorePlan, storage: Storage, disk: OfflineLogWriter) {
+    this.#dir = dir
+    this.#group = group
+    this.#plan = plan
+    this.#storage = storage
+    this.#disk = disk
+  }
+
+  async run(node: number): Promise<void> {
+    const { logStore, stateStore } = this.#storage
+    const { group, point } = this.#group
+    const base = baseOf(this.#group)
+    const log = await logStore.create(group, { replicaId: this.#plan.replicaOn(node, this.#group)!, base })
+    const { stored } = await readState(streamOf(this.#dir, groupFiles(group).state))
+    await stateStore.commit(group, { applied: stored.applied, full: true, puts: stored.entries, deletes: [] })
+    const { term, frames } = this.#plan.continuationOf(this.#group, stored.entries)
+    const ballot = { term: frames.length === 0 ? point.term : term, vote: 0 }
+    await this.#disk.write(log, { frames: [], ballot, commit: base.index })
+    await this.#writeFrames(log)
+    if (frames.length > 0) await this.#disk.write(log, { frames, commit: point.index + frames.length })
+  }
+
+  async #writeFrames(log: GroupLog): Promise<void> {
+    const { group, point } = this.#group
+    const file = groupFiles(group).frames
+    const scanner = new FrameScanner(group, baseOf(this.#group))
+    for await (const chunk of streamOf(this.#dir, file)) {
+      const frames = scanner.push(chunk)
+      const last = frames.at(-1)
+      if (last !== undefined) await this.#disk.write(log, { frames, commit: last.header.index })
+      if (scanner.fault !== undefined) throw new BackupError('DAMAGED', `${file}, ${scanner.fault}`)
+    }
+    if (log.end.index === point.index && log.end.chain === point.chain) return
+    throw new BackupError('DAMAGED', `${file} ends at entry ${log.end.index}, not at the point ${point.index}`)
+  }
+}
+
+/** Size of one durable write. */
+const CHUNK_BYTES = 4_194_304
+
+function streamOf(dir: string, file: string): AsyncIterable<Buffer> {
+  return createReadStream(join(dir, file), { highWaterMark: CHUNK_BYTES }) as AsyncIterable<Buffer>
+}
+
+/** @throws BackupError NOT_A_BACKUP, DAMAGED */
+async function wholeBackup(dir: string, options: VerifyBackupOptions) {
+  const { report, moved, results } = await readBackup(dir, options)
+  const { manifest, manifestSha256, damage, mismatches } = report
+  const [first] = damage
+  if (first === undefined && manifest !== undefined) return { manifest, manifestSha256, mismatches, moved, results }
+  const places = damage.length === 1 ? '1 place is' : `${damage.length} places are`
+  throw new BackupError(
+    'DAMAGED',
+    `${dir}: ${places} damaged, first ${first?.file}: ${first?.what}. Nothing was restored`,
+  )
+}
+
+/**
+ * With the same id, nodes of the original cluster would accept the restored ones as members and overwrite their data.
+ */
+function checkOther(manifest: BackupManifest, clusterId: string): void {
+  if (clusterId !== manifest.clusterId) return
+  throw new StartError(
+    'CONFIG_INVALID',
+    `cluster id ${clusterId} is that of the cluster that was backed up; a restored cluster needs a new id: choose another one, or omit it`,
+  )
+}
+
+function notEmpty(dataDir: string): StartError {
+  return new StartError(
+    'FOLDER_NOT_EMPTY',
+    `data folder ${dataDir} is not empty: a backup is restored into an empty folder, before its node has ever started; nothing was changed`,
+  )
+}

@@ -1,0 +1,132 @@
+// @module-tag slow
+/** Backups while results are on their way and flows end, so that the copies of two partitions disagree. */
+import { join } from 'node:path'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import type { NodeConfig } from '../../base/config/node-config.ts'
+import { durableCluster } from '../../testing/durable-cluster.ts'
+import { JobNode } from '../../testing/job-node.ts'
+import { freshFolders, startAll } from '../../testing/restored-cluster.ts'
+import { temporaryFolder } from '../../testing/temporary-folder.ts'
+import { createBackup } from './create-backup.ts'
+import { restoreBackup } from './restore-backup.ts'
+import { verifyBackup } from './verify-backup.ts'
+
+/** What happens before the copy of a group, once. Topics have one partition, so they have the groups 1, 2 and so on. */
+const beforeCopy = vi.hoisted(() => new Map<number, () => Promise<void>>())
+
+vi.mock('./group-source.ts', async importOriginal => {
+  const source = await importOriginal<typeof import('./group-source.ts')>()
+  const withGroupCopy: typeof source.withGroupCopy = async (from, group, signal, use) => {
+    await beforeCopy.get(group)?.()
+    beforeCopy.delete(group)
+    return source.withGroupCopy(from, group, signal, use)
+  }
+  return { ...source, withGroupCopy }
+})
+
+async function original(...topics: readonly string[]) {
+  const cluster = await durableCluster(1)
+  onTestFinished(() => cluster.close())
+  const node = new JobNode(await cluster.start(1))
+  await node.createTopics(...topics)
+  const backUp = async (only?: readonly string[]) => {
+    const out = await backupOf(cluster.nodes[0]!.url, only)
+    await cluster.close()
+    return await restored(out, cluster.configs)
+  }
+  return { node, backUp }
+}
+
+async function backupOf(url: string, topics?: readonly string[]): Promise<string> {
+  const out = join(temporaryFolder(), 'backup')
+  await createBackup({ urls: [url], out, topics })
+  return out
+}
+
+async function restored(out: string, configs: readonly NodeConfig[]) {
+  const [config] = freshFolders(configs)
+  const { mismatches, manifest } = await restoreBackup(out, config!, { clusterId: 'restored' })
+  const [running] = await startAll([config!])
+  onTestFinished(() => running!.close())
+  await expect.poll(() => running!.context.topics.replicas().length).toBe(manifest.groups.length)
+  const order = manifest.groups.slice(1).map(({ topic }) => topic)
+  return { node: new JobNode(running!), url: running!.url, mismatches, order }
+}
+
+async function mismatchesNow(url: string) {
+  return (await verifyBackup(await backupOf(url))).mismatches
+}
+
+test('results that both copies have come once, and those of jobs in between are reported', async () => {
+  const { node, backUp } = await original('orders', 'paid')
+  const release = node.holdTransfers()
+  await node.newResult('orders', 'paid')
+  await node.call('POST', '/orders/records', 'done between the copies')
+  beforeCopy.set(2, async () => {
+    await node.doJob('orders', 'paid')
+    release()
+    await node.delivered()
+  })
+  const after = await backUp()
+  expect(after.mismatches).toEqual([{ kind: 'repeated', from: 'orders/0', to: 'paid/0' }])
+  expect(await mismatchesNow(after.url)).toEqual([])
+  await after.node.doJob('orders', 'paid')
+  await after.node.delivered()
+  // The first job's result once, the second one's twice.
+  expect(after.node.records('paid')).toBe(3)
+})
+
+test('results that only the outbox has arrive after a restore, unless their topic was left out', async () => {
+  const { node, backUp } = await original('orders', 'paid', 'mails', 'reports', 'rows')
+  await node.newResult('orders', 'paid')
+  await node.delivered()
+  node.holdTransfers()
+  await node.newResult('orders', 'paid')
+  await node.newResult('orders', 'mails')
+  await node.call('POST', '/reports/records?id=import-7&after=rows/work:1', 'report')
+  const after = await backUp(['orders', 'paid', 'reports'])
+  expect(after.mismatches).toEqual([
+    { kind: 'dropped', from: 'orders/0', to: 'mails/0', records: 1 },
+    { kind: 'flowWithoutJobs', topic: 'reports', id: 'import-7', jobs: 'rows' },
+  ])
+  await expect.poll(() => after.node.records('paid'), { timeout: 20_000 }).toBe(2)
+  await after.node.delivered()
+})
+
+test('a chain is copied from its first step on, and results that go back are reported as lost', async () => {
+  const { node, backUp } = await original('archive', 'shipped', 'paid', 'orders')
+  await node.newResult('orders', 'paid')
+  await node.doJob('paid', 'shipped')
+  await node.doJob('shipped')
+  await node.delivered()
+  beforeCopy.set(2, async () => {
+    await node.newResult('shipped', 'orders')
+    await node.delivered()
+  })
+  const after = await backUp()
+  expect(after.order).toEqual(['orders', 'paid', 'shipped', 'archive'])
+  expect(after.mismatches).toEqual([{ kind: 'lost', from: 'shipped/0', to: 'orders/0', offset: 1 }])
+  expect(await mismatchesNow(after.url)).toEqual([])
+  await after.node.newResult('shipped', 'orders')
+  await expect.poll(() => after.node.records('orders'), { timeout: 20_000 }).toBe(2)
+})
+
+test('a flow goes on after a restore, and one that ended between two copies is reported', async () => {
+  const { node, backUp } = await original('reports', 'rows', 'pages')
+  for (const _ of [1, 2]) await node.call('POST', '/rows/records?partOf=reports/import', 'row')
+  await node.call('POST', '/reports/records?id=import&after=rows/work:2', 'imported')
+  await node.call('POST', '/reports/records?id=print&after=pages/work:1', 'printed')
+  await node.doJob('rows')
+  beforeCopy.set(3, async () => {
+    await node.call('POST', '/pages/records?partOf=reports/print', 'page')
+    await node.doJob('pages')
+    await expect.poll(() => node.receivers('pages'), { timeout: 20_000 }).toEqual([])
+  })
+  const after = await backUp()
+  expect(after.order).toEqual(['rows', 'reports', 'pages'])
+  expect(after.mismatches).toEqual([{ kind: 'flowEnded', topic: 'reports', id: 'print', isScheduled: true }])
+  await after.node.doJob('rows')
+  await expect.poll(() => after.node.records('reports'), { timeout: 20_000 }).toBe(1)
+  await after.node.call('POST', '/reports/flows/print/finish')
+  await expect.poll(() => after.node.records('reports'), { timeout: 20_000 }).toBe(2)
+})

@@ -1,0 +1,107 @@
+/** Checks what calls need: each request, each message of a stream, and each answer of a long one. */
+import { create, type DescMethod, type Message } from '@bufbuild/protobuf'
+import { type ContextKey, createContextKey, type HandlerContext, type Interceptor } from '@connectrpc/connect'
+import { GroupService, LogService, Permission, StreamService } from '@millrace/proto'
+import type { CallAccess } from '../../access/call-access.ts'
+import { checkRequest, sizeOf } from '../../access/check-request.ts'
+import { countCarriedRecords } from '../../access/named-topics.ts'
+import { showsState } from '../../access/needs.ts'
+import { toConnectError } from '../../base/support/connect-error.ts'
+import { within } from '../../base/support/timing.ts'
+import { CALLS } from '../../calls/call-table.ts'
+
+/** Their callers give up a silent node. A member then loses the records that its handlers are working on. */
+const NEED_SIGNS_OF_LIFE: ReadonlySet<DescMethod> = new Set([
+  GroupService.method.consume,
+  StreamService.method.readStream,
+])
+/** How often such a caller hears from the node while it is slowed down. */
+const SIGN_OF_LIFE_MS = 1_000
+
+/** Set for every call. */
+export const CALL_ACCESS: ContextKey<CallAccess | undefined> = createContextKey<CallAccess | undefined>(undefined)
+
+/** @throws Error for a call that did not come through the client port */
+export function accessOf({ values }: Pick<HandlerContext, 'values'>): CallAccess {
+  const access = values.get(CALL_ACCESS)
+  if (access === undefined) throw new Error('a call came without its access')
+  return access
+}
+
+/** For connect-es, before it reads the body. @throws ConnectError, as `CallAccess.require` */
+export function checkCaller(call: HandlerContext): void {
+  try {
+    const access = accessOf(call)
+    const { needForState } = access
+    const known = call.method.parent === StreamService ? Permission.KNOWN_OR_SIGNED : Permission.KNOWN
+    access.require(needForState !== Permission.KNOWN && showsState(call.method) ? needForState : known)
+  } catch (error) {
+    throw toConnectError(error)
+  }
+}
+
+/** For connect-es: streams and appends. All other calls are checked where they are run. */
+export const checkPermissions: Interceptor = next => async request => {
+  const { method } = request
+  if (method.methodKind === 'unary' && CALLS.has(method)) return next(request)
+  const access = accessOf({ values: request.contextValues })
+  if (request.stream) {
+    const response = await next({ ...request, message: checkedMessages(access, method, request.message) })
+    if (!response.stream) return response
+    const size = (answer: Message) => sizeOf(access, method, answer)
+    return { ...response, message: whileAllowed(access, method, response.message, size, create(method.output)) }
+  }
+  checkRequest(access, method, request.message)
+  access.countRequest()
+  return next(request)
+}
+
+async function* checkedMessages<T extends Message>(
+  access: CallAccess,
+  method: DescMethod,
+  messages: AsyncIterable<T>,
+): AsyncGenerator<T> {
+  for await (const message of messages) {
+    checkRequest(access, method, message)
+    countCarriedRecords(access, message)
+    yield message
+  }
+}
+
+/**
+ * Ends the answers of a call when its caller may no longer get them, and slows them down at the limits of the caller.
+ *
+ * @param empty an answer without any field
+ * @throws MillraceError, as `CallAccess.require`; THROTTLED
+ */
+export function whileAllowed<T>(
+  access: CallAccess,
+  method: DescMethod,
+  answers: AsyncIterable<T>,
+  size: (answer: T) => number,
+  empty: T,
+): AsyncIterable<T> {
+  // Nothing of this costs anything without authentication.
+  if (access.caller.type === 'anyone' || method === LogService.method.appendStream) return answers
+  const needsSigns = NEED_SIGNS_OF_LIFE.has(method) && access.isLimited
+  return checkedAnswers(access, answers, size, needsSigns ? empty : undefined)
+}
+
+async function* checkedAnswers<T>(
+  access: CallAccess,
+  answers: AsyncIterable<T>,
+  size: (answer: T) => number,
+  signOfLife: T | undefined,
+): AsyncGenerator<T> {
+  using _read = access.openRead()
+  for await (const answer of answers) {
+    access.recheck()
+    yield answer
+    const paced = access.pace(size(answer))
+    if (signOfLife !== undefined) {
+      const ended = Promise.allSettled([paced])
+      while (!(await within(SIGN_OF_LIFE_MS, ended))) yield signOfLife
+    }
+    await paced
+  }
+}

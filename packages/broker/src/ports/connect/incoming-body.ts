@@ -1,0 +1,177 @@
+/**
+ * Takes the body of a request as it arrives, and counts it from its first byte. A body that nobody reads is not cheaper: each
+ * stream of HTTP/2 buffers as much as its window allows. So a body without room is discarded, and its reader gets THROTTLED.
+ */
+import { ENVELOPE_HEADER_BYTES } from '@millrace/connect-stream'
+import { MillraceError } from '@millrace/record'
+import type { CallHolds } from '../../access/call-holds.ts'
+import { STREAM_WINDOW_BYTES } from '../../base/support/http2-limits.ts'
+import { announcedBytes, type NodeRequest } from '../../base/support/node-http.ts'
+
+/** Bytes that may wait for the reader before the sender is stopped. */
+const AHEAD_BYTES_MAX = 1_048_576
+/** Counted for each chunk that is smaller, so that many tiny ones are bounded, too. */
+const CHUNK_BYTES_MIN = 128
+
+export interface BodyForm {
+  /** Of one message. Readers refuse a longer one, and do not keep it. */
+  readonly bytesMax: number
+  /** Whether each message has its length before it. */
+  readonly isEnveloped?: boolean
+  /** Whether the handler takes over each message. Otherwise the body counts until the call ends. */
+  readonly isStream?: boolean
+  /** Whether a body that takes too long is refused, also while there is room for it. */
+  readonly isTimed?: boolean
+}
+
+interface Chunk {
+  readonly bytes: Uint8Array
+  /** Offset in the body of the end of the last complete message. */
+  readonly completeTo: number
+}
+
+const bodies = new WeakMap<NodeRequest, IncomingBody>()
+
+export class IncomingBody implements AsyncIterable<Uint8Array> {
+  readonly #request: NodeRequest
+  readonly #holds: CallHolds
+  readonly #form: BodyForm
+  readonly #ahead: Chunk[] = []
+  #aheadBytes = 0
+  /** Offsets in the body: what has arrived, what is announced, and what the handler has taken over. */
+  #receivedTo = 0
+  #announcedTo: number
+  #takenTo = 0
+  #completeTo = 0
+  #overheadBytes = 0
+  /** Bytes of the envelope of the current message that have arrived, and the length in it. */
+  #envelope = { bytes: 0, length: 0 }
+  #isPaused = false
+  #isEnded = false
+  #error: MillraceError | undefined
+  #wake: (() => void) | undefined
+
+  constructor(request: NodeRequest, holds: CallHolds, form: BodyForm) {
+    this.#request = request
+    this.#holds = holds
+    this.#form = form
+    const announced = form.isEnveloped ? 0 : (announcedBytes(request) ?? 0)
+    this.#announcedTo = announced <= form.bytesMax ? announced : 0
+    bodies.set(request, this)
+    request.on('data', (bytes: Uint8Array) => this.#take(bytes))
+    // A stream of HTTP/2 that is reset emits `end`, too.
+    request.once('end', () => (request.aborted ? this.#breakOff() : this.#end()))
+    request.once('close', () => this.#breakOff())
+    if (form.isTimed) holds.onBodyOverdue = ms => this.#timeOut(ms)
+    this.#count()
+  }
+
+  /** The body that is being taken; the request itself where none is. */
+  static of(request: NodeRequest): AsyncIterable<Uint8Array> {
+    return bodies.get(request) ?? request
+  }
+
+  /** @throws MillraceError THROTTLED; CANCELLED if the client has gone */
+  async *[Symbol.asyncIterator](): AsyncGenerator<Uint8Array> {
+    for (;;) {
+      const chunk = this.#ahead.shift()
+      if (chunk !== undefined) {
+        this.#aheadBytes -= Math.max(CHUNK_BYTES_MIN, chunk.bytes.length)
+        if (this.#aheadBytes < AHEAD_BYTES_MAX) this.#resume()
+        yield chunk.bytes
+        if (this.#form.isStream) this.#handedOver(chunk)
+      } else if (this.#error !== undefined) throw this.#error
+      else if (this.#isEnded) return
+      else await new Promise<void>(resolve => (this.#wake = resolve))
+    }
+  }
+
+  /** For a call that is answered: the rest of its body is not kept. */
+  discard(): void {
+    if (!this.#isEnded || this.#ahead.length > 0) this.#fail(new MillraceError('CANCELLED', 'the call is over'))
+  }
+
+  #take(bytes: Uint8Array): void {
+    if (this.#isEnded) return
+    if (this.#form.isEnveloped) this.#findEnvelopes(bytes)
+    this.#receivedTo += bytes.length
+    this.#overheadBytes += Math.max(0, CHUNK_BYTES_MIN - bytes.length)
+    this.#ahead.push({ bytes, completeTo: this.#completeTo })
+    this.#aheadBytes += Math.max(CHUNK_BYTES_MIN, bytes.length)
+    if (this.#aheadBytes >= AHEAD_BYTES_MAX) {
+      this.#isPaused = true
+      this.#request.pause()
+    }
+    this.#count()
+    this.#wake?.()
+  }
+
+  #findEnvelopes(bytes: Uint8Array): void {
+    const start = this.#receivedTo
+    for (let at = Math.max(0, this.#announcedTo - start); at <= bytes.length; ) {
+      const envelope = this.#envelope
+      if (envelope.bytes === 0) this.#completeTo = start + at
+      if (at === bytes.length) return
+      const byte = bytes[at++]!
+      // The first byte has the flags.
+      if (envelope.bytes++ > 0) envelope.length = envelope.length * 256 + byte
+      if (envelope.bytes < ENVELOPE_HEADER_BYTES) continue
+      at += envelope.length <= this.#form.bytesMax ? envelope.length : 0
+      this.#announcedTo = start + at
+      this.#envelope = { bytes: 0, length: 0 }
+    }
+  }
+
+  #handedOver({ completeTo }: Chunk): void {
+    if (completeTo > this.#takenTo) this.#overheadBytes = 0
+    this.#takenTo = completeTo
+    if (this.#error === undefined) this.#count()
+  }
+
+  #count(): void {
+    const { isStream = false, bytesMax } = this.#form
+    const untaken = Math.max(this.#receivedTo, this.#announcedTo) - this.#takenTo
+    const bytes = Math.min(untaken, bytesMax + this.#aheadBytes) + this.#overheadBytes
+    const window = this.#isPaused && 'stream' in this.#request ? STREAM_WINDOW_BYTES : 0
+    const isIncomplete = !this.#isEnded && !this.#isPaused && (!isStream || this.#receivedTo > this.#completeTo)
+    try {
+      this.#holds.receive(bytes + window, isIncomplete)
+    } catch (error) {
+      if (!(error instanceof MillraceError)) throw error
+      this.#fail(error)
+    }
+  }
+
+  #resume(): void {
+    if (!this.#isPaused) return
+    this.#isPaused = false
+    this.#request.resume()
+  }
+
+  #end(): void {
+    this.#isEnded = true
+    this.#holds.isReceiving = false
+    this.#wake?.()
+  }
+
+  #breakOff(): void {
+    if (this.#isEnded) return
+    const message = 'the request ended before its body was complete'
+    this.#fail(new MillraceError('CANCELLED', message, { outcome: 'not_stored' }))
+  }
+
+  #timeOut(ms: number): void {
+    if (this.#isEnded) return
+    const message = `the body has not ended within ${ms} ms: send what there is, and the rest in further requests`
+    const details = { limit: 'bodyMsMax', max: ms }
+    this.#fail(new MillraceError('CANCELLED', message, { outcome: 'not_stored', details }))
+  }
+
+  #fail(error: MillraceError): void {
+    this.#error ??= error
+    this.#ahead.length = 0
+    this.#holds.receive(0, false)
+    this.#resume()
+    this.#end()
+  }
+}

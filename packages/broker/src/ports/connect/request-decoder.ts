@@ -1,0 +1,201 @@
+/** Decodes the requests of one call. One with many values is counted first, waits for room, and is decoded in pieces. */
+import {
+  create,
+  type DescField,
+  type DescMessage,
+  fromBinary,
+  fromJson,
+  type JsonObject,
+  type JsonValue,
+  type Message,
+  type MessageShape,
+  mergeFromBinary,
+  mergeFromJson,
+} from '@bufbuild/protobuf'
+import { type ReflectMessage, reflect } from '@bufbuild/protobuf/reflect'
+import { BinaryReader, WireType } from '@bufbuild/protobuf/wire'
+import { Code, ConnectError } from '@connectrpc/connect'
+import { MillraceError } from '@millrace/record'
+import type { Hold } from '../../access/allowance.ts'
+import type { CallRights } from '../../access/call-rights.ts'
+import { isList, itemsMaxOf, tooManyItems, tooManyValues, valuesMaxOf } from '../../access/request-limits.ts'
+import { FEW_VALUES, roomForValues, VALUE_BYTES } from '../../access/room-for-values.ts'
+import { isLarge } from '../../base/pieces/encode-in-pieces.ts'
+import { inPieces, type Steps } from '../../base/pieces/in-pieces.ts'
+import { countJsonValues, parseJsonInPieces } from '../../base/pieces/json-pieces.ts'
+import { fieldOf, ValueCounter } from '../../base/pieces/value-counter.ts'
+import { giveWay } from '../../base/support/give-way.ts'
+
+/** Values that are decoded at once. */
+const PIECE_VALUES = 4_096
+const PIECE_BYTES = 2 * PIECE_VALUES
+const ITEMS_AT_ONCE = 64
+
+const NONE: readonly JsonValue[] = []
+const utf8 = new TextDecoder()
+
+export class RequestDecoder<Desc extends DescMessage> {
+  readonly #type: Desc
+  readonly #access: Pick<CallRights, 'held'>
+  readonly #signal: AbortSignal
+  /** Since other calls last had the chance of a turn: a stream may bring many small messages at once. */
+  #values = 0
+  #hold: Hold | undefined
+
+  /** @param signal fires when the call is over */
+  constructor(type: Desc, access: Pick<CallRights, 'held'>, signal: AbortSignal) {
+    this.#type = type
+    this.#access = access
+    this.#signal = signal
+  }
+
+  /**
+   * Payloads are views on the bytes. Most messages are decoded at once, without a promise.
+   *
+   * @throws MillraceError INVALID_ARGUMENT, RECORD_TOO_LARGE, THROTTLED; ConnectError for bytes that are no message
+   */
+  binary(bytes: Uint8Array): MessageShape<Desc> | Promise<MessageShape<Desc>> {
+    this.release()
+    const counter = new ValueCounter(this.#type, bytes)
+    try {
+      if (!counter.count(PIECE_VALUES - this.#values) || counter.values > PIECE_VALUES)
+        return this.#largeBinary(bytes, counter)
+      this.#values += counter.values + 1
+      this.#count(counter.values)
+      return fromBinary(this.#type, bytes)
+    } catch (error) {
+      throw undecodable('parse binary: ', error)
+    }
+  }
+
+  /** @throws as {@link binary} */
+  async json(bytes: Uint8Array): Promise<MessageShape<Desc>> {
+    this.release()
+    try {
+      if (bytes.length > PIECE_BYTES) await giveWay()
+      const text = utf8.decode(bytes)
+      await this.#makeRoom(await inPieces(countJsonValues(text), this.#signal))
+      const tree = await inPieces(parseJsonInPieces(text), this.#signal)
+      return (await inPieces(fromTree(this.#type, tree as JsonValue), this.#signal)) as MessageShape<Desc>
+    } catch (error) {
+      throw undecodable('', error)
+    }
+  }
+
+  /** The last message is no longer in use. */
+  release(): void {
+    this.#hold?.release()
+    this.#hold = undefined
+  }
+
+  async #largeBinary(bytes: Uint8Array, counter: ValueCounter): Promise<MessageShape<Desc>> {
+    this.#values = 0
+    const valuesMax = valuesMaxOf(this.#type)
+    try {
+      do await giveWay()
+      while (!counter.count(PIECE_VALUES) && counter.values <= valuesMax)
+      await this.#makeRoom(counter.values)
+      return (await inPieces(fromBytes(this.#type, bytes), this.#signal)) as MessageShape<Desc>
+    } catch (error) {
+      throw undecodable('parse binary: ', error)
+    }
+  }
+
+  async #makeRoom(values: number): Promise<void> {
+    if (values <= PIECE_VALUES) return this.#count(values)
+    if (values > valuesMaxOf(this.#type)) throw tooManyValues(this.#type)
+    this.#hold = await roomForValues(this.#access.held, values, this.#signal)
+  }
+
+  /** Such a message does not wait. Later requests of its caller do, or are refused. */
+  #count(values: number): void {
+    if (values > FEW_VALUES) this.#hold = this.#access.held.count('unpacked', values * VALUE_BYTES)
+  }
+}
+
+/** In the words of connect-es, so that small and large messages get the same errors. */
+function undecodable(prefix: string, error: unknown): Error {
+  if (error instanceof MillraceError) return error
+  const reason = error instanceof Error ? error.message : String(error)
+  return new ConnectError(`${prefix}${reason}`, Code.InvalidArgument)
+}
+
+/** Protobuf merges a message from runs of its fields. A long message in it is decoded in the same way. */
+function* fromBytes(type: DescMessage, bytes: Uint8Array, message: Message = create(type)): Steps<Message> {
+  const reader = new BinaryReader(bytes)
+  let start = 0
+  const mergeUpTo = (end: number): void => {
+    mergeFromBinary(type, message, bytes.subarray(start, end))
+    start = reader.pos
+  }
+  while (reader.pos < reader.len) {
+    const before = reader.pos
+    const [number, wireType] = reader.tag()
+    const field = fieldOf(type, number)
+    const content = wireType === WireType.LengthDelimited ? reader.bytes() : reader.skip(wireType, number)
+    if (field?.message !== undefined && content.length > PIECE_BYTES) {
+      mergeUpTo(before)
+      yield* fromBytes(field.message, content, addChild(reflect(type, message), field))
+    } else if (reader.pos - start > PIECE_BYTES) {
+      mergeUpTo(reader.pos)
+      yield
+    }
+  }
+  mergeUpTo(reader.len)
+  return message
+}
+
+/** The message in a field, which is created where it is missing; for a list, a new last item. */
+function addChild(parent: ReflectMessage, field: DescField): Message {
+  if (field.fieldKind === 'message' && parent.isSet(field)) return parent.get(field).message
+  return putChild(parent, field, create(field.message!))
+}
+
+function putChild(parent: ReflectMessage, field: DescField, message: Message): Message {
+  const child = reflect(field.message!, message)
+  if (field.fieldKind === 'list') parent.get(field).add(child)
+  else parent.set(field, child)
+  return message
+}
+
+/** Decodes a large message without its lists and the messages in it, and then each of those. */
+function* fromTree(type: DescMessage, tree: JsonValue): Steps<Message> {
+  if (!isObject(tree) || !isLarge(tree)) return fromJson(type, tree)
+  const own = { ...tree }
+  const children = type.fields.map(field => takeValues(own, field))
+  const message = fromJson(type, own)
+  for (const [at, field] of type.fields.entries()) yield* addValues(type, message, field, children[at]!)
+  return message
+}
+
+function* addValues(type: DescMessage, message: Message, field: DescField, values: readonly JsonValue[]): Steps<void> {
+  for (let at = 0; at < values.length; at += ITEMS_AT_ONCE) {
+    const some = values.slice(at, at + ITEMS_AT_ONCE)
+    yield
+    if (field.message === undefined || (field.fieldKind === 'list' && !isLarge(some))) {
+      mergeFromJson(type, message, { [field.jsonName]: some })
+      continue
+    }
+    for (const value of some) {
+      yield
+      putChild(reflect(type, message), field, yield* fromTree(field.message, value))
+    }
+  }
+}
+
+/** Empties a field that is a list or a message, and returns what it had. Checks the length of a list before it is decoded. */
+function takeValues(tree: JsonObject, field: DescField): readonly JsonValue[] {
+  if (field.message === undefined && !isList(field)) return NONE
+  const name = Object.hasOwn(tree, field.jsonName) ? field.jsonName : field.name
+  const value = tree[name]
+  if (typeof value !== 'object' || value === null) return NONE
+  const size = Array.isArray(value) ? value.length : Object.keys(value).length
+  if (isList(field) && size > itemsMaxOf(field)) throw tooManyItems(field, size)
+  if (field.fieldKind === 'map' || Array.isArray(value) !== (field.fieldKind === 'list')) return NONE
+  tree[name] = Array.isArray(value) ? [] : {}
+  return Array.isArray(value) ? value : [value]
+}
+
+function isObject(tree: JsonValue): tree is JsonObject {
+  return typeof tree === 'object' && tree !== null && !Array.isArray(tree)
+}

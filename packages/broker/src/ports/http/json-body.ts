@@ -1,0 +1,132 @@
+/** Bodies that are one JSON object with known members. */
+
+import type { DescField } from '@bufbuild/protobuf'
+import {
+  type Field,
+  type Fields,
+  isInRange,
+  LIMITS,
+  MillraceError,
+  mapFields,
+  type NumberName,
+  rangeText,
+  type ValueOf,
+} from '@millrace/record'
+import * as v from 'valibot'
+import type { CallRights } from '../../access/call-rights.ts'
+import { itemsMaxOf, tooManyItems } from '../../access/request-limits.ts'
+import { FEW_VALUES, roomForValues } from '../../access/room-for-values.ts'
+import { hintFor } from '../../base/config/nearest-name.ts'
+import { inPieces } from '../../base/pieces/in-pieces.ts'
+import { countJsonValues, parseJsonInPieces, quoteMembers } from '../../base/pieces/json-pieces.ts'
+import { closedSignal, type NodeRequest, type NodeResponse } from '../../base/support/node-http.ts'
+import { readBody } from './request-body.ts'
+
+/** More than any body without records has, with its lists at their limits. */
+const BODY_VALUES_MAX = 70_000
+
+interface BodyCall {
+  readonly request: NodeRequest
+  readonly response: NodeResponse
+  readonly access: Pick<CallRights, 'held'>
+}
+
+/** A number in the range of this name. */
+export function numberOf(name: NumberName): v.GenericSchema<number> {
+  const rule = `must be a ${rangeText(name)}`
+  return v.pipe(
+    v.number(rule),
+    v.check(value => isInRange(name, value), rule),
+  )
+}
+
+type Members<F extends Fields> = {
+  readonly [name in keyof F]: v.OptionalSchema<v.GenericSchema<ValueOf<F[name]>>, undefined>
+}
+
+/** The fields of a table as members of a body, which may all be left out. */
+export function membersOf<const F extends Fields>(fields: F): Members<F> {
+  return mapFields(fields, name => v.optional(memberOf(name, fields[name]!))) as Members<F>
+}
+
+function memberOf(name: string, field: Field): v.GenericSchema<unknown> {
+  if ('max' in field) return numberOf(name as NumberName)
+  if ('form' in field) return v.string('must be text')
+  const isChoice = (value: unknown): boolean => field.choices.includes(value as never)
+  return v.custom(isChoice, `must be ${field.choices.join(' or ')}`)
+}
+
+/**
+ * @param example for messages, as somebody would send it
+ * @param list of the method that is called: the arrays of the body together have its limit
+ * @param recordDepth number of objects and arrays around the members of records, whose `value` stays JSON text
+ * @throws MillraceError INVALID_ARGUMENT naming the member and the rule
+ */
+export async function readObject<const Entries extends v.ObjectEntries>(
+  call: BodyCall,
+  schema: v.ObjectSchema<Entries, undefined>,
+  example: string,
+  list?: DescField,
+  recordDepth?: number,
+): Promise<v.InferOutput<typeof schema>> {
+  const tree = await parseObject(call, example, list, recordDepth)
+  const names = Object.keys(schema.entries)
+  const unknown = Object.keys(tree).find(name => !names.includes(name))
+  if (unknown !== undefined)
+    throw new MillraceError('INVALID_ARGUMENT', `unknown member ${JSON.stringify(unknown)}: ${hintFor(unknown, names)}`)
+  checkLists(tree, list)
+  const result = v.safeParse(schema, tree, { abortEarly: true })
+  if (result.success) return result.output
+  const [issue] = result.issues
+  const where = issue.path?.map(item => String(item.key)).join('.') ?? 'body'
+  const isMissing = issue.path?.length === 1 && !Object.hasOwn(tree, where)
+  throw new MillraceError('INVALID_ARGUMENT', `${where}: ${isMissing ? 'is missing' : issue.message}`)
+}
+
+/** An object in a body that has no other members than these. @param example as somebody would send it */
+export function closedObject<const Entries extends v.ObjectEntries>(
+  entries: Entries,
+  example: string,
+): v.StrictObjectSchema<Entries, v.ErrorMessage<v.StrictObjectIssue>> {
+  return v.strictObject(entries, ({ expected, input }) => {
+    if (expected === 'never') return `is an unknown member: ${hintFor(String(input), Object.keys(entries))}`
+    return expected === 'Object' ? `must be an object such as ${example}` : 'is missing'
+  })
+}
+
+function checkLists(tree: object, list: DescField | undefined): void {
+  if (list === undefined) return
+  const lists = Object.entries(tree).filter(([, value]) => Array.isArray(value))
+  const size = lists.reduce((sum, [, items]) => sum + items.length, 0)
+  if (size > itemsMaxOf(list)) throw tooManyItems(list, size, lists.map(([name]) => name).join(', '))
+}
+
+function tooManyValues(list: DescField | undefined): MillraceError {
+  const limit = list === undefined ? '' : `; ${list.localName}: at most ${itemsMaxOf(list)}`
+  return new MillraceError('INVALID_ARGUMENT', `body: has more than ${BODY_VALUES_MAX} members and items${limit}`)
+}
+
+async function parseObject(
+  { request, response, access }: BodyCall,
+  example: string,
+  list: DescField | undefined,
+  recordDepth: number | undefined,
+): Promise<object> {
+  const body = await readBody(request, LIMITS.recordSetBytesMax, 'recordSetBytesMax')
+  const signal = closedSignal(response)
+  let tree: unknown
+  try {
+    const sent = new TextDecoder('utf-8', { fatal: true }).decode(body)
+    const text = recordDepth === undefined ? sent : await inPieces(quoteMembers(sent, 'value', recordDepth), signal)
+    const values = await inPieces(countJsonValues(text), signal)
+    if (values > BODY_VALUES_MAX) throw tooManyValues(list)
+    // Each becomes several objects on its way to the method.
+    if (values > FEW_VALUES) await roomForValues(access.held, 3 * values, signal)
+    tree = await inPieces(parseJsonInPieces(text), signal)
+  } catch (error) {
+    if (error instanceof MillraceError) throw error
+    throw new MillraceError('INVALID_ARGUMENT', `body: is not JSON; send ${example}`, { cause: error })
+  }
+  if (typeof tree === 'object' && tree !== null && !Array.isArray(tree)) return tree
+  throw new MillraceError('INVALID_ARGUMENT', `body: must be an object such as ${example}`)
+}

@@ -1,0 +1,123 @@
+/**
+ * Protects a broker without authentication from web pages: checks Host, Origin and Sec-Fetch-Site of every request,
+ * before its route and content type. Pure.
+ *
+ * Prevents two attacks. A page of another origin may send requests that need no preflight: they are refused by Origin
+ * and Sec-Fetch-Site, which pages cannot change. An attacker's host name may resolve to 127.0.0.1, so that its page has
+ * the same origin (DNS rebinding): loopback listeners accept only loopback names in Host.
+ *
+ * Behind a proxy, the node sees neither the scheme nor always the host that the browser has used. Browsers that send
+ * Sec-Fetch-Site know best whether the page has the same origin. They leave it out for addresses without TLS, other than
+ * those of this machine.
+ */
+import { isIP } from 'node:net'
+import { isLoopbackHost } from '../../base/config/address.ts'
+import { STREAM_ANSWER_HEADERS, STREAM_REQUEST_HEADERS } from './streams/stream-headers.ts'
+
+export interface OriginRules {
+  /** The listener's own address is a loopback address. */
+  readonly loopback: boolean
+  /** The host that this node gives to clients. */
+  readonly advertisedHost?: string
+  /** `http.allowedHosts`: more names of this node, without port. */
+  readonly allowedHosts: readonly string[]
+  /** `http.allowedOrigins`. */
+  readonly allowedOrigins: readonly string[]
+}
+
+export interface OriginFacts {
+  readonly method: string
+  /** Without the query. */
+  readonly path: string
+  readonly host: string | undefined
+  readonly origin: string | undefined
+  readonly secFetchSite: string | undefined
+  readonly secFetchMode: string | undefined
+}
+
+export type OriginVerdict =
+  /** `corsOrigin`: the answer carries CORS headers for this origin. */
+  { readonly type: 'allowed'; readonly corsOrigin?: string } | { readonly type: 'refused'; readonly message: string }
+
+export function judgeOrigin(rules: OriginRules, facts: OriginFacts): OriginVerdict {
+  const hostName = nameOf(facts.host)
+  if (hostName === undefined) return refused(`Host ${JSON.stringify(facts.host ?? '')} is not a host name`)
+  if (!hostIsKnown(rules, hostName, facts)) {
+    return refused(
+      `Host ${JSON.stringify(facts.host)} is not a name of this node; use localhost or add it to http.allowedHosts`,
+    )
+  }
+  const { origin, secFetchSite: site } = facts
+  if (origin !== undefined && rules.allowedOrigins.includes(origin)) return { type: 'allowed', corsOrigin: origin }
+  if (site === 'same-origin' || isLink(facts)) return { type: 'allowed' }
+  if (site !== undefined && site !== 'none') {
+    const who = origin === undefined ? 'a page of another site asks' : `Origin ${JSON.stringify(origin)} is not allowed`
+    return refused(`${who} (Sec-Fetch-Site: ${site}); add its origin to http.allowedOrigins`)
+  }
+  if (origin === undefined || isOwnOrigin(rules, facts.host, origin)) return { type: 'allowed' }
+  return refused(`Origin ${JSON.stringify(origin)} is not allowed; add it to http.allowedOrigins`)
+}
+
+/** Somebody follows a link to the front page, which shows nothing but routes. The other site does not see the answer. */
+function isLink({ method, path, origin, secFetchMode }: OriginFacts): boolean {
+  return method === 'GET' && path === '/' && secFetchMode === 'navigate' && origin === undefined
+}
+
+/** Whether a page came from this node, as far as its host tells. TLS may have ended at a proxy, so either scheme fits. */
+function isOwnOrigin({ allowedHosts }: OriginRules, host: string | undefined, origin: string): boolean {
+  const page = URL.parse(origin)
+  if (page === null || !/^https?:$/.test(page.protocol)) return false
+  // Both without the default port.
+  if (page.host === URL.parse(`${page.protocol}//${host}`)?.host) return true
+  return isNamed(allowedHosts, page.hostname)
+}
+
+function isNamed(names: readonly string[], hostName: string): boolean {
+  return names.some(name => name.toLowerCase() === hostName)
+}
+
+/**
+ * Loopback listeners accept loopback names only. Other listeners may be addressed by names that the node does not know,
+ * except by browsers, which send Origin or Sec-Fetch-Site.
+ */
+function hostIsKnown(rules: OriginRules, hostName: string, facts: OriginFacts): boolean {
+  const { advertisedHost = '', allowedHosts } = rules
+  if (advertisedHost.toLowerCase() === hostName || isNamed(allowedHosts, hostName)) return true
+  if (isLoopbackHost(hostName)) return true
+  if (rules.loopback) return false
+  const fromBrowser = facts.origin !== undefined || facts.secFetchSite !== undefined
+  return !fromBrowser || isIP(hostName) !== 0
+}
+
+/** Host without port and brackets, in lower case; undefined if it is absent or malformed. */
+function nameOf(host: string | undefined): string | undefined {
+  const match = /^(?:\[([0-9a-f:.]+)\]|([a-z0-9._-]+))(?::\d{1,5})?$/i.exec(host ?? '')
+  return (match?.[1] ?? match?.[2])?.toLowerCase()
+}
+
+function refused(message: string): OriginVerdict {
+  return { type: 'refused', message }
+}
+
+/**
+ * Headers of the answer to a refused origin. Its page cannot read them, but the browser quotes a header that does not
+ * match in its console, where the developer of the page finds the advice.
+ */
+export const REFUSED_ORIGIN_HEADERS: Readonly<Record<string, string>> = {
+  'access-control-allow-origin': 'add-the-origin-to-http.allowedOrigins-or-start-millrace-dev-with--allow-origin',
+}
+
+/** Headers of answers to an allowed origin, including preflights. */
+export function corsHeaders(origin: string): Record<string, string> {
+  return {
+    'access-control-allow-origin': origin,
+    'access-control-expose-headers': `grpc-status, grpc-message, grpc-status-details-bin, content-range, retry-after, connect-content-encoding, ${STREAM_ANSWER_HEADERS}`,
+    vary: 'origin',
+  }
+}
+
+/** Headers of answers to preflights, in addition to {@link corsHeaders}. */
+export const PREFLIGHT_HEADERS: Readonly<Record<string, string>> = {
+  'access-control-allow-headers': `authorization, content-type, accept, last-event-id, connect-protocol-version, connect-timeout-ms, grpc-timeout, x-grpc-web, x-user-agent, ${STREAM_REQUEST_HEADERS}`,
+  'access-control-max-age': '7200',
+}

@@ -1,0 +1,95 @@
+/** Finds the partitions of records that name their topics, and encodes one record set for each. */
+import { create } from '@bufbuild/protobuf'
+import { type AddressedRecords, AddressedRecordsSchema, Permission } from '@millrace/proto'
+import { keyHash, LIMITS, MillraceError, partitionOf, type RecordInput, validateTopicName } from '@millrace/record'
+import type { TopicInfo } from '@millrace/topics'
+import { inPieces } from '../../../base/pieces/in-pieces.ts'
+import { giveWay } from '../../../base/support/give-way.ts'
+import { encodeRecords } from '../../../core/append/plain-append.ts'
+import { checkPartition, findTopic } from '../../../core/catalogue/topic-lookup.ts'
+import type { RouteCall } from '../routes/route-table.ts'
+import { type JsonRecord, recordInputOf } from './json-records.ts'
+
+/** The records of a request for one partition, in their order. */
+export interface PartitionRecords {
+  readonly topic: TopicInfo
+  readonly partition: number
+  readonly records: RecordInput[]
+  /** Where each of them is in the request. */
+  readonly indexes: number[]
+}
+
+/**
+ * The permission comes first: a caller without it must not learn whether the topic exists.
+ *
+ * @throws MillraceError PERMISSION_DENIED, and as `findTopic`
+ */
+export function topicToAppendTo(
+  { context, access }: Pick<RouteCall, 'context' | 'access'>,
+  name: string,
+  partition?: number,
+): Promise<TopicInfo> {
+  validateTopicName(name)
+  access.require(Permission.APPEND, name)
+  return findTopic(context, name, 0n, partition)
+}
+
+/**
+ * Records without key and partition stay together in one partition of their topic.
+ *
+ * @param where the place of the list in the body, for messages
+ * @returns the partitions in the order in which they first appear
+ * @throws MillraceError as {@link topicToAppendTo} and `recordInputOf`; UNKNOWN_PARTITION
+ */
+export async function placeRecords(
+  route: Pick<RouteCall, 'context' | 'access' | 'roundRobin'>,
+  given: readonly JsonRecord[],
+  where: string,
+): Promise<readonly PartitionRecords[]> {
+  // One turn for all topics: with a turn for each, two topics of two partitions would always get the same ones.
+  const turn = route.roundRobin.next(Number.MAX_SAFE_INTEGER)
+  const createTime = Date.now()
+  const topics = new Map<string, TopicInfo>()
+  const parts = new Map<string, PartitionRecords>()
+  const lookUp = async (name: string, partition = 0): Promise<TopicInfo> => {
+    const known = topics.get(name)
+    const isCurrent = known !== undefined && partition < known.partitions.length
+    const topic = isCurrent ? known : await topicToAppendTo(route, name, partition)
+    // The first one stays, or a key would go to two partitions of a topic that has just grown.
+    if (known === undefined) topics.set(name, topic)
+    return topic
+  }
+  for (const [index, one] of given.entries()) {
+    await giveWay()
+    const record = recordInputOf(one, `${where}.${index}`, createTime)
+    if (record.partOf !== undefined) await lookUp(record.partOf.topic)
+    const topic = await lookUp(one.topic, one.partition)
+    const { length } = topic.partitions
+    const partition = one.partition ?? (record.key == null ? turn % length : partitionOf(keyHash(record.key), length))
+    checkPartition(topic, partition)
+    const name = `${topic.id}/${partition}`
+    const part = parts.get(name) ?? { topic, partition, records: [], indexes: [] }
+    parts.set(name, part)
+    part.records.push(record)
+    part.indexes.push(index)
+  }
+  return [...parts.values()]
+}
+
+/** @throws MillraceError RECORD_TOO_LARGE; INVALID_ARGUMENT */
+export async function addressedRecords(parts: readonly PartitionRecords[]): Promise<AddressedRecords[]> {
+  const [size, max] = [parts.length, LIMITS.resultPartitionsMax]
+  if (size > max) {
+    const message = `partitions of the records: ${size} is above the limit of ${max} (resultPartitionsMax)`
+    throw new MillraceError('RECORD_TOO_LARGE', message, { details: { limit: 'resultPartitionsMax', size, max } })
+  }
+  const addressed: AddressedRecords[] = []
+  for (const { topic, partition, records } of parts) {
+    await giveWay()
+    const recordSet = await inPieces(encodeRecords(records))
+    addressed.push(
+      create(AddressedRecordsSchema, { topic: topic.name, topicId: BigInt(topic.id), partition, recordSet }),
+    )
+  }
+  return addressed
+}

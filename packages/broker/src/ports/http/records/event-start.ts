@@ -1,0 +1,95 @@
+/**
+ * Decides where an event stream begins. EventSource would request a position that no longer exists again and again,
+ * since it cannot choose another one. So the page gets an event about the missing records, and the stream continues
+ * with the next ones.
+ */
+import { MillraceError } from '@millrace/record'
+import type { TopicInfo } from '@millrace/topics'
+import { parsePositions } from '../../../core/read/position-vector.ts'
+import type { OpenRead } from '../../../core/read/read-event.ts'
+import type { StartPosition } from '../../../core/read/start-position.ts'
+import { type ReadQuery, readQuery } from '../read-request.ts'
+
+export interface EventQuery extends ReadQuery {
+  /** Errors that are sent to the page before the first record. */
+  readonly notices: readonly MillraceError[]
+}
+
+const EARLIEST: StartPosition = { type: 'earliest' }
+
+/**
+ * @param replaced set if the position belongs to a deleted topic of this name
+ * @throws MillraceError INVALID_ARGUMENT, UNKNOWN_PARTITION
+ */
+export function eventQuery(
+  topic: TopicInfo,
+  query: string,
+  lastEventId: string | undefined,
+  replaced: MillraceError | undefined,
+): EventQuery {
+  // The limit is for the whole stream, also where the page has connected again. A request without one is another stream
+  // that begins where the first ended.
+  const left = parsePositions(lastEventId ?? '')?.left ?? Number.POSITIVE_INFINITY
+  const beginning = (position: string | undefined, notices: readonly MillraceError[]): EventQuery => {
+    const asked = readQuery(topic, query, position)
+    return { ...asked, max: Number.isFinite(asked.max) ? Math.min(asked.max, left) : asked.max, notices }
+  }
+  const startOver = (reason: MillraceError): EventQuery => beginning('earliest', [reason])
+  if (replaced !== undefined) return startOver(replaced)
+  try {
+    return beginning(lastEventId, [])
+  } catch (error) {
+    if (error instanceof MillraceError && error.code === 'TOPIC_REPLACED') return startOver(error)
+    throw error
+  }
+}
+
+/** @param signal ends this read before the others */
+export type OpenPartition = (partition: number, from: StartPosition, signal?: AbortSignal) => Promise<OpenRead>
+
+/**
+ * Opens every partition. If the records at a position were removed, the partition begins at its oldest record. A
+ * position beyond the end is not from this log, so all partitions start over.
+ *
+ * @throws MillraceError as `open`, except OFFSET_OUT_OF_RANGE
+ */
+export async function openEvents(
+  query: EventQuery,
+  open: OpenPartition,
+): Promise<{ readonly reads: readonly OpenRead[]; readonly notices: readonly MillraceError[] }> {
+  const notices = [...query.notices]
+  const firstAttempt = new AbortController()
+  const openOne = async (partition: number): Promise<OpenRead> => {
+    try {
+      return await open(partition, query.from(partition), firstAttempt.signal)
+    } catch (error) {
+      if (!isRemoved(error)) throw error
+      const read = await open(partition, EARLIEST, firstAttempt.signal)
+      notices.push(withAdvice(error, `the stream continues at offset ${read.startOffset}`))
+      return read
+    }
+  }
+  try {
+    return { reads: await Promise.all(query.partitions.map(openOne)), notices }
+  } catch (error) {
+    firstAttempt.abort()
+    if (!isOutOfRange(error)) throw error
+    const reason = 'the topic was deleted and created again, or restored; the stream starts over'
+    const reads = await Promise.all(query.partitions.map(partition => open(partition, EARLIEST)))
+    return { reads, notices: [...query.notices, withAdvice(error, reason)] }
+  }
+}
+
+function isOutOfRange(error: unknown): error is MillraceError {
+  return error instanceof MillraceError && error.code === 'OFFSET_OUT_OF_RANGE'
+}
+
+/** Details of errors from other nodes are strings. */
+function isRemoved(error: unknown): error is MillraceError {
+  return isOutOfRange(error) && Number(error.details.offset) < Number(error.details.logStartOffset)
+}
+
+function withAdvice(error: MillraceError, advice: string): MillraceError {
+  const { code, message, details, outcome } = error
+  return new MillraceError(code, `${message}: ${advice}`, { details, outcome, cause: error })
+}

@@ -1,0 +1,46 @@
+/** What the query of an append says about flows. */
+import { type FlowName, MillraceError } from '@millrace/record'
+import {
+  type AfterCondition,
+  CONDITIONS_FORM,
+  FLOW_NAME_FORM,
+  parseConditions,
+  parseFlowName,
+} from '../../../base/text/flow-text.ts'
+import type { Query } from '../query.ts'
+import { SCHEDULE_PARAMETERS } from './scheduled-append.ts'
+
+export const FLOW_PARAMETERS = ['partOf', 'after'] as const
+
+/** The last record of a flow. */
+export interface LastRecord {
+  readonly id: string
+  readonly after: readonly AfterCondition[]
+}
+
+/** The flow of which the records are jobs; undefined without `partOf`. @throws MillraceError INVALID_ARGUMENT */
+export function flowOfJobs(query: Query): FlowName | undefined {
+  const { partOf } = query
+  if (partOf === undefined) return undefined
+  const later = SCHEDULE_PARAMETERS.find(name => query[name] !== undefined)
+  if (later !== undefined) throw invalid('partOf', `records for later (${later}) cannot be jobs of a flow`)
+  const flow = parseFlowName(partOf)
+  if (flow === undefined) throw invalid('partOf', `${JSON.stringify(partOf)} is not ${FLOW_NAME_FORM}`)
+  return flow
+}
+
+/** Undefined without `after`. @throws MillraceError INVALID_ARGUMENT */
+export function lastRecordOf(query: Query): LastRecord | undefined {
+  const { id } = query
+  if (query.after === undefined) return undefined
+  const after = parseConditions(query.after)
+  if (after === undefined) throw invalid('after', `${JSON.stringify(query.after)} is not ${CONDITIONS_FORM}`)
+  if (id === undefined) throw invalid('after', 'jobs name their flow by the id of its last record; add id=')
+  const other = ['partition', 'expect', 'idWindowMs', ...SCHEDULE_PARAMETERS].find(name => query[name] !== undefined)
+  if (other !== undefined) throw invalid('after', `the last record of a flow cannot have ${other}`)
+  return { id, after }
+}
+
+function invalid(name: (typeof FLOW_PARAMETERS)[number], problem: string): MillraceError {
+  return new MillraceError('INVALID_ARGUMENT', `parameter ${name}: ${problem}`)
+}

@@ -1,0 +1,214 @@
+/**
+ * Sends the records of open reads, as lines of JSON or as events. Renders more records only as the client takes them.
+ * An error after the headers is sent at the end of the body.
+ */
+import { framePayload, MillraceError, nextOffsetAfter, RecordSetReader } from '@millrace/record'
+import { performance } from '@millrace/record/real-timers'
+import type { CallAccess } from '../../../access/call-access.ts'
+import { toMillraceError } from '../../../base/support/connect-error.ts'
+import { giveWay } from '../../../base/support/give-way.ts'
+import { renderRecord } from '../../../base/text/record-line.ts'
+import type { BrokerContext } from '../../../core/cluster/broker-context.ts'
+import { mergeEvents } from '../../../core/read/added-partitions.ts'
+import { type MergedEvent, mergeReads } from '../../../core/read/merged-read.ts'
+import type { PositionVector } from '../../../core/read/position-vector.ts'
+import type { BatchEvent, FramesEvent, OpenRead, ReadEvent, RecordsEvent } from '../../../core/read/read-event.ts'
+import { recordBytes } from '../../../core/read/record-bytes.ts'
+
+/** How records and errors are written in the body. */
+export interface RecordFormat {
+  /** @param positions the next offset of every partition after this record */
+  record(line: string, positions: PositionVector): string
+  /** Tells the client positions that have moved without a record, past other keys or control records. Absent: it keeps none. */
+  position?(positions: PositionVector): string
+  error(error: MillraceError, positions: PositionVector): string
+  /** Resolves when the client can take more, to false if it has disconnected. */
+  write(text: string | Uint8Array): Promise<boolean>
+}
+
+export interface RecordStream {
+  /** Checked for each batch. */
+  readonly access: CallAccess
+  readonly topic: string
+  readonly reads: readonly OpenRead[]
+  readonly live: boolean
+  /** Records of partitions that are added to the topic meanwhile. */
+  readonly added?: AsyncIterator<MergedEvent> | undefined
+  /** Records after which the stream ends. */
+  readonly max: number
+  /** Whether control records of streams are sent. */
+  readonly withControl: boolean
+}
+
+/** Records are written in chunks of about this size. */
+const CHUNK_CHARS = 65_536
+
+/** The next offset of each partition that is read. */
+export function startPositions(reads: readonly OpenRead[]): Map<number, number> {
+  return new Map(reads.map(read => [read.partition, read.startOffset]))
+}
+
+/** Resolves when everything is sent or the client has disconnected. The caller ends the response. Never rejects. */
+export async function sendRecords(context: BrokerContext, stream: RecordStream, format: RecordFormat): Promise<void> {
+  const positions = startPositions(stream.reads)
+  try {
+    const isComplete = await sendBatches(context, stream, format, positions)
+    // Reads end without an error when the node stops.
+    if (!isComplete && context.stopping.aborted) throw stoppingError(context)
+  } catch (error) {
+    // While the node stops, reads fail in several ways. The client needs the cause only.
+    const shown = context.stopping.aborted ? stoppingError(context) : toMillraceError(error)
+    await format.write(format.error(shown, positions))
+  }
+}
+
+/** Whether the client got everything that it requested, or has disconnected. */
+async function sendBatches(
+  { counters, settings }: BrokerContext,
+  stream: RecordStream,
+  format: RecordFormat,
+  positions: Map<number, number>,
+): Promise<boolean> {
+  const { access, reads, added, live, max, withControl } = stream
+  const silent = new SilentMoves(positions, format)
+  let left = max
+  const events = added === undefined ? mergeReads(reads) : mergeEvents([mergeReads(reads), added])
+  for await (const { partition, event } of left > 0 ? events : []) {
+    access.recheck()
+    if (event.type !== 'idle') {
+      const render = { topic: stream.topic, partition, positions, max: left, withControl, format }
+      const chunks = event.type === 'frames' ? renderFrames(render, event) : renderRecords(render, event)
+      const records = await sendChunks(access, chunks, format)
+      if (records === undefined) return true
+      left -= records
+      counters.recordsRead += records
+      counters.bytesRead += bytesOf(event)
+      if (left <= 0) return true
+      // Nothing was written, so nothing has slowed this loop down.
+      if (records === 0) await giveWay()
+    }
+    const nextOffset = offsetAfter(event)
+    if (nextOffset !== undefined) silent.move(partition, nextOffset)
+    // All partitions become idle together, so this is once for each idle time.
+    if (event.type === 'idle') await silent.tell(settings.readIdleMs / 2)
+  }
+  await silent.tell(0)
+  return !live && reads.every(read => positions.get(read.partition)! >= read.highWatermark)
+}
+
+/** Where a read goes on. Frames decide that themselves: their `nextOffset` may lie behind the end of the read. */
+function offsetAfter(event: ReadEvent): number | undefined {
+  const lastFrame = event.type === 'frames' ? event.frames.at(-1) : undefined
+  return lastFrame === undefined ? event.nextOffset : nextOffsetAfter(lastFrame.header)
+}
+
+/** @returns the number of records; undefined if the client has disconnected */
+async function sendChunks(
+  access: CallAccess,
+  chunks: Iterable<Chunk>,
+  format: RecordFormat,
+): Promise<number | undefined> {
+  let records = 0
+  for (const chunk of chunks) {
+    if (records > 0) await giveWay()
+    access.recheck()
+    records += chunk.records
+    if (!(await format.write(chunk.bytes))) return undefined
+    await access.pace(chunk.bytes.length)
+  }
+  return records
+}
+
+/** Moves positions past records that are not sent, and tells the client now and then. */
+class SilentMoves {
+  readonly #positions: Map<number, number>
+  readonly #format: RecordFormat
+  #hasMoved = false
+  #toldAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(positions: Map<number, number>, format: RecordFormat) {
+    this.#positions = positions
+    this.#format = format
+  }
+
+  move(partition: number, offset: number): void {
+    if (offset <= this.#positions.get(partition)!) return
+    this.#positions.set(partition, offset)
+    this.#hasMoved = true
+  }
+
+  /** @param afterMs does nothing if it has told the client more recently */
+  async tell(afterMs: number): Promise<void> {
+    if (!this.#hasMoved || this.#format.position === undefined || performance.now() - this.#toldAtMs < afterMs) return
+    this.#hasMoved = false
+    this.#toldAtMs = performance.now()
+    await this.#format.write(this.#format.position(this.#positions))
+  }
+}
+
+function bytesOf(event: BatchEvent): number {
+  if (event.type === 'frames') return event.frames.reduce((sum, frame) => sum + frame.bytes.length, 0)
+  return event.records.reduce((sum, { data }) => sum + recordBytes(data), 0)
+}
+
+function stoppingError({ nodeId }: BrokerContext): MillraceError {
+  return new MillraceError('SHUTTING_DOWN', `node ${nodeId} is stopping; continue at another one`)
+}
+
+interface Render {
+  readonly topic: string
+  readonly partition: number
+  /** Updated with each record. */
+  readonly positions: Map<number, number>
+  readonly max: number
+  readonly withControl: boolean
+  readonly format: RecordFormat
+}
+
+/** About {@link CHUNK_CHARS} of the body. */
+interface Chunk {
+  readonly bytes: Uint8Array
+  readonly records: number
+}
+
+function* renderRecords(render: Render, event: RecordsEvent): Generator<Chunk> {
+  const { topic, partition, positions, max, withControl, format } = render
+  const wanted = event.records.filter(({ data }) => withControl || !data.isControl).slice(0, max)
+  for (let at = 0; at < wanted.length; ) {
+    const first = at
+    let text = ''
+    for (; at < wanted.length && text.length < CHUNK_CHARS; at++) {
+      const { offset, timestamp, data } = wanted[at]!
+      positions.set(partition, offset + 1)
+      text += format.record(renderRecord({ topic, partition, offset, timestamp, record: data }), positions)
+    }
+    yield { bytes: Buffer.from(text), records: at - first }
+  }
+}
+
+function* renderFrames(render: Render, event: FramesEvent): Generator<Chunk> {
+  const { topic, partition, positions, max, withControl, format } = render
+  let text = ''
+  let records = 0
+  let total = 0
+  for (const frame of event.frames) {
+    const { baseOffset, timestamp } = frame.header
+    const set = new RecordSetReader(framePayload(frame))
+    // A partition that was added has no position before its first record.
+    for (let i = Math.max(0, (positions.get(partition) ?? 0) - baseOffset); i < set.count && total < max; i++) {
+      if (!withControl && set.isControl(i)) continue
+      const offset = baseOffset + i
+      positions.set(partition, offset + 1)
+      text += format.record(renderRecord({ topic, partition, offset, timestamp, record: set.record(i) }), positions)
+      records++
+      total++
+      if (text.length < CHUNK_CHARS) continue
+      const chunk = { bytes: Buffer.from(text), records }
+      // Released before the chunk is written, which takes as long as the client does not read.
+      text = ''
+      records = 0
+      yield chunk
+    }
+  }
+  if (records > 0) yield { bytes: Buffer.from(text), records }
+}

@@ -1,0 +1,109 @@
+/** What the query of an append says about ids and times. */
+import { randomUUID } from 'node:crypto'
+import { create, type MessageInitShape } from '@bufbuild/protobuf'
+import { type ScheduleRules, ScheduleRulesSchema, type ScheduleSchema } from '@millrace/proto'
+import { checkNumber, ID_WINDOW_MS, LIMITS, MillraceError, type RecordInput, validateGroupName } from '@millrace/record'
+import { checkCronLength } from '@millrace/topics'
+import { mapped, type Steps } from '../../../base/pieces/in-pieces.ts'
+import { parseTime } from '../../../base/text/time.ts'
+import type { PlainSchedule } from '../../../core/append/plain-schedule.ts'
+import { numberParameter, type Query, withPlus } from '../query.ts'
+
+/** Four batches. */
+const REPEATED_BYTES_MAX = 4 * LIMITS.recordSetBytesMax
+
+const WHEN = ['delayMs', 'at', 'cron', 'everyMs'] as const
+export const ID_PARAMETERS = ['id', 'idWindowMs'] as const
+const RULES = ['until', 'times', 'overlap', 'atLatest'] as const
+export const SCHEDULE_PARAMETERS = [
+  'delayMs',
+  'at',
+  'cron',
+  'everyMs',
+  'timeZone',
+  'until',
+  'times',
+  'overlap',
+  'atLatest',
+] as const
+
+/** The records as they wait; undefined: they are to be appended now. @throws MillraceError INVALID_ARGUMENT */
+export function* scheduled(query: Query, records: readonly RecordInput[]): Steps<readonly PlainSchedule[] | undefined> {
+  const given = WHEN.filter(name => query[name] !== undefined)
+  const others = ['timeZone', ...RULES].filter(name => query[name] !== undefined)
+  if (given.length + others.length === 0) return undefined
+  const [name] = given
+  if (name === undefined || given.length > 1)
+    throw invalid(`parameters ${given.join(', ') || others.join(', ')}: say one of ${WHEN.join(', ')}`)
+  if (query.partition !== undefined)
+    throw invalid('parameter partition: a scheduled record waits where its key belongs')
+  if (query.idWindowMs !== undefined) throw invalid('parameter idWindowMs: what is scheduled under an id replaces it')
+  const { id } = query
+  if (id !== undefined) checkSingle(records)
+  const [cron, timeZone] = [query.cron ?? '', query.timeZone ?? '']
+  checkCronLength({ cron, timeZone })
+  // Each record is stored with them.
+  const bytes = records.reduce((sum, { key }) => sum + (key?.length ?? 0) + cron.length + timeZone.length, 0)
+  if (bytes > REPEATED_BYTES_MAX)
+    throw invalid(`parameters key and cron: ${bytes} bytes for all lines are above the limit of ${REPEATED_BYTES_MAX}`)
+  const hasRules = RULES.some(rule => query[rule] !== undefined)
+  const when = { ...whenOf(query, name), timeZone, ...(hasRules && { rules: rulesOf(query) }) }
+  return yield* mapped(records, record => ({ record, schedule: { id: id ?? randomUUID(), ...when } }))
+}
+
+/** The records with the id that the query gives them. @throws MillraceError INVALID_ARGUMENT */
+export function identified(query: Query, records: readonly RecordInput[]): readonly RecordInput[] {
+  const { id } = query
+  const idWindowMs = numberParameter(query, 'idWindowMs') ?? ID_WINDOW_MS
+  if (id === undefined && query.idWindowMs !== undefined) throw invalid('parameter idWindowMs: it belongs to an id')
+  if (id === undefined) return records
+  checkSingle(records)
+  checkNumber('idWindowMs', idWindowMs, 'parameter idWindowMs')
+  return records.map(record => ({ ...record, id, idWindowMs }))
+}
+
+function whenOf(query: Query, name: (typeof WHEN)[number]): MessageInitShape<typeof ScheduleSchema> {
+  switch (name) {
+    case 'delayMs':
+      return { delayMs: BigInt(checkNumber('scheduleDelayMs', numberParameter(query, name), 'parameter delayMs')) }
+    case 'everyMs':
+      return { everyMs: BigInt(checkNumber('everyMs', numberParameter(query, name), 'parameter everyMs')) }
+    case 'cron':
+      return { cron: query.cron! }
+    case 'at':
+      return { atMs: BigInt(timeOf('at', query.at!)) }
+  }
+}
+
+/** The leader checks whether they fit the kind of record. */
+function rulesOf(query: Query): ScheduleRules {
+  const { id, until, overlap } = query
+  const times = numberParameter(query, 'times')
+  const atLatest = numberParameter(query, 'atLatest', 'duration')
+  if (overlap !== undefined) validateGroupName(overlap)
+  return create(ScheduleRulesSchema, {
+    isUnnamed: id === undefined,
+    overlapGroup: overlap ?? '',
+    ...(until !== undefined && { untilMs: BigInt(timeOf('until', until)) }),
+    ...(times !== undefined && { times: checkNumber('times', times, 'parameter times') }),
+    ...(atLatest !== undefined && {
+      atLatestMs: BigInt(Math.round(checkNumber('scheduleDelayMs', atLatest, 'parameter atLatest'))),
+    }),
+  })
+}
+
+function timeOf(name: string, text: string): number {
+  const timeMs = /^\d{1,16}$/.test(text) ? Number(text) : parseTime(withPlus(text))
+  if (timeMs !== undefined && timeMs >= 0) return timeMs
+  throw invalid(
+    `parameter ${name}: ${JSON.stringify(text)} is no time such as 2026-01-31T12:00:00Z, nor milliseconds since 1970`,
+  )
+}
+
+function checkSingle({ length }: readonly RecordInput[]): void {
+  if (length > 1) throw invalid(`parameter id: it names one record, and the body has ${length}`)
+}
+
+function invalid(message: string): MillraceError {
+  return new MillraceError('INVALID_ARGUMENT', message)
+}

@@ -1,0 +1,48 @@
+/**
+ * Reads the body of a request up to a limit. A much longer body is refused by its Content-Length. Otherwise a body that
+ * is too long is read and discarded, up to a bound, since many clients read the answer only after they have sent
+ * everything.
+ */
+import { type LIMITS, MillraceError } from '@millrace/record'
+import { header, type NodeRequest } from '../../base/support/node-http.ts'
+import { IncomingBody } from '../connect/incoming-body.ts'
+
+/** Bytes above the limit that are read and discarded at most. */
+const DISCARD_BYTES_MAX = 16 * 1_048_576
+
+/**
+ * @param bytesMax at most this many bytes
+ * @param limit its name, for the message
+ * @throws MillraceError RECORD_TOO_LARGE naming the limit; THROTTLED; CANCELLED if the client disconnected
+ */
+export async function readBody(
+  request: NodeRequest,
+  bytesMax: number,
+  limit: keyof typeof LIMITS,
+): Promise<Uint8Array<ArrayBufferLike>> {
+  const announced = Number(request.headers['content-length'] ?? 0)
+  if (announced > bytesMax + DISCARD_BYTES_MAX) throw tooLong(announced, bytesMax, limit)
+  const chunks: Uint8Array[] = []
+  let bytes = 0
+  for await (const chunk of IncomingBody.of(request)) {
+    bytes += chunk.length
+    if (bytes <= bytesMax) chunks.push(chunk)
+    else chunks.length = 0
+    if (bytes > bytesMax + DISCARD_BYTES_MAX) break
+  }
+  if (bytes > bytesMax) throw tooLong(bytes, bytesMax, limit)
+  return chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks)
+}
+
+/** Bodies are stored as they are, so readers would get compressed bytes. @throws MillraceError INVALID_ARGUMENT */
+export function checkEncoding(request: NodeRequest): void {
+  const encoding = header(request, 'content-encoding')
+  if (encoding === undefined || encoding.toLowerCase() === 'identity') return
+  throw new MillraceError('INVALID_ARGUMENT', `content-encoding ${encoding}: send the bytes as they are`)
+}
+
+function tooLong(size: number, max: number, limit: string): MillraceError {
+  return new MillraceError('RECORD_TOO_LARGE', `body bytes: ${size} is above the limit of ${max} (${limit})`, {
+    details: { limit, size, max },
+  })
+}

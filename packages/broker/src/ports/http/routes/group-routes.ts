@@ -1,0 +1,283 @@
+/** Routes below /v1/topics/{topic}/groups: take records, and manage consumer groups. */
+import {
+  CONSUMER_ORDERS,
+  ConsoleService,
+  decodeHeaders,
+  GroupService,
+  type ReadRecord,
+  type StartPosition,
+} from '@millrace/proto'
+import { checkNumber, definedOnly, fieldsIn, GROUP_FIELDS, MillraceError, numbersOf } from '@millrace/record'
+import * as v from 'valibot'
+import { renderRecord } from '../../../base/text/record-line.ts'
+import { parseTime } from '../../../base/text/time.ts'
+import { wirePosition } from '../../../core/read/remote-read.ts'
+import type { StartPosition as Position } from '../../../core/read/start-position.ts'
+import { foundJson, groupJson, kafkaMemberJson, openRecordsJson, partitionJson, STATES } from '../group-json.ts'
+import { sendJson, sendJsonText } from '../http-error.ts'
+import { membersOf, numberOf, readObject } from '../json-body.ts'
+import { numberParameter, parseQuery } from '../query.ts'
+import type { RouteCall } from './route-table.ts'
+
+const groups = GroupService.method
+
+export async function takeRoute({ call, topic, query, response, group }: RouteCall): Promise<void> {
+  const parameters = parseQuery(query, ['max', 'waitMs', 'leaseMs', 'name'])
+  const { records } = await call(groups.takeRecords, {
+    topic,
+    group,
+    recordsMax: numberParameter(parameters, 'max') ?? 1,
+    waitMs: numberParameter(parameters, 'waitMs') ?? 0,
+    leaseMs: numberParameter(parameters, 'leaseMs') ?? 0,
+    info: { name: parameters.name ?? '' },
+  })
+  const lines = records.map(({ receipt, attempt, fence, partition, record }) => {
+    const line = renderRecord(placed(topic, partition, record!))
+    return `{"receipt":${JSON.stringify(receipt)},"attempt":${attempt},"fence":${fence},${line.slice(1)}`
+  })
+  sendJsonText(response, 200, `{"records":[${lines.join(',')}]}`)
+}
+
+function placed(topic: string, partition: number, { offset, timestamp, key, value, ...rest }: ReadRecord) {
+  const due = rest.scheduledFor === undefined ? {} : { scheduledFor: Number(rest.scheduledFor) }
+  const record = {
+    key: key ?? null,
+    value: value ?? null,
+    contentType: rest.contentType,
+    headers: decodeHeaders(rest),
+    ...due,
+  }
+  return { topic, partition, offset: Number(offset), timestamp: Number(timestamp), record }
+}
+
+export async function listGroupsRoute({ call, topic, query, response }: RouteCall): Promise<void> {
+  parseQuery(query, [])
+  const { groups: known } = await call(groups.listGroups, { topic })
+  sendJson(response, 200, { groups: known.map(groupJson) })
+}
+
+const { order, paused, ...settings } = membersOf(GROUP_FIELDS)
+const createSchema = v.object({
+  group: v.optional(v.string('must be text')),
+  /** The older name of `group`. */
+  name: v.optional(v.string('must be text')),
+  start: v.optional(v.string('must be text'), 'earliest'),
+  order,
+  ...settings,
+})
+
+/** 201 if the group was created, 200 if it exists: then it stays as it is. */
+export async function createGroupRoute(route: RouteCall): Promise<void> {
+  const { call, topic, query, response } = route
+  parseQuery(query, [])
+  const body = await readObject(route, createSchema, '{"group":"billing","start":"latest"}')
+  const groupName = body.group ?? body.name
+  if (groupName === undefined) throw new MillraceError('INVALID_ARGUMENT', 'group: is missing in the request body')
+  const options = {
+    start: positionOf('start', body.start),
+    order: CONSUMER_ORDERS[body.order ?? GROUP_FIELDS.order.fallback],
+    settings: fieldsIn(numbersOf(GROUP_FIELDS), body),
+  }
+  const { group, created } = await call(groups.createGroup, { topic, group: groupName, options })
+  sendJson(response, created ? 201 : 200, { created, ...groupJson(group!) })
+}
+
+export async function describeGroupRoute({ call, topic, query, response, group }: RouteCall): Promise<void> {
+  parseQuery(query, [])
+  const described = await call(groups.describeGroup, { topic, group })
+  sendJson(response, 200, {
+    ...groupJson(described.group!),
+    partitions: described.partitions.map(partitionJson),
+    kafkaMembers: described.kafkaMembers.map(kafkaMemberJson),
+  })
+}
+
+/** The records that members have, that wait for another attempt, or that are parked, in pages. */
+export async function openRecordsRoute({ call, topic, query, response, group }: RouteCall): Promise<void> {
+  const parameters = parseQuery(query, ['state', 'reason', 'member', 'after', 'max'])
+  const { state = 'all', reason = '', after = '' } = parameters
+  if (!Object.hasOwn(STATES, state)) {
+    const known = Object.keys(STATES).join(', ')
+    throw new MillraceError('INVALID_ARGUMENT', `parameter state: ${JSON.stringify(state)} is none of ${known}`)
+  }
+  const place = /^(\d{1,9})-(\d{1,15})$/.exec(after)
+  if (after !== '' && place === null) {
+    throw new MillraceError('INVALID_ARGUMENT', `parameter after: ${JSON.stringify(after)} is not what \`next\` said`)
+  }
+  const answer = await call(groups.listOpenRecords, {
+    topic,
+    group,
+    state: STATES[state as keyof typeof STATES],
+    error: reason,
+    member: BigInt(numberParameter(parameters, 'member') ?? 0),
+    ...(place !== null && { afterPartition: Number(place[1]), afterOffset: BigInt(place[2]!) }),
+    size: numberParameter(parameters, 'max') ?? 0,
+  })
+  sendJson(response, 200, openRecordsJson(answer))
+}
+
+const alterSchema = v.object({ paused, ...settings })
+
+export async function alterGroupRoute(route: RouteCall): Promise<void> {
+  const { call, topic, query, response, group } = route
+  parseQuery(query, [])
+  const body = await readObject(route, alterSchema, '{"paused":true}')
+  const altered = await call(groups.alterGroup, { topic, group, settings: definedOnly(body) })
+  sendJson(response, 200, groupJson(altered.group!))
+}
+
+export async function deleteGroupRoute({ call, topic, query, response, group }: RouteCall): Promise<void> {
+  parseQuery(query, [])
+  await call(groups.deleteGroup, { topic, group })
+  sendJson(response, 200, { deleted: group })
+}
+
+const seekSchema = v.object({
+  to: v.union([v.string(), numberOf('offset')], 'must be "earliest", "latest", a time or an offset'),
+  partitions: v.optional(v.array(numberOf('partition'))),
+  dryRun: v.optional(v.boolean('must be true or false'), false),
+})
+
+export async function seekRoute(route: RouteCall): Promise<void> {
+  const { call, topic, query, response, group } = route
+  parseQuery(query, [])
+  const { to, partitions, dryRun } = await readObject(
+    route,
+    seekSchema,
+    '{"to":"earliest"}',
+    groups.seekGroup.input.field.partitions,
+  )
+  const request = { topic, group, to: positionOf('to', String(to)), partitions: partitions ?? [], dryRun }
+  // To the method, an empty list would mean all.
+  const sought = partitions?.length === 0 ? { partitions: [] } : await call(groups.seekGroup, request)
+  sendJson(response, 200, {
+    dryRun,
+    partitions: sought.partitions.map(({ partition, from, to: now }) => ({
+      partition,
+      from: Number(from),
+      to: Number(now),
+    })),
+  })
+}
+
+const some = { partition: v.optional(numberOf('partition')), offsets: v.optional(v.array(numberOf('offset'))) }
+const parked = {
+  ...some,
+  reason: v.optional(v.string('must be text')),
+  parkedBefore: v.optional(numberOf('time')),
+  max: v.optional(numberOf('releaseMax')),
+}
+const parkedSchema = v.object(parked)
+
+/** @returns 0 for an empty list, which would mean all records to the method */
+async function countOf(
+  offsets: readonly number[] | undefined,
+  act: (offsets: bigint[]) => Promise<number>,
+): Promise<number> {
+  return offsets?.length === 0 ? 0 : await act(offsets?.map(BigInt) ?? [])
+}
+
+/** Hands out parked records again. */
+export const retryRoute = (call: RouteCall): Promise<void> => releaseRoute(call, false)
+
+/** Gives up parked records. */
+export const dropRoute = (call: RouteCall): Promise<void> => releaseRoute(call, true)
+
+const eitherSchema = v.object({ ...parked, drop: v.optional(v.boolean('must be true or false'), false) })
+
+/** The older route for both. */
+export async function releaseRoute(route: RouteCall, drop?: boolean): Promise<void> {
+  const { call, topic, query, response, group } = route
+  parseQuery(query, [])
+  const example = '{"partition":0,"offsets":[42]}'
+  const list = groups.releaseParked.input.field.offsets
+  const { offsets, reason, parkedBefore, max, ...release } =
+    drop === undefined
+      ? await readObject(route, eitherSchema, example, list)
+      : { ...(await readObject(route, parkedSchema, example, list)), drop }
+  if (reason === undefined && parkedBefore === undefined && max === undefined) {
+    const released = await countOf(
+      offsets,
+      async offsets => (await call(groups.releaseParked, { topic, group, offsets, ...release })).released,
+    )
+    sendJson(response, 200, { released })
+    return
+  }
+  if (offsets !== undefined && offsets.length > 0) {
+    const remedy = 'leave out reason, parkedBefore and max'
+    throw new MillraceError('INVALID_ARGUMENT', `offsets: they name the records; ${remedy}`)
+  }
+  if (release.drop && reason === '')
+    throw new MillraceError('INVALID_ARGUMENT', 'reason: is empty; leave it out to drop all')
+  const matching = { error: reason ?? '', recordsMax: max ?? 0 }
+  const before = parkedBefore === undefined ? {} : { parkedBefore: BigInt(parkedBefore) }
+  const { released, more } = await call(groups.releaseMatching, { topic, group, ...matching, ...before, ...release })
+  sendJson(response, 200, { released, more })
+}
+
+const takeBackSchema = v.object({ ...some, member: v.optional(numberOf('member'), 0) })
+
+/** Takes records from members that have them for too long. */
+export async function takeBackRoute(route: RouteCall): Promise<void> {
+  const { call, topic, query, response, group } = route
+  parseQuery(query, [])
+  const body = await readObject(route, takeBackSchema, '{"member":4242}', groups.takeBack.input.field.offsets)
+  const wanted = { topic, group, ...body, member: BigInt(body.member) }
+  const taken = await countOf(
+    body.offsets,
+    async offsets => (await call(groups.takeBack, { ...wanted, offsets })).taken,
+  )
+  sendJson(response, 200, { taken })
+}
+
+const retryNowSchema = v.object(some)
+
+/** Ends the wait of records that come again later. */
+export async function retryNowRoute(route: RouteCall): Promise<void> {
+  const { call, topic, query, response, group } = route
+  const { retryNow } = ConsoleService.method
+  parseQuery(query, [])
+  const body = await readObject(route, retryNowSchema, '{"partition":0,"offsets":[42]}', retryNow.input.field.offsets)
+  const retried = await countOf(
+    body.offsets,
+    async offsets => (await call(retryNow, { topic, group, ...body, offsets })).retried,
+  )
+  sendJson(response, 200, { retried })
+}
+
+const recordSchema = v.object({ partition: numberOf('partition'), offset: numberOf('offset') })
+
+/** Ends a record for the group, wherever it is. */
+export async function cancelRoute(route: RouteCall): Promise<void> {
+  const { call, topic, query, response, group } = route
+  parseQuery(query, [])
+  const { partition, offset } = await readObject(route, recordSchema, '{"partition":0,"offset":42}')
+  const { cancelled } = await call(groups.cancelRecord, { topic, group, partition, offset: BigInt(offset) })
+  sendJson(response, 200, { partition, offset, cancelled })
+}
+
+/** Where a record is for the group. */
+export async function findRoute({ call, topic, query, response, group }: RouteCall): Promise<void> {
+  const parameters = parseQuery(query, ['partition', 'offset'])
+  const partition = checkNumber('partition', numberParameter(parameters, 'partition'), 'parameter partition')
+  const offset = checkNumber('offset', numberParameter(parameters, 'offset'), 'parameter offset')
+  const found = await call(groups.findRecord, { topic, group, partition, offset: BigInt(offset) })
+  sendJson(response, 200, { partition, offset, ...foundJson(found) })
+}
+
+/** @throws MillraceError INVALID_ARGUMENT */
+function positionOf(name: string, text: string): StartPosition {
+  const position = parsePosition(text)
+  if (position !== undefined) return wirePosition(position)
+  throw new MillraceError(
+    'INVALID_ARGUMENT',
+    `${name}: ${JSON.stringify(text)} is none of earliest, latest, an offset, a time such as 2026-01-31T12:00:00Z`,
+  )
+}
+
+function parsePosition(text: string): Position | undefined {
+  if (text === 'earliest' || text === 'latest') return { type: text }
+  if (/^\d{1,15}$/.test(text)) return { type: 'offset', offset: Number(text) }
+  const timeMs = parseTime(text)
+  return timeMs === undefined || timeMs < 0 ? undefined : { type: 'time', timeMs }
+}

@@ -1,0 +1,141 @@
+/** The plain HTTP routes of the client port, each with what it needs of its caller. */
+import type { DescMethodUnary, MessageInitShape } from '@bufbuild/protobuf'
+import { Permission } from '@millrace/proto'
+import type { CallAccess } from '../../../access/call-access.ts'
+import type { NodeRequest, NodeResponse } from '../../../base/support/node-http.ts'
+import type { RoundRobin } from '../../../core/append/plain-append.ts'
+import type { BrokerContext } from '../../../core/cluster/broker-context.ts'
+import type { AnswerOf } from '../../../core/cluster/node-call.ts'
+import { consoleFile, consolePage } from '../pages/console-page.ts'
+import { frontPage } from '../pages/front-page.ts'
+import { appendToStreamRoute, createStreamRoute, deleteStreamRoute } from '../streams/change-routes.ts'
+import { describeStreamRoute, readStreamRoute } from '../streams/read-routes.ts'
+import { STREAMS_PREFIX } from '../streams/stream-path.ts'
+import { appendAllRoute } from './append-all-route.ts'
+import { appendRoute } from './append-route.ts'
+import { clusterRoute } from './cluster-route.ts'
+import { cancelFlowRoute, describeFlowRoute, finishFlowRoute, listFlowsRoute } from './flow-routes.ts'
+import {
+  alterGroupRoute,
+  cancelRoute,
+  createGroupRoute,
+  deleteGroupRoute,
+  describeGroupRoute,
+  dropRoute,
+  findRoute,
+  listGroupsRoute,
+  openRecordsRoute,
+  releaseRoute,
+  retryNowRoute,
+  retryRoute,
+  seekRoute,
+  takeBackRoute,
+  takeRoute,
+} from './group-routes.ts'
+import { livezRoute, readyzRoute } from './health.ts'
+import { latestRoute } from './latest-route.ts'
+import { readRoute } from './read-route.ts'
+import { cancelScheduleRoute, cancelSchedulesRoute, listSchedulesRoute } from './schedule-routes.ts'
+import { settleRoute } from './settle-route.ts'
+import { signInRoute } from './sign-in-route.ts'
+import { alterRoute, createRoute, deleteRoute, describeRoute, listRoute, trimRoute } from './topic-routes.ts'
+
+export interface RouteCall {
+  readonly context: BrokerContext
+  readonly roundRobin: RoundRobin
+  readonly access: CallAccess
+  /** From the path; '' where there is none. */
+  readonly topic: string
+  readonly group: string
+  /** Of a scheduled record or a flow; the name of a file, or of a stream. */
+  readonly id: string
+  readonly query: string
+  readonly request: NodeRequest
+  readonly response: NodeResponse
+  /** Calls a method for the sender of the request. Ends when the sender has gone. */
+  readonly call: <M extends DescMethodUnary>(method: M, request: MessageInitShape<M['input']>) => Promise<AnswerOf<M>>
+}
+
+export interface Route {
+  readonly method: 'GET' | 'HEAD' | 'PUT' | 'POST' | 'PATCH' | 'DELETE' | 'OPTIONS'
+  readonly path: string
+  /** Only for requests that accept this media type, which others of the same path need not. */
+  readonly accepts?: string
+  /** Undefined: nothing, not even an identity. */
+  readonly needs: Permission | undefined
+  /** The topic or group is in the body, so the handler checks the permission. */
+  readonly isNameInBody?: true
+  /** The method that it calls decides what becomes of callers that are above their limits. */
+  readonly isCountedByMethod?: true
+  readonly handle: (call: RouteCall) => void | Promise<void>
+}
+
+const { APPEND, READ, CONSUME, MANAGE, MONITOR, KNOWN, KNOW_TOPIC } = Permission
+
+const TOPIC = '/v1/topics/{topic}'
+const FLOW = `${TOPIC}/flows/{id}`
+const GROUP = `${TOPIC}/groups/{group}`
+
+const STREAM = `${STREAMS_PREFIX}{topic}/{stream}`
+
+/** The Durable Streams protocol. The name of a stream is the whole rest of the path, and permissions are for that stream. */
+export const STREAM_ROUTES: readonly Route[] = [
+  { method: 'GET', path: STREAM, needs: READ, handle: readStreamRoute },
+  { method: 'HEAD', path: STREAM, needs: READ, handle: describeStreamRoute },
+  { method: 'PUT', path: STREAM, needs: APPEND, handle: createStreamRoute },
+  { method: 'POST', path: STREAM, needs: APPEND, handle: appendToStreamRoute },
+  { method: 'DELETE', path: STREAM, needs: APPEND, handle: deleteStreamRoute },
+  { method: 'OPTIONS', path: STREAM, needs: undefined, handle: streamOptionsRoute },
+]
+
+export const STREAM_METHODS: readonly string[] = STREAM_ROUTES.map(({ method }) => method)
+
+/** Preflights of allowed origins are answered before they get here. */
+function streamOptionsRoute({ response }: RouteCall): void {
+  response.writeHead(204, { allow: STREAM_METHODS.join(', ') })
+  response.end()
+}
+
+export const ROUTES: readonly Route[] = [
+  { method: 'GET', path: '/', accepts: 'text/html', needs: undefined, handle: consolePage },
+  { method: 'GET', path: '/', needs: KNOWN, handle: frontPage },
+  { method: 'GET', path: '/console/{id}', needs: undefined, handle: consoleFile },
+  { method: 'GET', path: '/livez', needs: undefined, handle: ({ response }) => livezRoute(response) },
+  { method: 'GET', path: '/readyz', needs: undefined, handle: readyzRoute },
+  { method: 'GET', path: '/v1/sign-in', needs: undefined, handle: signInRoute },
+  { method: 'GET', path: '/v1/cluster', needs: MONITOR, handle: clusterRoute },
+  { method: 'POST', path: '/v1/records', needs: APPEND, isNameInBody: true, handle: appendAllRoute },
+  { method: 'GET', path: '/v1/topics', needs: KNOWN, handle: listRoute },
+  { method: 'POST', path: '/v1/topics', needs: MANAGE, isNameInBody: true, handle: createRoute },
+  { method: 'GET', path: TOPIC, needs: KNOW_TOPIC, handle: describeRoute },
+  { method: 'PATCH', path: TOPIC, needs: MANAGE, handle: alterRoute },
+  { method: 'DELETE', path: TOPIC, needs: MANAGE, handle: deleteRoute },
+  { method: 'GET', path: `${TOPIC}/records`, needs: READ, handle: readRoute },
+  { method: 'POST', path: `${TOPIC}/records`, needs: APPEND, handle: appendRoute },
+  { method: 'DELETE', path: `${TOPIC}/records`, needs: MANAGE, handle: trimRoute },
+  { method: 'GET', path: `${TOPIC}/latest`, needs: READ, handle: latestRoute },
+  { method: 'GET', path: `${TOPIC}/schedules`, needs: READ, handle: listSchedulesRoute },
+  { method: 'DELETE', path: `${TOPIC}/schedules`, needs: MANAGE, handle: cancelSchedulesRoute },
+  { method: 'DELETE', path: `${TOPIC}/schedules/{id}`, needs: APPEND, handle: cancelScheduleRoute },
+  { method: 'GET', path: `${TOPIC}/flows`, needs: KNOW_TOPIC, handle: listFlowsRoute },
+  { method: 'GET', path: FLOW, needs: KNOW_TOPIC, handle: describeFlowRoute },
+  { method: 'POST', path: `${FLOW}/cancel`, needs: APPEND, handle: cancelFlowRoute },
+  { method: 'POST', path: `${FLOW}/finish`, needs: APPEND, handle: finishFlowRoute },
+  { method: 'GET', path: `${TOPIC}/groups`, needs: KNOW_TOPIC, handle: listGroupsRoute },
+  { method: 'POST', path: `${TOPIC}/groups`, needs: CONSUME, isNameInBody: true, handle: createGroupRoute },
+  { method: 'GET', path: GROUP, needs: KNOW_TOPIC, handle: describeGroupRoute },
+  { method: 'PATCH', path: GROUP, needs: MANAGE, handle: alterGroupRoute },
+  { method: 'DELETE', path: GROUP, needs: MANAGE, handle: deleteGroupRoute },
+  { method: 'GET', path: `${GROUP}/records`, needs: KNOW_TOPIC, handle: openRecordsRoute },
+  { method: 'GET', path: `${GROUP}/record`, needs: KNOW_TOPIC, handle: findRoute },
+  { method: 'POST', path: `${GROUP}/cancel`, needs: CONSUME, handle: cancelRoute },
+  { method: 'POST', path: `${GROUP}/take`, needs: CONSUME, isCountedByMethod: true, handle: takeRoute },
+  { method: 'POST', path: `${GROUP}/settle`, needs: CONSUME, isCountedByMethod: true, handle: settleRoute },
+  { method: 'POST', path: `${GROUP}/seek`, needs: MANAGE, handle: seekRoute },
+  { method: 'POST', path: `${GROUP}/retry`, needs: MANAGE, handle: retryRoute },
+  { method: 'POST', path: `${GROUP}/retry-now`, needs: MANAGE, handle: retryNowRoute },
+  { method: 'POST', path: `${GROUP}/drop`, needs: MANAGE, handle: dropRoute },
+  { method: 'POST', path: `${GROUP}/take-back`, needs: MANAGE, handle: takeBackRoute },
+  { method: 'POST', path: `${GROUP}/release`, needs: MANAGE, handle: call => releaseRoute(call) },
+  ...STREAM_ROUTES,
+]

@@ -1,0 +1,98 @@
+/**
+ * A read that is not live. Its answer has all that the stream has, since the protocol's client with `live: false` takes
+ * the first answer for everything. A long stream is sent page by page, as the client takes it.
+ */
+import { MillraceError } from '@millrace/record'
+import { isJsonType } from '@millrace/topics'
+import type { Hold } from '../../../access/allowance.ts'
+import { giveWay } from '../../../base/support/give-way.ts'
+import { closedSignal, isClosed } from '../../../base/support/node-http.ts'
+import { streamsOf } from '../../../features/streams/node-streams.ts'
+import type { StreamPage, StreamRef } from '../../../features/streams/streams.ts'
+import { type AnswerEnd, beginAnswer, type StreamRead, sendBytes } from './page-answer.ts'
+import { joinMessages, pageBody } from './page-body.ts'
+import type { AnswerHeaders } from './stream-headers.ts'
+
+const PAGE_BYTES = 262_144
+
+export async function answerCatchUp(read: StreamRead): Promise<void> {
+  const { call } = read
+  const pages = new Pages(read)
+  const page = await pages.read(read.from)
+  const isJson = isJsonType(page.contentType)
+  if (page.isUpToDate) {
+    const body = pageBody(page.chunks, isJson)
+    if (!beginAnswer(read, page, { 'content-length': String(body.length) })) return
+    await sendBytes(call, body)
+  } else {
+    const end = await endOf(read, page)
+    const body = () => bodyUpTo(read, pages, page, end.offset)
+    // HTTP/1.0, which some proxies speak, has no chunks: without a length, an answer that breaks would pass for a whole one.
+    const length = call.request.httpVersion === '1.0' ? await lengthHeader(body()) : {}
+    if (!beginAnswer(read, end, length)) return
+    for await (const bytes of body()) if (!(await sendBytes(call, bytes))) break
+  }
+  call.response.end()
+}
+
+/** The head has to name the end before the pages are read. */
+async function endOf({ call, stream }: StreamRead, first: StreamPage): Promise<AnswerEnd> {
+  const info = await streamsOf(call.context).describe(stream)
+  if (info.id !== first.id) throw replaced(stream)
+  return { ...info, isUpToDate: true }
+}
+
+/** The pieces of the body. They end early if the client has gone. */
+async function* bodyUpTo({ call, stream }: StreamRead, pages: Pages, first: StreamPage, end: string) {
+  const isJson = isJsonType(first.contentType)
+  for (let page = first; ; page = await pages.read(page.offset)) {
+    // Another fork of the same source accepts the inherited offsets, too.
+    if (page.id !== first.id) throw replaced(stream)
+    // The protocol orders offsets as texts.
+    const chunks = page.chunks.filter(({ offset }) => offset <= end)
+    const isLast = page.isUpToDate || page.offset >= end
+    const before = page === first ? '[' : chunks.length > 0 ? ',' : ''
+    yield isJson ? joinMessages(before, chunks, isLast ? ']' : '') : pageBody(chunks, false)
+    if (isLast || isClosed(call.response)) return
+    await call.access.pace(0)
+  }
+}
+
+async function lengthHeader(pieces: AsyncIterable<Uint8Array>): Promise<AnswerHeaders> {
+  let bytes = 0
+  for await (const { length } of pieces) {
+    bytes += length
+    await giveWay()
+  }
+  return { 'content-length': String(bytes) }
+}
+
+function replaced({ name }: StreamRef): MillraceError {
+  return new MillraceError('UNKNOWN_STREAM', `stream ${name} was deleted meanwhile`)
+}
+
+/** Reads pages when the caller has room for one. Each counts until the next is asked for, or the call ends. */
+class Pages {
+  readonly #read: StreamRead
+  #hold: Hold | undefined
+  #gone: AbortSignal | undefined
+
+  constructor(read: StreamRead) {
+    this.#read = read
+  }
+
+  async read(from: string): Promise<StreamPage> {
+    const { call, stream } = this.#read
+    const { held } = call.access
+    this.#hold?.release()
+    if (held.hasRoom('answer', PAGE_BYTES)) this.#hold = held.count('answer', PAGE_BYTES)
+    else {
+      this.#gone ??= closedSignal(call.response)
+      this.#hold = await held.waitToHold('answer', PAGE_BYTES, { signal: this.#gone })
+    }
+    const page = await streamsOf(call.context).read(stream, from, PAGE_BYTES)
+    this.#hold.resize(page.chunks.reduce((sum, { data }) => sum + data.length, 0))
+    call.access.recheck()
+    return page
+  }
+}

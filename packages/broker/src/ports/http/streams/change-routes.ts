@@ -1,0 +1,63 @@
+/** PUT, POST and DELETE of a stream. */
+import { Permission } from '@millrace/proto'
+import { LIMITS } from '@millrace/record'
+import { schemeOf } from '../../../base/support/connection.ts'
+import { hostOf } from '../../../base/support/node-http.ts'
+import { streamsOf } from '../../../features/streams/node-streams.ts'
+import { splitUrl } from '../query.ts'
+import { checkEncoding, readBody } from '../request-body.ts'
+import type { RouteCall } from '../routes/route-table.ts'
+import { positionHeaders } from './stream-headers.ts'
+import { appendOf, newStreamOf } from './stream-request.ts'
+
+export async function createStreamRoute(call: RouteCall): Promise<void> {
+  const { context, access, topic, id: name, request, response } = call
+  const settings = newStreamOf(request, topic)
+  const streams = streamsOf(context)
+  const stream = await streams.find(topic, name)
+  const body = await takeBody(call)
+  if (settings.fork !== undefined) access.requireStream(Permission.READ, topic, settings.fork.source)
+  const { info, isCreated } = await streams.create(stream, { ...settings, body })
+  const headers = positionHeaders(info)
+  headers['content-type'] = info.contentType
+  headers['content-length'] = '0'
+  // Without the query, which may have a token.
+  if (isCreated) headers.location = `${schemeOf(request)}://${hostOf(request)}${splitUrl(request.url ?? '').path}`
+  response.writeHead(isCreated ? 201 : 200, headers)
+  response.end()
+}
+
+export async function appendToStreamRoute(call: RouteCall): Promise<void> {
+  const { context, topic, id: name, request, response } = call
+  const streams = streamsOf(context)
+  const stream = await streams.find(topic, name)
+  const append = appendOf(request, await takeBody(call))
+  const appended = await streams.append(stream, append)
+  const headers = positionHeaders(appended)
+  const { producer, body } = append
+  if (producer !== undefined) {
+    headers['producer-epoch'] = String(producer.epoch)
+    headers['producer-seq'] = String(appended.producerSequence ?? producer.sequence)
+  }
+  // Producers tell new data from a repetition by the status.
+  const isNewData = producer !== undefined && !appended.isDuplicate && body.length > 0
+  if (isNewData) headers['content-length'] = '0'
+  response.writeHead(isNewData ? 200 : 204, headers)
+  response.end()
+}
+
+export async function deleteStreamRoute({ context, topic, id: name, response }: RouteCall): Promise<void> {
+  const streams = streamsOf(context)
+  await streams.delete(await streams.find(topic, name))
+  response.writeHead(204, { 'x-content-type-options': 'nosniff' })
+  response.end()
+}
+
+async function takeBody({ access, request }: RouteCall): Promise<Uint8Array> {
+  checkEncoding(request)
+  const body = await readBody(request, LIMITS.streamAppendBytesMax, 'streamAppendBytesMax')
+  // The body may have taken long.
+  access.recheck()
+  if (access.isLimited) await access.pace(body.length)
+  return body
+}

@@ -1,0 +1,124 @@
+/** Long polls and server-sent events. A reader has no timer: its follower gives a page without chunks when it is idle. */
+import { PIECE_BYTES } from '@millrace/connect-stream'
+import { performance, sleep } from '@millrace/record/real-timers'
+import { isJsonType } from '@millrace/topics'
+import { toMillraceError } from '../../../base/support/connect-error.ts'
+import { header, isClosed, writePiece } from '../../../base/support/node-http.ts'
+import { streamsOf } from '../../../features/streams/node-streams.ts'
+import type { StreamFollower, StreamPage } from '../../../features/streams/streams.ts'
+import { EVENT_STREAM_HEADERS, errorEvent, retryField } from '../records/event-stream.ts'
+import type { RouteCall } from '../routes/route-table.ts'
+import { beginAnswer, type StreamRead, sendBytes } from './page-answer.ts'
+import { pageBody } from './page-body.ts'
+import { CLOSED_ID, PageEvents } from './page-events.ts'
+import { nextCursor } from './stream-cursor.ts'
+import { type AnswerHeaders, contentHeaders, positionHeaders } from './stream-headers.ts'
+import { checkedOffset } from './stream-request.ts'
+
+/** A long poll ends, and events get a comment, after so many times `readIdleMs` without news. */
+const IDLE_FACTOR = 3
+const IDLE_MS_MAX = 15_000
+
+/** The protocol's client stops reading, without an error, after three connections in a row that lasted less than 1 s. */
+const CONNECTION_MS_MIN = 1_100
+
+export async function answerLongPoll(read: StreamRead): Promise<void> {
+  const { call } = read
+  const { access, response } = call
+  const follower = follow(read, read.from)
+  try {
+    let page = await follower.next()
+    if (page?.chunks.length === 0 && !page.isClosed) page = await follower.next()
+    if (page === undefined) return
+    access.recheck()
+    const cursor = { 'stream-cursor': nextCursor(read.cursor, Date.now()) }
+    if (page.chunks.length === 0) {
+      const state = { 'stream-up-to-date': 'true', 'cache-control': 'no-store' }
+      response.writeHead(204, { ...positionHeaders(page), ...cursor, ...state })
+    } else {
+      const body = pageBody(page.chunks, isJsonType(page.contentType))
+      if (!beginAnswer(read, page, { ...cursor, 'content-length': String(body.length) })) return
+      await sendBytes(call, body)
+    }
+    response.end()
+  } finally {
+    follower.close()
+  }
+}
+
+/** The answer begins with the first page, so that an error before it has its status. */
+export async function answerEvents(read: StreamRead): Promise<void> {
+  const { call } = read
+  const { access, request, response } = call
+  // Some clients send an empty id before their first event.
+  const lastId = header(request, 'last-event-id') || undefined
+  if (lastId === CLOSED_ID) {
+    // EventSource connects again after every end. This status stops it.
+    response.writeHead(204, { 'cache-control': 'no-store' })
+    response.end()
+    return
+  }
+  const follower = follow(read, lastId === undefined ? read.from : checkedOffset('Last-Event-ID', lastId))
+  const startMs = performance.now()
+  let events: PageEvents | undefined
+  try {
+    for (;;) {
+      let page = await follower.next()
+      if (page === undefined) break
+      access.recheck()
+      events ??= beginEvents(read, page)
+      const sent = sendEvents(call, events.render(page))
+      // This function would keep the page in memory while it waits for the next one.
+      page = undefined
+      if (!(await sent)) break
+      if (access.isLimited) await access.pace(0)
+    }
+  } catch (error) {
+    if (events === undefined) throw error
+    follower.close()
+    await sendLastError(call, error, startMs)
+  } finally {
+    follower.close()
+  }
+  response.end()
+}
+
+/** The follower is closed when the client goes away. */
+function follow({ call, stream }: StreamRead, from: string): StreamFollower {
+  const { context, access, response } = call
+  const idleMs = Math.min(IDLE_FACTOR * context.settings.readIdleMs, IDLE_MS_MAX)
+  const follower = streamsOf(context).follow(stream, from, { held: access.held, idleMs })
+  if (isClosed(response)) follower.close()
+  else response.on('close', () => follower.close())
+  return follower
+}
+
+function beginEvents({ call, cursor }: StreamRead, { contentType }: StreamPage): PageEvents {
+  const events = new PageEvents(contentType, nextCursor(cursor, Date.now()))
+  const headers: AnswerHeaders = {
+    ...EVENT_STREAM_HEADERS,
+    // The protocol wants exactly this type, and `no-cache`.
+    ...contentHeaders('text/event-stream'),
+    'cache-control': 'no-cache, no-store',
+  }
+  if (events.isBase64) headers['stream-sse-data-encoding'] = 'base64'
+  call.response.writeHead(200, headers)
+  return events
+}
+
+/** Resolves when the client can take more, to false if it has gone. */
+function sendEvents(call: RouteCall, text: string): Promise<boolean> {
+  // A unit of a string takes three bytes at most.
+  if (text.length * 3 > PIECE_BYTES) return sendBytes(call, Buffer.from(text))
+  if (call.access.isLimited) call.access.count(Buffer.byteLength(text))
+  return writePiece(call.response, text)
+}
+
+/** Clients connect again when the answer ends. An error that lasts then gets its status, which stops them. */
+async function sendLastError({ context, response }: RouteCall, reason: unknown, startMs: number): Promise<void> {
+  const error = toMillraceError(reason)
+  if (error.code === 'INTERNAL') context.log.error({ err: reason }, 'a live read of a stream failed')
+  if (!(await writePiece(response, `${retryField()}${errorEvent(error)}`))) return
+  const leftMs = startMs + CONNECTION_MS_MIN - performance.now()
+  if (error.retryable && leftMs > 0 && !context.stopping.aborted) await sleep(leftMs, context.stopping)
+}

@@ -1,0 +1,74 @@
+/**
+ * Errors of streams, with the statuses that the protocol's clients act on. They repeat a request after 429 and every 5xx,
+ * without end, and give up after any other 4xx. The body is that of the other routes.
+ */
+import { ERRORS, type MillraceError } from '@millrace/record'
+import { toMillraceError } from '../../../base/support/connect-error.ts'
+import {
+  breakOff,
+  endAfterAnswer,
+  header,
+  type NodeRequest,
+  type NodeResponse,
+} from '../../../base/support/node-http.ts'
+import { errorBody, RouteError, sendError, sendJson, statusHeaders } from '../http-error.ts'
+import { answerError, wantsEvents } from '../records/event-stream.ts'
+import type { AnswerHeaders } from './stream-headers.ts'
+
+export function answerStreamError(request: NodeRequest, response: NodeResponse, reason: unknown): void {
+  // A body that just ended would be taken for a whole one.
+  if (response.headersSent) {
+    breakOff(request)
+    return
+  }
+  if (reason instanceof RouteError) {
+    sendError(response, reason)
+    return
+  }
+  const error = toMillraceError(reason)
+  // EventSource gives up after any status but 200.
+  if (error.retryable && wantsEvents(request)) {
+    answerError(request, response, error)
+    return
+  }
+  const sequence = header(request, 'producer-seq')
+  const status = statusOf(error, sequence !== undefined)
+  const headers = { ...statusHeaders(status), ...protocolHeaders(error, status, sequence) }
+  if (status === 408 || status === 413) endAfterAnswer(request, response)
+  sendJson(response, status, errorBody(error), headers)
+}
+
+function statusOf({ code, retryable, details }: MillraceError, isProducer: boolean): number {
+  const { status } = ERRORS[code]
+  switch (code) {
+    case 'PRODUCER_FENCED':
+      return 403
+    case 'PRODUCER_SEQUENCE_GAP':
+      return 409
+    // To a producer 403 means that it is fenced, and one with `autoClaim` would try one epoch after the other.
+    case 'PERMISSION_DENIED':
+      return isProducer ? 401 : 403
+    // Such as a topic without `keys`, which no repetition changes.
+    case 'UNSUPPORTED':
+      return 400
+    case 'CANCELLED':
+      return details.limit === 'bodyMsMax' ? 408 : 503
+    default:
+      return retryable && status < 500 && status !== 429 ? 503 : status
+  }
+}
+
+/** @param sequence `Producer-Seq` of the request */
+function protocolHeaders({ code, details }: MillraceError, status: number, sequence?: string): AnswerHeaders {
+  if (code === 'PRODUCER_FENCED') return { 'producer-epoch': String(details.epoch) }
+  if (code === 'PRODUCER_SEQUENCE_GAP') return sequenceHeaders(String(details.expected), String(details.received))
+  return {
+    ...(code === 'STREAM_CLOSED' && { 'stream-closed': 'true', 'stream-next-offset': String(details.offset) }),
+    // The protocol's producer takes every 409 for a gap, and sends again at once unless its own number is the expected one.
+    ...(status === 409 && sequence !== undefined && sequenceHeaders(sequence, sequence)),
+  }
+}
+
+function sequenceHeaders(expected: string, received: string): AnswerHeaders {
+  return { 'producer-expected-seq': expected, 'producer-received-seq': received }
+}

@@ -1,0 +1,197 @@
+/**
+ * A group on its coordinator, with the callers behind its members: which topics they have named, and what that costs them.
+ *
+ * Invariant: every caller with a member may consume all topics that the members have named. The leader sees all of them.
+ */
+import {
+  assignedPartitions,
+  ClassicGroup,
+  type ClassicGroupOptions,
+  type JoinAnswer,
+  type JoinRequest,
+  KafkaError,
+  type SyncAnswer,
+  type SyncRequest,
+} from '@millrace/kafka'
+import { Permission } from '@millrace/proto'
+import type { KafkaMember } from '@millrace/topics'
+import type { Hold } from '../../../access/allowance.ts'
+import type { CallRights } from '../../../access/call-rights.ts'
+import { ANY } from '../../../access/permissions.ts'
+import { KafkaRefusal } from '../kafka-error.ts'
+import { type Claim, checkLimit } from './claims.ts'
+import { GROUP_LIMITS } from './group-limits.ts'
+import { identityOf, isGone, mayConsume, ownerKey, standsFor } from './member-rights.ts'
+import { type ShownMember, shownMember } from './shown-member.ts'
+
+interface KeptClaim extends Claim {
+  readonly hold: Hold
+}
+
+interface KeptJoin extends KeptClaim {
+  readonly shown: ShownMember
+}
+
+/** An identity that has members. An account is several owners where its tokens may consume different topics. */
+interface Owner {
+  readonly access: CallRights
+  readonly ids: Set<string>
+}
+
+export class CoordinatedGroup {
+  readonly name: string
+  /** Joins and syncs must go through the methods of this class. */
+  readonly classic: ClassicGroup
+  /** By the id of a member, or one that is promised. */
+  readonly #joins = new Map<string, KeptJoin>()
+  #assignments: KeptClaim | undefined
+  /** How many claims name each topic. */
+  readonly #topics = new Map<string, number>()
+  readonly #owners = new Map<string, Owner>()
+
+  constructor(name: string, options: Omit<ClassicGroupOptions, 'onGone'>) {
+    this.name = name
+    this.classic = new ClassicGroup({ ...options, onGone: id => this.#dropMember(id) })
+  }
+
+  /** Those that members subscribe to or were assigned. */
+  get topics(): readonly string[] {
+    return [...this.#topics.keys()]
+  }
+
+  /** Whether the identity has a member that may consume no more than this caller. */
+  hasMemberOf(access: CallRights): boolean {
+    if (this.#owners.has(ownerKey(access, this.name))) return true
+    return [...this.#owners.values()].some(owner => standsFor(access, owner.access, this.name))
+  }
+
+  /** Whether any of the members may consume this topic. */
+  mayConsume(topic: string): boolean {
+    return [...this.#owners.values()].some(({ access }) => mayConsume(access, topic, this.name))
+  }
+
+  /** Those that subscribe to the topic. One that names no topic may read any that it may consume. */
+  membersReading(topic: string): readonly KafkaMember[] {
+    return this.classic.members.flatMap(({ id, assignment }) => {
+      const { access, topics, shown } = this.#joins.get(id)!
+      const reads = topics.size === 0 ? mayConsume(access, topic, this.name) : topics.has(topic)
+      return reads ? [{ ...shown, partitions: () => assignedPartitions(assignment, topic) }] : []
+    })
+  }
+
+  /**
+   * The caller must be allowed to use the group.
+   *
+   * @throws MillraceError PERMISSION_DENIED, THROTTLED; KafkaRefusal above the limits
+   */
+  join(request: JoinRequest, claim: Claim, nowMs: number, answer: (answer: JoinAnswer) => void): void {
+    const before = this.#joins.get(request.memberId) ?? this.#ofInstance(request.instanceId)
+    if (before === undefined && this.#joins.size >= GROUP_LIMITS.membersMax)
+      throw new KafkaRefusal(KafkaError.GROUP_MAX_SIZE_REACHED, `a group has ${GROUP_LIMITS.membersMax} members`)
+    const kept = this.#keep(claim, before, nowMs)
+    // Copies: a view would keep the memory of the whole request.
+    const protocols = request.protocols.map(({ name, metadata }) => ({ name, metadata: new Uint8Array(metadata) }))
+    const id = this.classic.join({ ...request, protocols }, nowMs, answer)
+    if (id === undefined) this.#release(kept)
+    else this.#addMember(id, request.instanceId ?? request.clientId, kept)
+  }
+
+  /** As {@link join}. */
+  sync(request: SyncRequest, claim: Claim, nowMs: number, answer: (answer: SyncAnswer) => void): void {
+    if (this.classic.takesAssignments(request)) {
+      const kept = this.#keep(claim, this.#assignments, nowMs)
+      // Where members had to go, the others join again first.
+      if (this.classic.takesAssignments(request)) this.#setAssignments(kept)
+      else this.#release(kept)
+    }
+    this.classic.sync(request, nowMs, answer)
+  }
+
+  /** A member of the caller's account has the permissions of this token from now on. The caller must be allowed to use the group. */
+  renew(id: string, access: CallRights): void {
+    const kept = this.#joins.get(id)
+    if (kept === undefined || kept.access.caller === access.caller) return
+    if (identityOf(kept.access) !== identityOf(access)) return
+    this.#disown(id, kept.access)
+    this.#joins.set(id, { ...kept, access })
+    this.#own(id, access)
+  }
+
+  /** Removes the members of identities that were revoked or have ended. */
+  expelRevoked(nowMs: number, isRevoked: (account: string) => boolean): void {
+    const [topic = ANY] = this.#topics.keys()
+    this.#expel(access => isGone(access, topic, this.name, isRevoked), nowMs)
+  }
+
+  #ofInstance(instanceId: string | null): KeptClaim | undefined {
+    if (instanceId === null) return undefined
+    const member = this.classic.members.find(({ request }) => request.instanceId === instanceId)
+    return member && this.#joins.get(member.id)
+  }
+
+  /** @param before what the claim is going to replace: a caller at its limit can still say the same again */
+  #keep(claim: Claim, before: KeptClaim | undefined, nowMs: number): KeptClaim {
+    const { access, topics, bytes } = claim
+    for (const topic of topics) access.require(Permission.CONSUME, topic, this.name)
+    const added = [...topics].filter(topic => !this.#topics.has(topic))
+    checkLimit(this.#topics.size + added.length <= GROUP_LIMITS.topicsMax, 'topicsMax')
+    const more = bytes - (before !== undefined && identityOf(before.access) === identityOf(access) ? before.bytes : 0)
+    const hold = more > 0 ? access.held.hold('kept', more) : access.held.count('kept', 0)
+    hold.resize(bytes)
+    for (const topic of topics) this.#topics.set(topic, (this.#topics.get(topic) ?? 0) + 1)
+    this.#expel(other => added.some(topic => !mayConsume(other, topic, this.name)), nowMs)
+    return { ...claim, hold }
+  }
+
+  #release({ topics, hold }: KeptClaim): void {
+    hold.release()
+    for (const topic of topics) {
+      const left = this.#topics.get(topic)! - 1
+      if (left === 0) this.#topics.delete(topic)
+      else this.#topics.set(topic, left)
+    }
+  }
+
+  #expel(hasToGo: (access: CallRights) => boolean, nowMs: number): void {
+    const ids = [...this.#owners.values()].flatMap(owner => (hasToGo(owner.access) ? [...owner.ids] : []))
+    if (ids.length > 0) this.classic.expel(ids, nowMs)
+  }
+
+  #addMember(id: string, name: string, kept: KeptClaim): void {
+    const shown = this.#joins.get(id)?.shown ?? shownMember(name, kept.access)
+    this.#dropJoin(id)
+    this.#joins.set(id, { ...kept, shown })
+    this.#own(id, kept.access)
+  }
+
+  #dropMember(id: string): void {
+    this.#dropJoin(id)
+    if (this.classic.isEmpty) this.#setAssignments(undefined)
+  }
+
+  #dropJoin(id: string): void {
+    const kept = this.#joins.get(id)
+    if (kept === undefined) return
+    this.#joins.delete(id)
+    this.#release(kept)
+    this.#disown(id, kept.access)
+  }
+
+  #own(id: string, access: CallRights): void {
+    const key = ownerKey(access, this.name)
+    const ids = this.#owners.get(key)?.ids ?? new Set<string>()
+    this.#owners.set(key, { access, ids: ids.add(id) })
+  }
+
+  #disown(id: string, access: CallRights): void {
+    const key = ownerKey(access, this.name)
+    const { ids } = this.#owners.get(key)!
+    ids.delete(id)
+    if (ids.size === 0) this.#owners.delete(key)
+  }
+
+  #setAssignments(kept: KeptClaim | undefined): void {
+    if (this.#assignments !== undefined) this.#release(this.#assignments)
+    this.#assignments = kept
+  }
+}

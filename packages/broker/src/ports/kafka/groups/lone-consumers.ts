@@ -1,0 +1,87 @@
+/**
+ * Consumers that choose their partitions themselves (`assign`), and only commit for a group without joining it. Without them
+ * such a group would look as if nobody worked for it.
+ *
+ * A tool commits in the same way, but once. So a connection counts from its second commit for a partition on, until it ends
+ * or has not committed for a while.
+ */
+import type { KafkaMember } from '@millrace/topics'
+import type { Hold } from '../../../access/allowance.ts'
+import type { CallRights } from '../../../access/call-rights.ts'
+import { type ShownMember, shownMember } from './shown-member.ts'
+
+/** Who commits. */
+export interface Committer {
+  readonly access: Pick<CallRights, 'address' | 'identity' | 'held'>
+  readonly clientId: string
+  /** The same for all requests of a connection, and fires at its end. */
+  readonly signal: AbortSignal
+}
+
+/** One connection, for one group in one topic. */
+interface LoneConsumer {
+  readonly shown: ShownMember
+  readonly partitions: Set<number>
+  readonly hold: Hold
+  hasRepeated: boolean
+  untilMs: number
+}
+
+const SILENT_MS = 300_000
+const CONSUMER_BYTES = 2_048
+const PARTITION_BYTES = 32
+
+export class LoneConsumers {
+  /** By topic and group, then by connection. */
+  readonly #consumers = new Map<string, Map<AbortSignal, LoneConsumer>>()
+
+  /** A caller without room is not remembered. @param kept the positions of one commit */
+  noteCommit(
+    { access, clientId, signal }: Committer,
+    group: string,
+    kept: readonly { readonly topic: string; readonly partition: number }[],
+    nowMs: number,
+  ): void {
+    for (const [topic, places] of Map.groupBy(kept, place => place.topic)) {
+      if (!access.held.hasRoom('kept', CONSUMER_BYTES + places.length * PARTITION_BYTES)) return
+      const key = keyOf(topic, group)
+      const connections = this.#consumers.get(key) ?? new Map<AbortSignal, LoneConsumer>()
+      const consumer = connections.get(signal) ?? {
+        shown: shownMember(clientId, access),
+        partitions: new Set<number>(),
+        hold: access.held.count('kept', 0),
+        hasRepeated: false,
+        untilMs: 0,
+      }
+      this.#consumers.set(key, connections.set(signal, consumer))
+      consumer.untilMs = nowMs + SILENT_MS
+      consumer.hasRepeated ||= places.some(({ partition }) => consumer.partitions.has(partition))
+      for (const { partition } of places) consumer.partitions.add(partition)
+      consumer.hold.resize(CONSUMER_BYTES + consumer.partitions.size * PARTITION_BYTES)
+    }
+  }
+
+  reading(topic: string, group: string): readonly KafkaMember[] {
+    const consumers = [...(this.#consumers.get(keyOf(topic, group))?.values() ?? [])]
+    return consumers.flatMap(({ shown, partitions, hasRepeated }) => {
+      return hasRepeated ? [{ ...shown, partitions: () => [...partitions] }] : []
+    })
+  }
+
+  /** Forgets those that are gone by then. */
+  expire(nowMs: number): void {
+    for (const [key, connections] of this.#consumers) {
+      for (const [signal, { hold, untilMs }] of connections) {
+        if (untilMs > nowMs && !signal.aborted) continue
+        hold.release()
+        connections.delete(signal)
+      }
+      if (connections.size === 0) this.#consumers.delete(key)
+    }
+  }
+}
+
+/** Names of topics have no slash. */
+function keyOf(topic: string, group: string): string {
+  return `${topic}/${group}`
+}

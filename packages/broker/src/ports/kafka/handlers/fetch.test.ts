@@ -1,0 +1,123 @@
+/** Fetches that want more bytes than there are, or than an answer has room for. */
+import { EventEmitter } from 'node:events'
+import { type APIS, KafkaError, type MessageOf } from '@millrace/kafka'
+import { crc32, encodeRecordSet, recordSetIndex } from '@millrace/record'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { loadConfig } from '../../../base/config/load-config.ts'
+import { type MemoryNode, startMemoryNodes } from '../../../testing/memory-nodes.ts'
+import { kafkaNode } from '../kafka-node.ts'
+import { RequestRoom } from '../request-room.ts'
+import { Turns } from '../turns.ts'
+import { fetch } from './fetch.ts'
+
+const BATCH_BYTES = 10_000
+
+let node: MemoryNode
+beforeEach(async () => {
+  node = (await startMemoryNodes(1))[0]!
+  await node.topics.create({ name: 'demo', config: { partitions: 2 }, ifNotExists: false })
+})
+afterEach(() => node.close())
+
+async function append(partition: number, batches: number): Promise<void> {
+  const payload = encodeRecordSet([{ key: null, value: 'x'.repeat(BATCH_BYTES), createTime: 5 }]).bytes
+  const { count, codec } = recordSetIndex(payload)
+  const batch = { payload, payloadCrc: crc32(payload), count, codec }
+  for (let i = 0; i < batches; i++) await node.cluster.appendUntilStored('demo', partition, batch)
+}
+
+/** Reads both partitions from their beginning. @returns for each of them, how many batches came, and the error */
+async function fetched(
+  minBatches: number,
+  partitionMaxBatches: number,
+  signal: AbortSignal = node.stop.signal,
+): Promise<readonly (readonly [batches: number, error: KafkaError])[]> {
+  const partitions = [0, 1].map(partition => ({
+    partition,
+    currentLeaderEpoch: -1,
+    fetchOffset: 0,
+    lastFetchedEpoch: -1,
+    logStartOffset: -1,
+    partitionMaxBytes: (partitionMaxBatches + 0.5) * BATCH_BYTES,
+  }))
+  const request: MessageOf<typeof APIS.fetch.request> = {
+    clusterId: null,
+    replicaId: -1,
+    replicaState: { replicaId: -1, replicaEpoch: -1 },
+    maxWaitMs: 60_000,
+    minBytes: minBatches * BATCH_BYTES,
+    maxBytes: 50_000_000,
+    isolationLevel: 0,
+    sessionId: 0,
+    sessionEpoch: -1,
+    topics: [{ topic: 'demo', topicId: '', partitions }],
+    forgottenTopicsData: [],
+    rackId: '',
+  }
+  const access = await node.access.ofSender({
+    address: '',
+    presented: { type: 'none' },
+    authorization: undefined,
+    connection: new EventEmitter(),
+  })
+  const call = {
+    node: kafkaNode(node.context, loadConfig({ flags: {} }), 0),
+    access,
+    room: new RequestRoom(access.held),
+    version: 11,
+    clientId: '',
+    turns: new Turns(),
+    signal,
+  }
+  const answer = await fetch(call, request)
+  return answer!.responses![0]!.partitions!.map(({ records, errorCode }) => {
+    return [Math.floor((records?.length ?? 0) / BATCH_BYTES), errorCode]
+  })
+}
+
+test('a consumer that is behind gets what an answer has room for, without a wait', async () => {
+  await append(0, 5)
+  const over = new AbortController()
+  const partition = node.topics.partition('demo', 0)!
+  const read = partition.read.bind(partition)
+  let reads = 0
+  vi.spyOn(partition, 'read').mockImplementation((offset, bytesMax) => {
+    if (++reads > 10) over.abort(new Error('the same records are read again and again'))
+    return read(offset, bytesMax)
+  })
+  expect(await fetched(4, 2, over.signal)).toEqual([
+    [2, KafkaError.NONE],
+    [0, KafkaError.NONE],
+  ])
+  expect(over.signal.reason).toBeUndefined()
+})
+
+test('a consumer that has read everything waits until there is enough', async () => {
+  await append(0, 1)
+  const ended = vi.fn()
+  const answer = fetched(3, 10).finally(ended)
+  await append(1, 1)
+  expect(ended).not.toHaveBeenCalled()
+  await append(0, 1)
+  expect(await answer).toEqual([
+    [2, KafkaError.NONE],
+    [1, KafkaError.NONE],
+  ])
+})
+
+test('a consumer hears at once that a partition has halted', async () => {
+  const answer = fetched(1, 10)
+  node.cluster.halt('demo', 1)
+  expect(await answer).toEqual([
+    [0, KafkaError.NONE],
+    [0, KafkaError.KAFKA_STORAGE_ERROR],
+  ])
+})
+
+test('records that are sent count as read, and those that did not fit do not', async () => {
+  await append(0, 5)
+  await append(1, 1)
+  await fetched(1, 2)
+  const { recordsRead, bytesRead } = node.context.counters
+  expect([recordsRead, Math.floor(bytesRead / BATCH_BYTES)]).toEqual([3, 3])
+})

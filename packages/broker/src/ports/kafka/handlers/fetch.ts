@@ -1,0 +1,148 @@
+/** Reads records, or waits for them. Records are read only when the caller has room for them. */
+import { type APIS, KafkaError, type MessageOf } from '@millrace/kafka'
+import { Permission } from '@millrace/proto'
+import { performance } from '@millrace/record/real-timers'
+import type { Partition } from '@millrace/topics'
+import { newRecords } from '../../../core/read/new-records.ts'
+import { startOffset } from '../../../core/read/start-position.ts'
+import { Effort, ITEM_COST_BYTES } from '../effort.ts'
+import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
+import { KafkaRefusal } from '../kafka-error.ts'
+import { AnswerBatches } from '../records/answer-batches.ts'
+import { NamedTopics } from './named-topics.ts'
+import { PartitionFetch, type Wanted } from './partition-fetch.ts'
+
+type Request = MessageOf<typeof APIS.fetch.request>
+
+/** Of the records in one answer: the client asks again. */
+const ANSWER_BYTES_MAX = 4_194_304
+/** A read takes a whole frame, however little is wanted. */
+const READ_BYTES_MIN = 1_048_576
+/** From this version on topics have ids instead of names. */
+const IDS_VERSION = 13
+/** How often a waiting request looks whether this node still leads, and the token still counts. */
+const LEADING_CHECK_MS = 500
+/** A client above its limits, or without room, gets an empty answer after this time, before it gives up the request. */
+const LIMITED_WAIT_MS = 5_000
+/** A request that waits keeps some of its caller's room. The client asks again. */
+const WAIT_MS_MAX = 60_000
+const UNKNOWN_ID = new KafkaRefusal(KafkaError.UNKNOWN_TOPIC_ID, 'there is no topic with this id')
+
+export const fetch: HandlerOf<typeof APIS.fetch> = async (call, request) => {
+  if (request.sessionId !== 0) return { errorCode: KafkaError.FETCH_SESSION_ID_NOT_FOUND }
+  const { access, room, signal } = call
+  room?.acceptAnswer()
+  const reads = new Reads(call)
+  await reads.open(request.topics)
+  const untilMs = performance.now() + Math.min(request.maxWaitMs, WAIT_MS_MAX)
+  const isAllowed = !access.isLimited || (await access.waitForLimits(LIMITED_WAIT_MS, signal))
+  while (isAllowed && (await reads.more(Math.min(request.maxBytes, ANSWER_BYTES_MAX)))) {
+    const leftMs = untilMs - performance.now()
+    if (reads.bytes >= request.minBytes || leftMs <= 0 || signal.aborted || reads.isComplete) break
+    await reads.untilNew(Math.min(leftMs, LEADING_CHECK_MS))
+    access.require(Permission.KNOWN)
+  }
+  const responses = await reads.answers()
+  access.require(Permission.KNOWN)
+  return { errorCode: KafkaError.NONE, responses }
+}
+
+interface TopicReads {
+  readonly asked: Request['topics'][number]
+  /** Undefined: the caller knows no topic with the id. */
+  readonly name: string | undefined
+  readonly reads: PartitionFetch[]
+}
+
+/** What one request reads. */
+class Reads {
+  bytes = 0
+  readonly #call: KafkaCall
+  readonly #named: NamedTopics
+  readonly #effort = new Effort()
+  readonly #batches: AnswerBatches
+  readonly #topics: TopicReads[] = []
+  /** A partition that is named several times is read for the first of them. */
+  readonly #open = new Map<Partition, PartitionFetch>()
+  #hasError = false
+
+  constructor(call: KafkaCall) {
+    this.#call = call
+    this.#named = new NamedTopics(call, Permission.READ)
+    this.#batches = new AnswerBatches(call, this.#effort)
+  }
+
+  async open(topics: Request['topics']): Promise<void> {
+    for (const asked of topics) {
+      const name = this.#call.version < IDS_VERSION ? asked.topic : this.#named.nameWithId(asked.topicId)
+      const reads: PartitionFetch[] = []
+      this.#topics.push({ asked, name, reads })
+      for (const wanted of asked.partitions) {
+        reads.push(await this.#openOne(name, wanted))
+        const pause = this.#effort.spend(ITEM_COST_BYTES)
+        if (pause !== undefined) await pause
+      }
+      await this.#effort.spend(ITEM_COST_BYTES + asked.topic.length)
+    }
+  }
+
+  async #openOne(name: string | undefined, wanted: Wanted): Promise<PartitionFetch> {
+    try {
+      if (name === undefined) throw UNKNOWN_ID
+      const partition = await this.#named.partition(name, wanted.partition)
+      await startOffset(partition, { type: 'offset', offset: wanted.fetchOffset })
+      const read = new PartitionFetch(wanted, partition)
+      if (!this.#open.has(partition)) this.#open.set(partition, read)
+      return read
+    } catch (error) {
+      this.#hasError = true
+      return new PartitionFetch(wanted, undefined).fail(error)
+    }
+  }
+
+  /** Whether the client has to hear something at once, or waiting would add nothing. */
+  get isComplete(): boolean {
+    return this.#hasError || [...this.#open.values()].some(read => read.isOver || read.isFull)
+  }
+
+  /** Reads what has come since. @returns false if the caller has no room for it */
+  async more(bytesMax: number): Promise<boolean> {
+    const { room, signal } = this.#call
+    let wantedBytes = 0
+    for (const read of this.#open.values()) wantedBytes += read.wantedBytes
+    if (wantedBytes > 0 && room !== undefined) {
+      const moreBytes = Math.max(READ_BYTES_MIN, Math.min(wantedBytes, bytesMax - this.bytes))
+      if (!(await room.forAnswer(this.bytes, moreBytes, { ms: LIMITED_WAIT_MS, signal }))) return false
+    }
+    for (const read of this.#open.values()) {
+      // Records that have come just now get their room in the next round.
+      if (wantedBytes === 0 && read.wantedBytes > 0) continue
+      this.bytes += await read.more(bytesMax - this.bytes, this.bytes === 0, this.#batches)
+      const pause = this.#effort.spend(ITEM_COST_BYTES / 8)
+      if (pause !== undefined) await pause
+    }
+    room?.countAnswer(this.bytes)
+    return true
+  }
+
+  async untilNew(ms: number): Promise<void> {
+    const places = [...this.#open.values()].flatMap(({ place }) => place ?? [])
+    await newRecords(places, { ms, signal: this.#call.signal })
+  }
+
+  /** With what the caller may read now: the request may have waited for long. */
+  async answers() {
+    const responses = []
+    for (const { asked, name, reads } of this.#topics) {
+      try {
+        if (name !== undefined && reads.some(({ place }) => place !== undefined)) this.#named.require(name)
+      } catch (error) {
+        for (const read of reads) read.fail(error)
+      }
+      if (this.#call.room !== undefined) for (const read of reads) read.count(this.#call.node.context.counters)
+      responses.push({ topic: asked.topic, topicId: asked.topicId, partitions: reads.map(read => read.answer()) })
+      await this.#effort.spend(ITEM_COST_BYTES * (1 + reads.length / 8))
+    }
+    return responses
+  }
+}

@@ -1,0 +1,95 @@
+/** Where a partition begins and ends, and the first record from a time on. */
+import { type APIS, KafkaError, type MessageOf } from '@millrace/kafka'
+import { Permission } from '@millrace/proto'
+import { MillraceError } from '@millrace/record'
+import type { Partition } from '@millrace/topics'
+import { confirmLeadership } from '../../../core/read/leader-confirmation.ts'
+import { Effort, ITEM_COST_BYTES } from '../effort.ts'
+import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
+import { errorAnswer, KafkaRefusal } from '../kafka-error.ts'
+import { type Found, firstSince, SEARCH_BYTES_MAX, SEARCH_PIECE_BYTES } from '../records/time-search.ts'
+import { NamedTopics } from './named-topics.ts'
+
+type Asked = MessageOf<typeof APIS.listOffsets.request>['topics'][number]['partitions'][number]
+
+interface PartitionAnswer extends Partial<Found> {
+  readonly partitionIndex: number
+  errorCode: KafkaError
+}
+
+interface Question {
+  readonly timestamp: number
+  readonly answer: PartitionAnswer
+  /** Resolves when the leadership is confirmed, or the answer has an error. */
+  readonly confirmed: Promise<void>
+}
+
+const END = -1
+const BEGINNING = -2
+const ROOM_WAIT_MS = 5_000
+/** To confirm the leadership of a partition, all replicas of the node are looked through. */
+const CONFIRM_COST_BYTES = 16 * ITEM_COST_BYTES
+const REPEATED = new KafkaRefusal(KafkaError.INVALID_REQUEST, 'the request names a partition twice')
+/** Such as −3 for the record with the latest time. Kafka refuses them in the same way in the versions that are served here. */
+const SPECIAL_TIME = new KafkaRefusal(KafkaError.UNSUPPORTED_VERSION, 'times below -2 belong to later versions')
+
+/** Leaderships are confirmed together, and logs are searched one after the other. */
+export const listOffsets: HandlerOf<typeof APIS.listOffsets> = async (call, request) => {
+  const named = new NamedTopics(call, Permission.READ)
+  const effort = new Effort()
+  const questions = new Map<Partition, Question>()
+  const ask = async (name: string, { partitionIndex, timestamp }: Asked): Promise<PartitionAnswer> => {
+    const answer: PartitionAnswer = { partitionIndex, errorCode: KafkaError.NONE }
+    try {
+      const partition = await named.partition(name, partitionIndex)
+      if (questions.has(partition)) throw REPEATED
+      if (timestamp < BEGINNING) throw SPECIAL_TIME
+      const confirmed = confirmLeadership(call.node.context.topics, partition).catch(error => fail(answer, error))
+      questions.set(partition, { timestamp, answer, confirmed })
+      await effort.spend(CONFIRM_COST_BYTES)
+    } catch (error) {
+      fail(answer, error)
+    }
+    await effort.spend(ITEM_COST_BYTES)
+    return answer
+  }
+  const topics = []
+  for (const { name, partitions } of request.topics) {
+    const answers: PartitionAnswer[] = []
+    for (const asked of partitions) answers.push(await ask(name, asked))
+    topics.push({ name, partitions: answers })
+    await effort.spend(ITEM_COST_BYTES + name.length)
+  }
+  await findOffsets(call, questions, effort)
+  call.access.require(Permission.KNOWN)
+  return { topics }
+}
+
+function fail(answer: PartitionAnswer, error: unknown): void {
+  answer.errorCode = errorAnswer(error).errorCode
+}
+
+async function findOffsets(
+  { room, signal }: KafkaCall,
+  questions: ReadonlyMap<Partition, Question>,
+  effort: Effort,
+): Promise<void> {
+  const searches = [...questions.values()].filter(({ timestamp }) => timestamp >= 0).length
+  let hasRoom: boolean | undefined
+  const find = async (partition: Partition, timestamp: number): Promise<Found> => {
+    if (timestamp === END) return { offset: partition.highWatermark, timestamp: -1 }
+    if (timestamp === BEGINNING) return { offset: partition.logStartOffset, timestamp: -1 }
+    hasRoom ??= (await room?.forAnswer(0, SEARCH_PIECE_BYTES, { ms: ROOM_WAIT_MS, signal })) ?? true
+    if (!hasRoom || signal.aborted) throw new MillraceError('THROTTLED', 'the caller has no room for a search')
+    return await firstSince(partition, timestamp, SEARCH_BYTES_MAX / searches, effort)
+  }
+  for (const [partition, { timestamp, answer, confirmed }] of questions) {
+    await confirmed
+    try {
+      if (answer.errorCode === KafkaError.NONE) Object.assign(answer, await find(partition, timestamp))
+    } catch (error) {
+      fail(answer, error)
+    }
+    await effort.spend(ITEM_COST_BYTES)
+  }
+}

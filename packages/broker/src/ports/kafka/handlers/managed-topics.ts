@@ -1,0 +1,44 @@
+/** The topics that one request creates or changes, as they were when it began: it catches up with the catalogue once. */
+import { KafkaError } from '@millrace/kafka'
+import { Permission } from '@millrace/proto'
+import { MillraceError, validateTopicName } from '@millrace/record'
+import type { TopicInfo } from '@millrace/topics'
+import { catchUp, knownTopic } from '../../../core/catalogue/topic-lookup.ts'
+import type { KafkaCall } from '../kafka-call.ts'
+import { KafkaRefusal } from '../kafka-error.ts'
+
+export class ManagedTopics {
+  readonly #call: KafkaCall
+  readonly #repeated = new Set<string>()
+  #caughtUp: Promise<void> | undefined
+
+  /** @param names all that the request has */
+  constructor(call: KafkaCall, names: readonly string[]) {
+    this.#call = call
+    const seen = new Set<string>()
+    for (const name of names) (seen.has(name) ? this.#repeated : seen).add(name)
+  }
+
+  /**
+   * @returns undefined if there is no such topic
+   * @throws MillraceError PERMISSION_DENIED, INVALID_NAME, NO_LEADER; KafkaRefusal if the request names it twice
+   */
+  async find(name: string): Promise<TopicInfo | undefined> {
+    const { access, node } = this.#call
+    access.require(Permission.MANAGE, name)
+    if (this.#repeated.has(name))
+      throw new KafkaRefusal(KafkaError.INVALID_REQUEST, `the request names topic ${name} twice`)
+    validateTopicName(name)
+    this.#caughtUp ??= catchUp(node.context)
+    await this.#caughtUp
+    access.require(Permission.MANAGE, name)
+    return knownTopic(node.context.topics, name)
+  }
+
+  /** @throws as {@link find}; MillraceError UNKNOWN_TOPIC */
+  async get(name: string): Promise<TopicInfo> {
+    const topic = await this.find(name)
+    if (topic === undefined) throw new MillraceError('UNKNOWN_TOPIC', `there is no topic ${name}`)
+    return topic
+  }
+}

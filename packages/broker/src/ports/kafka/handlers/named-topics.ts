@@ -1,0 +1,89 @@
+/**
+ * Looks up the topics and partitions that one request names. However many they are, it catches up with the catalogue at
+ * most once. The permission is checked first, so a refusal does not tell whether a topic exists.
+ */
+import { KafkaError } from '@millrace/kafka'
+import { Permission } from '@millrace/proto'
+import { MillraceError, validateTopicName } from '@millrace/record'
+import { performance } from '@millrace/record/real-timers'
+import type { Partition, TopicInfo } from '@millrace/topics'
+import { ANY } from '../../../access/permissions.ts'
+import { servedPartition } from '../../../core/catalogue/led-partition.ts'
+import { catchUp, checkPartition } from '../../../core/catalogue/topic-lookup.ts'
+import type { KafkaCall } from '../kafka-call.ts'
+import { KafkaRefusal } from '../kafka-error.ts'
+import { topicIdIn } from './topic-ids.ts'
+
+/** So long a request waits for replicas that are not open yet. */
+const OPEN_WAIT_MS = 2_000
+
+type Need = typeof Permission.KNOW_TOPIC | typeof Permission.READ | typeof Permission.APPEND
+
+export class NamedTopics {
+  readonly #call: KafkaCall
+  readonly #need: Need
+  #caughtUp: Promise<void> | undefined
+  #waitsUntilMs: number | undefined
+  #namesById: ReadonlyMap<number, string> | undefined
+  /** A request names the partitions of a topic together. */
+  #last: { readonly name: string; readonly topic: Promise<TopicInfo> } | undefined
+
+  constructor(call: KafkaCall, need: Need) {
+    this.#call = call
+    this.#need = need
+  }
+
+  /** Undefined: there is no such topic, or the caller may not see it. */
+  nameWithId(uuid: string): string | undefined {
+    const { node, access } = this.#call
+    this.#namesById ??= new Map(node.context.topics.list().map(({ id, name }) => [id, name]))
+    const name = this.#namesById.get(topicIdIn(node.context, uuid))
+    return name !== undefined && access.may(Permission.KNOW_TOPIC, name) ? name : undefined
+  }
+
+  /** Members read with the permission of their group, which a request does not name. @throws as `CallRights.require` */
+  require(name: string): void {
+    const { access } = this.#call
+    if (this.#need !== Permission.READ) access.require(this.#need, name)
+    else if (!access.may(Permission.READ, name)) access.require(Permission.CONSUME, name, ANY)
+  }
+
+  /** @throws MillraceError as {@link require}; INVALID_NAME, UNKNOWN_TOPIC, NO_LEADER */
+  topic(name: string): Promise<TopicInfo> {
+    if (this.#last?.name !== name) this.#last = { name, topic: this.#findTopic(name) }
+    return this.#last.topic
+  }
+
+  async #findTopic(name: string): Promise<TopicInfo> {
+    const { topics } = this.#call.node.context
+    this.require(name)
+    validateTopicName(name)
+    try {
+      return topics.describe(name)
+    } catch (error) {
+      const isMissing = error instanceof MillraceError && error.code === 'UNKNOWN_TOPIC'
+      if (!isMissing) throw error
+      await this.#catchUp()
+      return topics.describe(name)
+    }
+  }
+
+  /** One that this node serves. @throws as {@link topic} and {@link servedPartition} */
+  async partition(name: string, index: number): Promise<Partition> {
+    const { context } = this.#call.node
+    const topic = await this.topic(name)
+    if (index >= topic.partitions.length) await this.#catchUp()
+    checkPartition(context.topics.describe(name), index)
+    if (context.topics.partition(name, index) === undefined) {
+      this.#waitsUntilMs ??= performance.now() + OPEN_WAIT_MS
+      if (performance.now() >= this.#waitsUntilMs)
+        throw new KafkaRefusal(KafkaError.NOT_LEADER_OR_FOLLOWER, `${name}/${index} is not open on this node`)
+    }
+    return await servedPartition(context, name, index)
+  }
+
+  #catchUp(): Promise<void> {
+    this.#caughtUp ??= catchUp(this.#call.node.context)
+    return this.#caughtUp
+  }
+}

@@ -1,0 +1,129 @@
+/**
+ * Keeps how far groups are. Positions stand in the partitions, where a group of Millrace has the same name: workers of the SDK go on
+ * where the members of a Kafka group have stopped, and the reverse.
+ */
+import { type APIS, KafkaError, type MessageOf } from '@millrace/kafka'
+import { type GroupPosition, Permission } from '@millrace/proto'
+import { performance } from '@millrace/record/real-timers'
+import { giveWay } from '../../../base/support/give-way.ts'
+import { findTopic } from '../../../core/catalogue/topic-lookup.ts'
+import { keepPositions, positionError } from '../../../features/groups/committed-offsets.ts'
+import { GROUP_DEFAULTS } from '../../../features/groups/group-message.ts'
+import { closedTopic, groupOfMember, refusalOf } from '../groups/group-rights.ts'
+import { ByPlace, PIECE_POSITIONS, POSITIONS_LIMIT_MS, piecesOf } from '../groups/positions.ts'
+import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
+import { coordinatorError } from '../kafka-error.ts'
+import { mapInPieces } from './in-pieces.ts'
+
+type CommitRequest = MessageOf<typeof APIS.offsetCommit.request>
+type CommittedTopic = CommitRequest['topics'][number]
+
+const METADATA_BYTES_MAX = 4_096
+const TOPICS_AT_A_TIME = 16
+
+export const offsetCommit: HandlerOf<typeof APIS.offsetCommit> = async (call, request) => {
+  const refusal = refusalOf(call, request.groupId) ?? memberRefusal(call, request)
+  const codes = refusal === undefined ? await keep(call, request) : undefined
+  return {
+    topics: await mapInPieces(call, request.topics, 1, ({ name, partitions }) => ({
+      name,
+      partitions: partitions.map(({ partitionIndex }) => {
+        const errorCode = refusal ?? codes?.get(name, partitionIndex) ?? KafkaError.UNKNOWN_SERVER_ERROR
+        return { partitionIndex, errorCode }
+      }),
+    })),
+  }
+}
+
+function memberRefusal(call: KafkaCall, request: CommitRequest): KafkaError | undefined {
+  const { groupId, memberId, groupInstanceId: instanceId, generationIdOrMemberEpoch: generation } = request
+  const { classic } = groupOfMember(call, groupId, memberId)
+  return classic.checkCommit({ memberId, instanceId, generation }, performance.now()) || undefined
+}
+
+/** Must be called in the order of the requests, which are those of one member. */
+async function keep(call: KafkaCall, request: CommitRequest): Promise<ByPlace<KafkaError>> {
+  const { groupId: group, memberId, generationIdOrMemberEpoch: own, topics } = request
+  const { coordinator, context } = call.node
+  const { term, generation } = coordinator.fenceOf(own)
+  const closed = closedTopic(call, Permission.CONSUME, coordinator.find(group))
+  const turn = coordinator.commits.take(`${group}/${memberId}`)
+  try {
+    const codes = new ByPlace<KafkaError>()
+    const refusals = await mapInPieces(call, topics, TOPICS_AT_A_TIME, ({ name }) => prepare(call, name, group, closed))
+    const positions = await positionsIn(topics, refusals, codes)
+    await turn.before
+    const commit = { group, term: BigInt(term), generation }
+    const deadline = performance.now() + POSITIONS_LIMIT_MS
+    await mapInPieces(call, piecesOf(positions), 1, async piece => {
+      for (const position of await keepPositions(context, commit, piece, deadline))
+        codes.set(position.topic, position.partition, codeOf(position))
+    })
+    if (own < 0 && coordinator.term === term) {
+      const kept = positions.filter(({ topic, partition }) => codes.get(topic, partition) === KafkaError.NONE)
+      coordinator.lone.noteCommit(call, group, kept, performance.now())
+    }
+    return codes
+  } finally {
+    turn.end()
+  }
+}
+
+/**
+ * Makes the group in a topic.
+ *
+ * @param closed another topic of the group, which the caller may not consume
+ * @returns why nothing can be kept there
+ */
+async function prepare(
+  { access, node: { context } }: KafkaCall,
+  topic: string,
+  group: string,
+  closed: string | undefined,
+): Promise<KafkaError | undefined> {
+  let subject: 'topic' | 'group' = 'topic'
+  try {
+    access.require(Permission.CONSUME, topic, group)
+    subject = 'group'
+    if (closed !== undefined) access.require(Permission.CONSUME, closed, group)
+    const { id: topicId } = await findTopic(context, topic)
+    const { consumers } = context.topics
+    // Whoever coordinates groups can make them. Their names are those of Kafka.
+    if (consumers.find(topicId, group) === undefined)
+      await consumers.create({ topicId, name: group, order: 'key', start: [], ...GROUP_DEFAULTS })
+    return undefined
+  } catch (error) {
+    return coordinatorError(error, subject)
+  }
+}
+
+/** What can be kept: the last position of each partition. The others get their codes here. */
+async function positionsIn(
+  topics: readonly CommittedTopic[],
+  refusals: readonly (KafkaError | undefined)[],
+  codes: ByPlace<KafkaError>,
+) {
+  const positions = new ByPlace<{ topic: string; partition: number; offset: bigint; metadata: string }>()
+  let count = 0
+  for (const [at, { name: topic, partitions }] of topics.entries())
+    for (const { partitionIndex: partition, committedOffset, committedMetadata } of partitions) {
+      if (++count % PIECE_POSITIONS === 0) await giveWay()
+      const metadata = committedMetadata ?? ''
+      const isTooLarge = Buffer.byteLength(metadata) > METADATA_BYTES_MAX
+      const refusal = refusals[at] ?? (isTooLarge ? KafkaError.OFFSET_METADATA_TOO_LARGE : undefined)
+      if (refusal !== undefined) codes.set(topic, partition, refusal)
+      else positions.set(topic, partition, { topic, partition, offset: storable(committedOffset), metadata })
+    }
+  return positions.values()
+}
+
+/** Numbers are not exact above 2^53, and the largest offset would be rounded to one that does not fit. */
+function storable(offset: number): bigint {
+  return BigInt(Math.min(offset, Number.MAX_SAFE_INTEGER))
+}
+
+function codeOf(position: GroupPosition): KafkaError {
+  if (position.isOld) return KafkaError.ILLEGAL_GENERATION
+  const error = positionError(position)
+  return error === undefined ? KafkaError.NONE : coordinatorError(error, 'topic')
+}

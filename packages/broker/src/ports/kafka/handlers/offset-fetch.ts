@@ -1,0 +1,141 @@
+/** Says how far groups are. The positions in each topic need the permission for that topic, as for the SDK. */
+import { type APIS, KafkaError } from '@millrace/kafka'
+import { type GroupPosition, Permission } from '@millrace/proto'
+import { MillraceError } from '@millrace/record'
+import { performance } from '@millrace/record/real-timers'
+import { findTopic } from '../../../core/catalogue/topic-lookup.ts'
+import { askPositions } from '../../../features/groups/committed-offsets.ts'
+import { refusalOf, storedTopics } from '../groups/group-rights.ts'
+import { GrowingAnswer } from '../groups/growing-answer.ts'
+import { isAbsent, lookupError, POSITIONS_LIMIT_MS, piecesOf } from '../groups/positions.ts'
+import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
+import { coordinatorError } from '../kafka-error.ts'
+import { mapInPieces } from './in-pieces.ts'
+
+/** Since when one request may ask for several groups. */
+const GROUPS_VERSION = 8
+/** Of a group that has no position in a partition: the client decides where it begins. */
+const NO_OFFSET = -1
+/** In memory, without its metadata. */
+const POSITION_BYTES = 64
+const TOPICS_AT_A_TIME = 4
+
+interface AskedTopic {
+  readonly name: string
+  readonly partitionIndexes: readonly number[]
+}
+
+interface PositionAnswer {
+  readonly partitionIndex: number
+  readonly committedOffset: number
+  readonly metadata: string
+  readonly errorCode: KafkaError
+  /** Not sent. The offset does not tell, since −1 can be committed. */
+  readonly isStored?: boolean
+}
+
+/** One group of a request. */
+interface Lookup {
+  readonly call: KafkaCall
+  readonly group: string
+  readonly size: GrowingAnswer
+  /** Of the whole group. No more is looked up once it is set. */
+  error: KafkaError | undefined
+}
+
+export const offsetFetch: HandlerOf<typeof APIS.offsetFetch> = async (call, { groupId, topics, groups }) => {
+  const size = new GrowingAnswer(call)
+  if (call.version < GROUPS_VERSION) return await positionsOf(call, groupId, topics, size)
+  // A group that is named again is answered once.
+  const byName = [...Map.groupBy(groups, group => group.groupId)]
+  const found = await mapInPieces(call, byName, 1, async ([name, entries]) => {
+    const asked = entries.some(entry => entry.topics === null) ? null : entries.flatMap(entry => entry.topics ?? [])
+    return { groupId: name, ...(await positionsOf(call, name, asked, size)) }
+  })
+  return { errorCode: KafkaError.NONE, groups: found }
+}
+
+/** @param topics null: all in which the group has a position, and that the caller may consume */
+async function positionsOf(call: KafkaCall, group: string, topics: readonly AskedTopic[] | null, size: GrowingAnswer) {
+  const lookup: Lookup = { call, group, size, error: refusalOf(call, group) }
+  const asked = topics === null ? await openTopics(lookup) : merged(topics)
+  const deadline = performance.now() + POSITIONS_LIMIT_MS
+  const found = await mapInPieces(call, asked, TOPICS_AT_A_TIME, async topic => {
+    const partitions = await positionsIn(lookup, topic, deadline)
+    const said = topics === null ? partitions.filter(saysSomething) : partitions
+    return topics === null && said.length === 0 ? [] : [{ name: topic.name, partitions: said }]
+  })
+  // An error of the group is not repeated for partitions that the request did not name.
+  const isAnswered = topics !== null || lookup.error === undefined
+  return { errorCode: lookup.error ?? KafkaError.NONE, topics: isAnswered ? found.flat() : [] }
+}
+
+function saysSomething({ isStored, errorCode }: PositionAnswer): boolean {
+  return isStored === true || errorCode !== KafkaError.NONE
+}
+
+/** Each topic once. */
+function merged(topics: readonly AskedTopic[]): readonly AskedTopic[] {
+  return Array.from(
+    Map.groupBy(topics, ({ name }) => name),
+    ([name, entries]) => ({ name, partitionIndexes: entries.flatMap(({ partitionIndexes }) => partitionIndexes) }),
+  )
+}
+
+async function openTopics({ call, group, error }: Lookup): Promise<readonly AskedTopic[]> {
+  if (error !== undefined) return []
+  const found = await mapInPieces(call, storedTopics(call, group), 1, ({ name, partitions }) => {
+    if (!call.access.may(Permission.CONSUME, name, group)) return []
+    return [{ name, partitionIndexes: partitions.map(({ partition }) => partition) }]
+  })
+  return found.flat()
+}
+
+async function positionsIn(lookup: Lookup, asked: AskedTopic, deadline: number): Promise<readonly PositionAnswer[]> {
+  const { call, group, size } = lookup
+  const { name: topic, partitionIndexes } = asked
+  const refusal = lookup.error ?? (await topicRefusal(call, topic, group))
+  const pieces = await mapInPieces(call, piecesOf([...new Set(partitionIndexes)]), 1, async piece => {
+    const refused = (errorCode: KafkaError): readonly PositionAnswer[] =>
+      piece.map(partitionIndex => ({ partitionIndex, committedOffset: NO_OFFSET, metadata: '', errorCode }))
+    const known = refusal ?? lookup.error
+    const places = piece.map(partition => ({ topic, partition }))
+    const answers =
+      known === undefined
+        ? (await askPositions(call.node.context, group, places, deadline)).map(answerOf)
+        : refused(known)
+    // Java ends a consumer for any other error of a partition than a missing permission, so the group has the answer.
+    if (answers.some(({ errorCode }) => errorCode === KafkaError.COORDINATOR_NOT_AVAILABLE))
+      lookup.error ??= KafkaError.COORDINATOR_LOAD_IN_PROGRESS
+    if (size.add(answers.reduce((sum, { metadata }) => sum + POSITION_BYTES + metadata.length, 0))) return answers
+    lookup.error ??= KafkaError.COORDINATOR_LOAD_IN_PROGRESS
+    return refused(lookup.error)
+  })
+  return pieces.flat()
+}
+
+/** Why no leader is asked. `NONE`: the topic does not exist yet, and a consumer may wait for it. */
+async function topicRefusal(
+  { access, node }: KafkaCall,
+  topic: string,
+  group: string,
+): Promise<KafkaError | undefined> {
+  try {
+    access.require(Permission.CONSUME, topic, group)
+    await findTopic(node.context, topic)
+    return undefined
+  } catch (error) {
+    return error instanceof MillraceError && isAbsent(error) ? KafkaError.NONE : coordinatorError(error, 'topic')
+  }
+}
+
+function answerOf(position: GroupPosition): PositionAnswer {
+  const error = lookupError(position)
+  return {
+    partitionIndex: position.partition,
+    committedOffset: Number(position.offset ?? NO_OFFSET),
+    metadata: position.metadata,
+    isStored: position.offset !== undefined,
+    errorCode: error === undefined ? KafkaError.NONE : coordinatorError(error, 'topic'),
+  }
+}

@@ -1,0 +1,185 @@
+/** Appends records. The node must lead their partition. Every append waits for a majority, whatever the client asks for. */
+import { type APIS, type DraftOf, KafkaError, type MessageOf } from '@millrace/kafka'
+import { Permission, RecordSetSchema } from '@millrace/proto'
+import { Condition, MillraceError } from '@millrace/record'
+import { clearTimeout, performance, setTimeout, wallMs } from '@millrace/record/real-timers'
+import type { AppendBatch, Partition } from '@millrace/topics'
+import type { Hold } from '../../../access/allowance.ts'
+import { appendCounted } from '../../../core/append/partition-append.ts'
+import { Effort, ITEM_COST_BYTES } from '../effort.ts'
+import { ConnectionEnd, type HandlerOf, type KafkaCall } from '../kafka-call.ts'
+import { type ErrorAnswer, errorAnswer, KafkaRefusal } from '../kafka-error.ts'
+import { appendBatchOf, conversionBytes, KeylessRecords, receivedBatch } from '../record-conversion.ts'
+import { NamedTopics } from './named-topics.ts'
+
+type Request = MessageOf<typeof APIS.produce.request>
+type Answer = DraftOf<typeof APIS.produce.answer>
+type PartitionAnswer = NonNullable<NonNullable<Answer['responses']>[number]['partitionResponses']>[number]
+type PartitionData = Request['topicData'][number]['partitionData'][number]
+
+/** Where a client names no time. */
+const TIMEOUT_MS = 30_000
+/** Further errors of a request have their code only. */
+const MESSAGES_MAX = 100
+/** What an append takes while it waits for its commit, besides its records. */
+const APPEND_BYTES = 1_024
+/** A batch that is refused may have been unpacked first. */
+const UNPACK_COST_BYTES = 65_536
+
+/** The batches of a connection are unpacked and proposed one after the other, and wait for their commits together. */
+export const produce: HandlerOf<typeof APIS.produce> = async (call, request) => {
+  const appends = new Appends(call, request)
+  const turn = call.turns.take('produce')
+  try {
+    await turn.before
+    await appends.proposeAll()
+  } finally {
+    turn.end()
+  }
+  await appends.untilAnswered()
+  const { responses, firstError } = appends
+  if (request.acks !== 0) return { responses }
+  // Otherwise the client would never look for another leader.
+  if (firstError !== undefined) throw new ConnectionEnd(`an append with acks=0 has failed: ${firstError.errorMessage}`)
+  return undefined
+}
+
+type Reply = (answer: PartitionAnswer) => void
+
+/** The appends of one request. */
+class Appends {
+  readonly responses: { readonly name: string; readonly partitionResponses: PartitionAnswer[] }[] = []
+  firstError: ErrorAnswer | undefined
+  readonly #call: KafkaCall
+  readonly #request: Request
+  readonly #topics: NamedTopics
+  readonly #effort: Effort
+  readonly #timeoutMs: number
+  /** Waits end while the client still listens, so that it does not send again what is stored later. */
+  readonly #waitsUntilMs: number
+  readonly #changed = new Condition()
+  /** After one batch had no room the others are refused, too: they must not pass it. */
+  #throttled: unknown
+  #unanswered = 0
+  #errors = 0
+
+  constructor(call: KafkaCall, request: Request) {
+    this.#call = call
+    this.#request = request
+    this.#topics = new NamedTopics(call, Permission.APPEND)
+    this.#effort = call.effort ?? new Effort()
+    this.#timeoutMs = request.timeoutMs > 0 ? request.timeoutMs : TIMEOUT_MS
+    this.#waitsUntilMs = performance.now() + this.#timeoutMs / 2
+  }
+
+  async proposeAll(): Promise<void> {
+    if (this.#call.access.isLimited) await this.#waitForLimits()
+    for (const { name, partitionData } of this.#request.topicData) {
+      const partitionResponses = new Array<PartitionAnswer>(partitionData.length)
+      this.responses.push({ name, partitionResponses })
+      for (const [at, data] of partitionData.entries()) {
+        this.#unanswered++
+        await this.#append(name, data, answer => {
+          if (partitionResponses[at] !== undefined) return
+          partitionResponses[at] = answer
+          if (--this.#unanswered === 0) this.#changed.notify()
+        })
+        await this.#effort.spend(ITEM_COST_BYTES)
+      }
+      await this.#effort.spend(ITEM_COST_BYTES + name.length)
+    }
+  }
+
+  untilAnswered(): Promise<unknown> | undefined {
+    return this.#unanswered === 0 ? undefined : this.#changed.until(() => this.#unanswered === 0)
+  }
+
+  /** Without an answer nobody sends a batch again, and its sender may have gone. */
+  get #waitLimits(): { readonly ms?: number; readonly signal: AbortSignal } {
+    const { node, signal } = this.#call
+    if (this.#request.acks === 0) return { signal: node.context.stopping }
+    return { ms: Math.max(0, this.#waitsUntilMs - performance.now()), signal }
+  }
+
+  async #waitForLimits(): Promise<void> {
+    const { access } = this.#call
+    const { ms = Number.POSITIVE_INFINITY, signal } = this.#waitLimits
+    try {
+      if (await access.waitForLimits(ms, signal)) return
+      this.#throttled = new MillraceError('THROTTLED', `identity ${access.identity} has reached its limit on this node`)
+    } catch (error) {
+      this.#throttled = error
+    }
+  }
+
+  /** Resolves when the batch is proposed or refused. */
+  async #append(topic: string, { index, records }: PartitionData, reply: Reply): Promise<void> {
+    const { access, node } = this.#call
+    let hold: Hold | undefined
+    try {
+      if (this.#request.transactionalId !== null) throw NO_TRANSACTIONS
+      if (records === null) throw NO_RECORDS
+      const partition = await this.#topics.partition(topic, index)
+      if (partition.halt !== undefined) throw partition.halt.error
+      if (this.#throttled !== undefined) throw this.#throttled
+      access.count(records.length)
+      // Also without a producer id: headers without a value, and times that are far apart, are new to older nodes.
+      node.context.topics.consumers.assertKafka()
+      const received = receivedBatch(records)
+      hold = await this.#hold(conversionBytes(received))
+      const notesCompression = node.context.topics.level.allows(RecordSetSchema.field.kafkaCompression)
+      const needsKeys = node.context.topics.describe(topic).config.cleanupPolicy !== undefined
+      const batch = await appendBatchOf(received, wallMs(), this.#effort, notesCompression, needsKeys)
+      hold?.resize(APPEND_BYTES + batch.payload.length)
+      // The token may have been revoked during a wait.
+      this.#topics.require(topic)
+      this.#propose(partition, batch, hold, reply)
+    } catch (error) {
+      reply(this.#refusal(index, error))
+      hold?.release()
+      await this.#effort.spend(hold === undefined ? (records?.length ?? 0) : UNPACK_COST_BYTES)
+    }
+  }
+
+  async #hold(bytes: number): Promise<Hold | undefined> {
+    try {
+      return await this.#call.room?.forBatch(bytes, this.#waitLimits)
+    } catch (error) {
+      this.#throttled = error
+      throw error
+    }
+  }
+
+  /** The batch counts as long as the partition has it, which may be longer than the client waits. */
+  #propose(partition: Partition, batch: AppendBatch, hold: Hold | undefined, reply: Reply): void {
+    const index = partition.partition
+    const late = (): void => reply(this.#refusal(index, LATE))
+    const timer = setTimeout(late, this.#timeoutMs)
+    const end = (answer: PartitionAnswer): void => {
+      clearTimeout(timer)
+      hold?.release()
+      reply(answer)
+    }
+    appendCounted(this.#call.node.context, partition, batch, {
+      stored: ({ baseOffset }) =>
+        end({ index, errorCode: KafkaError.NONE, baseOffset, logStartOffset: partition.logStartOffset }),
+      failed: error => end(this.#refusal(index, error)),
+    })
+  }
+
+  #refusal(index: number, error: unknown): PartitionAnswer {
+    const answer = errorAnswer(error)
+    this.firstError ??= answer
+    const errorMessage = ++this.#errors > MESSAGES_MAX ? null : answer.errorMessage
+    const keyless = error instanceof KeylessRecords && errorMessage !== null ? error.indexes : []
+    const recordErrors = keyless.map(batchIndex => ({ batchIndex, batchIndexErrorMessage: null }))
+    return { index, baseOffset: -1, errorCode: answer.errorCode, errorMessage, recordErrors }
+  }
+}
+
+const NO_TRANSACTIONS = new KafkaRefusal(
+  KafkaError.INVALID_REQUEST,
+  'transactions are not supported; use an idempotent producer',
+)
+const NO_RECORDS = new KafkaRefusal(KafkaError.INVALID_RECORD, 'there are no records')
+const LATE = new KafkaRefusal(KafkaError.REQUEST_TIMED_OUT, 'no commit within the time limit')

@@ -1,0 +1,176 @@
+/** Records of Kafka clients as Millrace stores them, and back. Large batches are converted in pieces: the node has other work. */
+import {
+  BatchError,
+  COMPRESSIONS,
+  encodeBatch,
+  encodeMarker,
+  KafkaError,
+  type KafkaHeader,
+  type KafkaRecord,
+  openRecords,
+  type RecordBatch,
+  readBatch,
+} from '@millrace/kafka'
+import {
+  crc32,
+  type Frame,
+  framePayload,
+  LIMITS,
+  MillraceError,
+  type RecordHeader,
+  RecordSetBuilder,
+  RecordSetReader,
+  withKafkaCompression,
+  zstdSupported,
+} from '@millrace/record'
+import { type AppendBatch, kafkaProducerId } from '@millrace/topics'
+import { giveWay } from '../../base/support/give-way.ts'
+import type { Effort } from './effort.ts'
+import { KafkaRefusal } from './kafka-error.ts'
+
+/** Bytes that are converted at a time, which takes about two milliseconds. */
+const PIECE_BYTES = 262_144
+/** What a record takes besides its value, as the time for so many bytes. */
+const RECORD_COST_BYTES = 100
+const HEADER_COST_BYTES = 200
+/** A batch of Kafka has up to 30 bytes more for each record than a record set. */
+const RECEIVED_BYTES_MAX = 2 * LIMITS.recordSetBytesMax
+const NO_VALUE = new Uint8Array(0)
+/** Builders keep their memory for the next batch, unless they are larger than that. */
+const IDLE_BYTES_MAX = 1_048_576
+const idleBuilders = new Map<'none' | 'zstd', RecordSetBuilder>()
+/** Of the records without a key in a batch, an answer names so many. */
+const KEYLESS_NAMED_MAX = 100
+
+/** As in Kafka, a compacted topic refuses a whole batch that has records without a key. */
+export class KeylessRecords extends KafkaRefusal {
+  /** Of the first ones, in their batch. */
+  readonly indexes: readonly number[]
+
+  constructor(indexes: readonly number[]) {
+    super(KafkaError.INVALID_RECORD, `a compacted topic needs keys, and record ${indexes[0]} of the batch has none`)
+    this.indexes = indexes
+  }
+}
+
+/**
+ * The one batch in the records of a partition, still packed.
+ *
+ * @throws BatchError, MillraceError RECORD_TOO_LARGE
+ */
+export function receivedBatch(bytes: Uint8Array): RecordBatch {
+  if (bytes.length > RECEIVED_BYTES_MAX) throw tooLarge(`${bytes.length} bytes`)
+  const batch = readBatch(bytes)
+  if (batch.length < bytes.length) throw new BatchError('several', 'one request may have one batch for each partition')
+  return batch
+}
+
+/** The memory that the conversion may take: the unpacked records, and the record set. */
+export function conversionBytes({ compression, length }: RecordBatch): number {
+  return compression === 'none' ? length : 2 * LIMITS.recordSetBytesMax
+}
+
+/**
+ * @param nowMs for records without a time
+ * @param notesCompression whether the feature level allows the set to say how the batch was compressed
+ * @param needsKeys whether the topic is compacted
+ * @throws BatchError, KeylessRecords, MillraceError RECORD_TOO_LARGE, INVALID_ARGUMENT
+ */
+export async function appendBatchOf(
+  batch: RecordBatch,
+  nowMs: number,
+  effort: Effort,
+  notesCompression: boolean,
+  needsKeys = false,
+): Promise<AppendBatch> {
+  // How large it becomes is not known before, and many connections may get their room at the same moment.
+  const turn = batch.compression === 'none' ? undefined : giveWay()
+  if (turn !== undefined) await turn
+  const records = await openRecords(batch, LIMITS.recordSetBytesMax, giveWay)
+  const codec = batch.compression === 'none' || !zstdSupported ? 'none' : 'zstd'
+  const builder = idleBuilders.get(codec) ?? new RecordSetBuilder({ codec, anyTimes: true })
+  idleBuilders.delete(codec)
+  const keyless: number[] = []
+  for (const { timestamp, key, value, headers } of records) {
+    if (needsKeys && key === null && keyless.push(builder.count) === KEYLESS_NAMED_MAX) break
+    const createTime = timestamp < 0 ? nowMs : timestamp
+    const before = builder.byteLength
+    if (!builder.add({ key, value, headers: headers.map(storedHeader), createTime }))
+      throw tooLarge(`${batch.count} records`)
+    const pause = effort.spend(builder.byteLength - before + RECORD_COST_BYTES + headers.length * HEADER_COST_BYTES)
+    if (pause !== undefined) await pause
+  }
+  if (keyless.length > 0) throw new KeylessRecords(keyless)
+  const { byteLength } = builder
+  const { bytes, ...built } = builder.build()
+  const isNoted = notesCompression && batch.compression !== 'none'
+  const payload = isNoted ? withKafkaCompression(bytes, COMPRESSIONS.indexOf(batch.compression)) : bytes
+  if (byteLength <= IDLE_BYTES_MAX) idleBuilders.set(codec, builder)
+  return { payload, payloadCrc: crc32(payload), ...built, ...producerOf(batch) }
+}
+
+function tooLarge(size: string): MillraceError {
+  const message = `a batch of ${size} has more than ${LIMITS.recordSetBytesMax} bytes (recordSetBytesMax): send smaller ones`
+  return new MillraceError('RECORD_TOO_LARGE', message)
+}
+
+function producerOf({ producerId, producerEpoch, baseSequence }: RecordBatch): Pick<AppendBatch, 'producer'> {
+  if (producerId < 0) return {}
+  return { producer: { id: kafkaProducerId(producerId), epoch: producerEpoch, sequence: baseSequence } }
+}
+
+function storedHeader({ name, value }: KafkaHeader): RecordHeader {
+  return value === null ? { name, value: NO_VALUE, isNull: true } : { name, value }
+}
+
+export interface SentBatch {
+  readonly bytes: Uint8Array
+  /** Of the first record behind it. */
+  readonly nextOffset: number
+  /** The work that it took, for an {@link Effort}. */
+  readonly costBytes: number
+}
+
+/**
+ * The records of a frame from an offset on, as batches that are made one by one: the caller may pause in between. Control
+ * records of streams that follow each other become one marker.
+ *
+ * @throws MillraceError CORRUPT_BATCH
+ */
+export function* kafkaBatchesOf(frame: Frame, from: number): Generator<SentBatch, void> {
+  const { baseOffset } = frame.header
+  const set = new RecordSetReader(framePayload(frame))
+  let first = Math.max(0, from - baseOffset)
+  let records: KafkaRecord[] = []
+  let bytes = 0
+  for (let i = first; i < set.count; i++) {
+    const isLastOfKind = i + 1 === set.count || set.isControl(i + 1) !== set.isControl(i)
+    if (set.isControl(i)) {
+      bytes += RECORD_COST_BYTES
+      if (!isLastOfKind) continue
+      yield { bytes: encodeMarker(baseOffset + i, set.createTime(i)), nextOffset: baseOffset + i + 1, costBytes: bytes }
+      first = i + 1
+      bytes = 0
+      continue
+    }
+    const key = set.key(i)
+    const value = set.value(i)
+    const headers = set.headers(i).map(sentHeader)
+    records.push({ timestamp: set.createTime(i), key, value, headers })
+    bytes += RECORD_COST_BYTES + (key?.length ?? 0) + (value?.length ?? 0)
+    for (const header of headers) bytes += HEADER_COST_BYTES + (header.value?.length ?? 0)
+    if (bytes < PIECE_BYTES && !isLastOfKind) continue
+    yield {
+      bytes: encodeBatch(baseOffset + first, records),
+      nextOffset: baseOffset + i + 1,
+      costBytes: bytes,
+    }
+    first = i + 1
+    records = []
+    bytes = 0
+  }
+}
+
+function sentHeader({ name, value, isNull }: RecordHeader): KafkaHeader {
+  return { name, value: isNull === true ? null : value }
+}

@@ -1,0 +1,55 @@
+/** Turns frames into the batches of one answer to a fetch, and bounds the work for that. */
+import { type Frame, FrameCodec } from '@millrace/record'
+import { giveWay } from '../../../base/support/give-way.ts'
+import type { Effort } from '../effort.ts'
+import type { KafkaCall } from '../kafka-call.ts'
+import { kafkaBatchesOf, type SentBatch } from '../record-conversion.ts'
+import { sentCompression } from './compressed-frames.ts'
+
+/** Of the records that one answer has in compressed batches. A megabyte of those could otherwise be the work of a minute. */
+const UNPACKED_BYTES_MAX = 16 * 1_048_576
+
+export class AnswerBatches {
+  readonly #call: KafkaCall
+  readonly #effort: Effort
+  #unpackedBytes = 0
+
+  constructor(call: KafkaCall, effort: Effort) {
+    this.#call = call
+    this.#effort = effort
+  }
+
+  get isFull(): boolean {
+    return this.#unpackedBytes >= UNPACKED_BYTES_MAX
+  }
+
+  /**
+   * Offers the records of the frames from an offset on, batch by batch.
+   *
+   * @param take returns false if the answer has no room for the batch
+   * @returns whether all were taken
+   * @throws MillraceError CORRUPT_BATCH
+   */
+  async offer(frames: readonly Frame[], from: number, take: (batch: SentBatch) => boolean): Promise<boolean> {
+    const effort = this.#effort
+    for (const frame of frames) {
+      if (this.isFull) return false
+      // A frame is opened as a whole, also for one record. Compressed, it may be far larger than it looks.
+      const turn = frame.header.codec === FrameCodec.none ? effort.spend(frame.bytes.length) : giveWay()
+      if (turn !== undefined) await turn
+      const compression = sentCompression(frame, this.#call.version)
+      const isPlain = compression === 'none'
+      const batches = isPlain
+        ? kafkaBatchesOf(frame, from)
+        : await this.#call.node.compressedFrames.batchesOf(frame, compression)
+      for (const batch of batches) {
+        if (batch.nextOffset <= from) continue
+        if (!take(batch)) return false
+        if (!isPlain) this.#unpackedBytes += batch.costBytes
+        const pause = effort.spend(batch.costBytes)
+        if (pause !== undefined) await pause
+      }
+    }
+    return true
+  }
+}

@@ -1,0 +1,91 @@
+/**
+ * Records go to Kafka's consumers compressed as their producer had sent them. A frame is compressed once for all its readers:
+ * the results that were used last are kept, and readers that come at the same time wait for the same one.
+ */
+import { COMPRESSIONS, type Compression, compressBatch } from '@millrace/kafka'
+import { type Frame, framePayload, kafkaCompressionOf, zstdSupported } from '@millrace/record'
+import { giveWay } from '../../../base/support/give-way.ts'
+import { kafkaBatchesOf, type SentBatch } from '../record-conversion.ts'
+
+const KEPT_BYTES_MAX = 32 * 1_048_576
+/** Memory for an entry, besides the bytes of its batches. */
+const ENTRY_BYTES = 768
+/** Starting a compression takes as long as converting so many bytes. */
+const START_COST_BYTES = 2_048
+/** Clients that send an earlier version of Fetch do not know zstd. */
+const ZSTD_VERSION = 10
+
+/** How the records of a frame are sent in the answer to a Fetch of this version. @throws MillraceError CORRUPT_BATCH */
+export function sentCompression(frame: Frame, version: number): Compression {
+  const noted = COMPRESSIONS[kafkaCompressionOf(framePayload(frame))] ?? 'none'
+  return noted === 'zstd' && (version < ZSTD_VERSION || !zstdSupported) ? 'none' : noted
+}
+
+interface Kept {
+  readonly batches: readonly SentBatch[]
+  readonly bytes: number
+}
+
+export class CompressedFrames {
+  readonly #bytesMax: number
+  /** Those that were used last come last. */
+  readonly #kept = new Map<string, Kept>()
+  readonly #running = new Map<string, Promise<readonly SentBatch[]>>()
+  #bytes = 0
+
+  constructor(bytesMax: number = KEPT_BYTES_MAX) {
+    this.#bytesMax = bytesMax
+  }
+
+  /**
+   * All records of a committed frame. Clients skip those before the offset that they have asked for.
+   *
+   * @param compression the one that the frame has noted
+   * @throws MillraceError CORRUPT_BATCH
+   */
+  async batchesOf(frame: Frame, compression: Compression): Promise<readonly SentBatch[]> {
+    const key = `${frame.header.group}/${frame.header.index}`
+    const kept = this.#kept.get(key)
+    if (kept !== undefined) {
+      this.#kept.delete(key)
+      this.#kept.set(key, kept)
+      return kept.batches
+    }
+    const running = this.#running.get(key)
+    if (running !== undefined) return await running
+    const started = compress(frame, compression)
+    this.#running.set(key, started)
+    try {
+      const batches = await started
+      this.#keep(key, batches)
+      return batches
+    } finally {
+      this.#running.delete(key)
+    }
+  }
+
+  #keep(key: string, batches: readonly SentBatch[]): void {
+    const bytes = batches.reduce((sum, batch) => sum + batch.bytes.length, ENTRY_BYTES)
+    this.#kept.set(key, { batches, bytes })
+    this.#bytes += bytes
+    if (this.#bytes <= this.#bytesMax) return
+    // An eighth at a time: finding the oldest entry of a Map means passing all that were deleted before it.
+    for (const [oldest, entry] of this.#kept) {
+      if (this.#bytes <= this.#bytesMax * (7 / 8)) return
+      this.#kept.delete(oldest)
+      this.#bytes -= entry.bytes
+    }
+  }
+}
+
+async function compress(frame: Frame, compression: Compression): Promise<readonly SentBatch[]> {
+  const batches: SentBatch[] = []
+  await giveWay()
+  for (const { bytes: plain, nextOffset, costBytes } of kafkaBatchesOf(frame, frame.header.baseOffset)) {
+    await giveWay()
+    const bytes = await compressBatch(plain, compression, giveWay)
+    batches.push({ bytes, nextOffset, costBytes: costBytes + START_COST_BYTES })
+    await giveWay()
+  }
+  return batches
+}

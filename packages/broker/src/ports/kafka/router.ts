@@ -1,0 +1,106 @@
+/** Which function answers which request. */
+import {
+  APIS,
+  type Api,
+  answerInSteps,
+  answerTo,
+  apiOf,
+  inSteps,
+  KafkaError,
+  type RequestHead,
+  Writer,
+} from '@millrace/kafka'
+import { giveWay } from '../../base/support/give-way.ts'
+import { apiVersions, SERVED } from './handlers/api-versions.ts'
+import { describeCluster, findCoordinator } from './handlers/cluster.ts'
+import { alterConfigs, describeConfigs, incrementalAlterConfigs } from './handlers/configs.ts'
+import { fetch } from './handlers/fetch.ts'
+import { deleteGroups, describeGroups, listGroups } from './handlers/groups.ts'
+import { initProducerId } from './handlers/init-producer-id.ts'
+import { listOffsets } from './handlers/list-offsets.ts'
+import { heartbeat, joinGroup, leaveGroup, syncGroup } from './handlers/members.ts'
+import { metadata } from './handlers/metadata.ts'
+import { offsetCommit } from './handlers/offset-commit.ts'
+import { offsetDelete } from './handlers/offset-delete.ts'
+import { offsetFetch } from './handlers/offset-fetch.ts'
+import { produce } from './handlers/produce.ts'
+import { createPartitions, createTopics, deleteRecords, deleteTopics } from './handlers/topics.ts'
+import { ConnectionEnd, type HandlerOf, type KafkaCall } from './kafka-call.ts'
+
+/** All but those with which a connection logs in. */
+type Answered = Omit<typeof APIS, 'saslHandshake' | 'saslAuthenticate'>
+
+const HANDLERS: { readonly [K in keyof Answered]: HandlerOf<Answered[K]> } = {
+  apiVersions,
+  metadata,
+  describeCluster,
+  findCoordinator,
+  produce,
+  fetch,
+  listOffsets,
+  initProducerId,
+  deleteRecords,
+  createTopics,
+  deleteTopics,
+  createPartitions,
+  describeConfigs,
+  alterConfigs,
+  incrementalAlterConfigs,
+  joinGroup,
+  syncGroup,
+  heartbeat,
+  leaveGroup,
+  describeGroups,
+  listGroups,
+  deleteGroups,
+  offsetCommit,
+  offsetFetch,
+  offsetDelete,
+}
+
+type AnyHandler = (call: KafkaCall, request: object) => Promise<object | undefined> | object
+
+const BY_KEY: ReadonlyMap<number, AnyHandler> = new Map(
+  Object.entries(HANDLERS).map(([name, handler]) => [
+    APIS[name as keyof Answered].key,
+    handler as unknown as AnyHandler,
+  ]),
+)
+
+/** @throws ConnectionEnd for a request that this node does not serve */
+export function servedApi({ apiKey, version }: RequestHead): Api {
+  const api = apiOf(apiKey)
+  if (api !== undefined && version >= api.versions[0] && version <= api.versions[1]) return api
+  throw new ConnectionEnd(`request ${api?.name ?? apiKey} of version ${version} is not supported`)
+}
+
+/** Calls the handler at once, and encodes its answer in pieces. Empty: the client expects no answer. */
+export async function answerOf(
+  api: Api,
+  head: RequestHead,
+  call: KafkaCall,
+  request: object,
+): Promise<readonly Uint8Array[]> {
+  const answer = await BY_KEY.get(api.key)!(call, request)
+  if (answer === undefined) return []
+  const writer = new Writer()
+  return await inSteps(answerInSteps(api, head, answer, writer), () => {
+    call.room?.checkAnswer(writer.length)
+    return giveWay()
+  })
+}
+
+/** For a request that contains more than is allowed. Undefined: its answer has no error for the request as a whole. */
+export function limitAnswer(api: Api, head: RequestHead): readonly Uint8Array[] | undefined {
+  const { errorCode } = api.answer
+  if (errorCode === undefined || head.version < errorCode.since || head.version > errorCode.until) return undefined
+  const answer: object = { errorCode: KafkaError.INVALID_REQUEST }
+  return answerTo(api, head, answer)
+}
+
+/** A client that is newer than this node asks again with a version that both know. Undefined: it is another request. */
+export function newerVersionsAnswer(head: RequestHead): readonly Uint8Array[] | undefined {
+  const { apiVersions: api } = APIS
+  if (head.apiKey !== api.key || head.version <= api.versions[1]) return undefined
+  return answerTo(api, { ...head, version: 0 }, { errorCode: KafkaError.UNSUPPORTED_VERSION, apiKeys: SERVED })
+}

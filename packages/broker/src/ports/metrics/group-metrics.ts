@@ -1,0 +1,99 @@
+/** Metrics of consumer groups, for the partitions that this node leads. */
+import { wallMs } from '@millrace/record/real-timers'
+import type { Topics } from '@millrace/topics'
+import { type GroupTotals, GroupTotalsReader } from '../../features/groups/group-totals.ts'
+import { type LabelledMetric, renderLabelled } from './labelled-metrics.ts'
+
+const METRICS: readonly LabelledMetric<GroupTotals>[] = [
+  {
+    name: 'millrace_group_unsettled_records',
+    type: 'gauge',
+    help: 'Records that a consumer group has not done, in partitions that this node leads.',
+    read: ({ unsettled }) => unsettled,
+  },
+  {
+    name: 'millrace_group_parked_records',
+    type: 'gauge',
+    help: 'Records that are parked after failures.',
+    read: ({ parked }) => parked,
+  },
+  {
+    name: 'millrace_group_oldest_seconds',
+    type: 'gauge',
+    help: 'How long ago the oldest of them was appended that is not parked; 0: there is none.',
+    read: ({ oldestMs }) => Math.max(0, wallMs() - oldestMs) / 1_000,
+  },
+  {
+    name: 'millrace_group_ready_records',
+    type: 'gauge',
+    help: 'Records that workers could get now, unless the group is paused: not handed out, parked, or waiting for a later time or the limit of their key.',
+    read: ({ unsettled, handedOut, delayed, parked }) => Math.max(0, unsettled - handedOut - delayed - parked),
+  },
+  {
+    name: 'millrace_group_unbegun_records',
+    type: 'gauge',
+    help: 'Records in partitions where the group has no position yet. A Kafka consumer that began at the end has skipped them.',
+    read: ({ unbegun }) => unbegun,
+  },
+  {
+    name: 'millrace_group_handed_out_records',
+    type: 'gauge',
+    help: 'Records that workers have.',
+    read: ({ handedOut }) => handedOut,
+  },
+  {
+    name: 'millrace_group_held_seconds',
+    type: 'gauge',
+    help: 'How long a worker has had the first of them; 0: there is none.',
+    read: ({ heldSinceMs }) => Math.max(0, wallMs() - heldSinceMs) / 1_000,
+  },
+  {
+    name: 'millrace_group_failed_attempts_total',
+    type: 'counter',
+    help: 'Attempts of a consumer group that failed in partitions that this node led.',
+    read: ({ failedHere }) => failedHere,
+  },
+  {
+    name: 'millrace_group_paused',
+    type: 'gauge',
+    help: '1 while a consumer group is paused.',
+    read: ({ isPaused }) => Number(isPaused),
+  },
+  {
+    name: 'millrace_group_done_records_total',
+    type: 'counter',
+    help: 'Records that a consumer group has done in partitions that this node led.',
+    read: ({ doneHere }) => doneHere,
+  },
+  {
+    name: 'millrace_group_removed_records',
+    type: 'gauge',
+    help: 'Records that retention removed before the group had done them.',
+    read: ({ removed }) => removed,
+  },
+  {
+    name: 'millrace_group_held_back_partitions',
+    type: 'gauge',
+    help: 'Partitions in which the group hands out no new records, because too many have failed or are being handled.',
+    read: ({ heldBack }) => heldBack,
+  },
+  {
+    name: 'millrace_group_members',
+    type: 'gauge',
+    help: 'Members of a consumer group that are connected to this node, and Kafka consumers whose group it coordinates.',
+    read: ({ members }) => members.size,
+  },
+]
+
+export class GroupMetrics {
+  readonly #totals: GroupTotalsReader
+
+  constructor(topics: Pick<Topics, 'consumers' | 'list' | 'partition'>) {
+    this.#totals = new GroupTotalsReader(topics)
+  }
+
+  async render(): Promise<string> {
+    const groups = await this.#totals.read()
+    return renderLabelled(METRICS, [...groups.values()], ({ topic, group }) => ({ topic, group }))
+  }
+}

@@ -1,0 +1,38 @@
+/**
+ * Whether partitions and nodes are missing, as far as this node can tell. A partition without a leader has nobody who
+ * would count it, so every node counts those that it knows of.
+ */
+import type { Registry } from 'prom-client'
+import {
+  countLeaderless,
+  countUnderReplicated,
+  otherMembers,
+  type PartitionSources,
+} from '../../core/cluster/seen-replicas.ts'
+import { addGauge } from './metric-values.ts'
+
+export function addPartitionMetrics(registry: Registry, sources: PartitionSources): void {
+  const gauges: readonly (readonly [string, string, () => number])[] = [
+    [
+      'millrace_under_replicated_partitions',
+      'Partitions that this node leads with fewer replicas up to date than they should have.',
+      () => countUnderReplicated(sources),
+    ],
+    [
+      'millrace_leaderless_partitions',
+      'Partitions of the cluster without a leader that this node knows of.',
+      () => countLeaderless(sources),
+    ],
+    [
+      'millrace_unreachable_nodes',
+      'Other nodes of the cluster that this node cannot reach.',
+      () => otherMembers(sources).filter(({ node }) => !sources.isConnected(node)).length,
+    ],
+    [
+      'millrace_connected_nodes',
+      'Other nodes of the cluster that this node is connected to.',
+      () => otherMembers(sources).filter(({ node }) => sources.isConnected(node)).length,
+    ],
+  ]
+  for (const [name, help, read] of gauges) addGauge(registry, name, help, read)
+}

@@ -1,0 +1,88 @@
+/**
+ * Finds out who sends a request, before its body is read. What a stranger sends is discarded, not refused with a reset, since
+ * many clients read the answer only after they have sent everything.
+ */
+
+import { MillraceError } from '@millrace/record'
+import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
+import type { AccessControl } from '../../access/access-control.ts'
+import type { CallAccess } from '../../access/call-access.ts'
+import { Crowd, type StrangerConnections } from '../../access/strangers.ts'
+import { connectionOf, remoteAddressOf, socketOf } from '../../base/support/connection.ts'
+import { breakOff, isClosed, type NodeRequest, type NodeResponse } from '../../base/support/node-http.ts'
+import { type Doubt, DoubtedBodies } from './doubted-bodies.ts'
+
+/** Open calls of strangers, including those whose token is being looked up. */
+const CALLS_MAX = 2_048
+const CALLS_PER_ADDRESS_MAX = 1_024
+/** Time for a stranger to send its request and take the answer, including the delay for a wrong token. */
+const CALL_MS_MAX = 60_000
+
+export class PortEntrance {
+  readonly #control: AccessControl
+  readonly #connections: StrangerConnections | undefined
+  readonly #calls = new Crowd(CALLS_MAX, CALLS_PER_ADDRESS_MAX)
+  readonly #known = new WeakSet<object>()
+  readonly #doubted = new DoubtedBodies()
+
+  /** @param connections of the port; undefined without authentication */
+  constructor(control: AccessControl, connections: StrangerConnections | undefined) {
+    this.#control = control
+    this.#connections = connections
+  }
+
+  /**
+   * @param answer is called unless the client leaves first. Without `isKept` the body is gone, and the access refuses
+   *   everything that needs an identity
+   */
+  enter(request: NodeRequest, response: NodeResponse, answer: (access: CallAccess, isKept: boolean) => void): void {
+    let doubt: Doubt | undefined
+    const found = this.#control.of(request, () => doubt?.discard())
+    if (found instanceof Promise) {
+      const doubted = this.#doubted.add(request)
+      doubt = doubted
+      const forget = this.#count(request, response)
+      void found.then(access => {
+        forget()
+        const isKept = doubted.end()
+        if (!isClosed(response)) answer(access, this.#settle(request, response, access, isKept))
+      })
+    } else answer(found, this.#settle(request, response, found, true))
+  }
+
+  /** Discards the body of a request, and counts the call as that of a stranger. */
+  dismiss(request: NodeRequest, response: NodeResponse): void {
+    request.resume()
+    this.#count(request, response)
+  }
+
+  /** @returns whether the body is kept */
+  #settle(request: NodeRequest, response: NodeResponse, access: CallAccess, isKept: boolean): boolean {
+    const { isKnown } = access
+    if (isKnown) this.#markKnown(request)
+    if (isKnown && isKept) return true
+    // The token may become valid before the handler checks it.
+    access.refuse(new MillraceError('THROTTLED', 'this node has only just learned who the caller is: try again'))
+    this.dismiss(request, response)
+    return false
+  }
+
+  #markKnown(request: NodeRequest): void {
+    if (this.#connections === undefined || this.#known.has(connectionOf(request))) return
+    this.#known.add(connectionOf(request))
+    this.#connections.markKnown(socketOf(request) ?? {})
+  }
+
+  /** Counts a call of a stranger until it is over. @returns what stops counting it */
+  #count(request: NodeRequest, response: NodeResponse): () => void {
+    const end = (): void => breakOff(request)
+    const remove = this.#calls.add(remoteAddressOf(request), end)
+    const timer = setTimeout(end, CALL_MS_MAX).unref()
+    const forget = (): void => {
+      remove()
+      clearTimeout(timer)
+    }
+    response.once('close', forget)
+    return forget
+  }
+}

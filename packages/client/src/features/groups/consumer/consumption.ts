@@ -1,0 +1,109 @@
+/** `consume()`: an observable of deliveries, or a worker that runs a handler for each record. */
+import { checkOptions, MillraceError } from '@millrace/record'
+import { Observable } from 'rxjs'
+import { callSite } from '../../../base/caller-error.ts'
+import { LatestMilestone } from '../../../base/milestone.ts'
+import type { GroupDelivery } from './group-delivery.ts'
+import { type GroupHandler, GroupWorker, type RunOptions } from './group-worker.ts'
+import { HandlerCalls } from './handler-calls.ts'
+import { type ConsumeOptions, type ConsumerScope, type Join, RUN_OPTIONS } from './join-topic.ts'
+
+const WINDOW = 32
+
+/** Each subscription is a member of its own, which leaves when it is unsubscribed. */
+export class Consumption<T, K = string> extends Observable<GroupDelivery<T, K>> {
+  readonly #join: Join<T, K>
+  readonly #scope: ConsumerScope
+  readonly #group: string
+  readonly #ready: LatestMilestone
+  /** For `run`. Without types of records, so that a topic of jobs stays one of `unknown`. */
+  readonly #defaults: RunOptions<never, never>
+
+  /** Use `topic.consume()` or `client.consume()`. */
+  constructor(scope: ConsumerScope, join: Join<T, K>, options: ConsumeOptions<T, K>) {
+    const { window = WINDOW } = options
+    const runOnly = Object.keys(RUN_OPTIONS).filter(option => options[option as keyof RunOptions] !== undefined)
+    const { closed } = scope.reader
+    const latest = new LatestMilestone()
+    const fromCaller = callSite()
+    super(subscriber => {
+      const ready = latest.take()
+      const fail = (reason: Error): void => {
+        const error = fromCaller(reason)
+        ready.reject(error)
+        subscriber.error(error)
+      }
+      if (runOnly.length > 0) {
+        const why = 'counts for run(); here the operators decide, such as processEach()'
+        fail(new MillraceError('INVALID_ARGUMENT', `option ${runOnly[0]} of consume() ${why}`))
+        return undefined
+      }
+      const complete = (): void => subscriber.complete()
+      const member = join({
+        concurrency: window,
+        fetchesAhead: false,
+        deliver: delivery => subscriber.next(delivery),
+        joined: ready.resolve,
+        failed: error => (closed.aborted ? complete() : fail(error)),
+      })
+      closed.addEventListener('abort', complete, { once: true })
+      return () => {
+        closed.removeEventListener('abort', complete)
+        ready.reject(
+          fromCaller(new MillraceError('CANCELLED', 'the subscription ended before it took part in its group')),
+        )
+        const left = member.leave(scope.closeTimeoutMs).finally(() => scope.leaving.delete(left))
+        scope.leaving.add(left)
+      }
+    })
+    this.#join = join
+    this.#scope = scope
+    this.#group = options.group
+    this.#defaults = options
+    this.#ready = latest
+  }
+
+  /**
+   * Resolves when the latest subscription, or worker, takes part in its group: also with `start: 'latest'` the group gets
+   * every record that is appended after that. Rejects when it ends before. Nothing begins without `subscribe` or `run`.
+   */
+  get ready(): Promise<void> {
+    return this.#ready.promise
+  }
+
+  /**
+   * Runs a handler for each record, several at a time, in order per key. A handler that throws has failed: its record
+   * comes again after a while.
+   *
+   * @param options default: those of `consume`
+   * @throws INVALID_ARGUMENT naming the option
+   */
+  run(handler: GroupHandler<T, K>, options: RunOptions<T, K> = {}): GroupWorker {
+    if (typeof handler !== 'function') throw new MillraceError('INVALID_ARGUMENT', 'run takes a function')
+    checkOptions('run()', options, Object.keys(RUN_OPTIONS))
+    const {
+      concurrency = this.#defaults.concurrency,
+      onFailure = this.#defaults.onFailure as RunOptions<T, K>['onFailure'],
+      stopGraceMs = this.#defaults.stopGraceMs,
+      timeoutMs = this.#defaults.timeoutMs,
+    } = options
+    const { closeTimeoutMs, workers, tracing } = this.#scope
+    const group = this.#group
+    const traced: GroupHandler<T, K> =
+      tracing === undefined
+        ? handler
+        : (record, delivery) => {
+            const { topic, partition, headers } = record
+            return tracing.handle({ topic, group, partition, headers }, () => handler(record, delivery))
+          }
+    const worker = new GroupWorker(
+      ({ worker: caller, ...limits }) => {
+        const calls = new HandlerCalls(traced, caller, onFailure)
+        return this.#join({ ...limits, deliver: (delivery, held, ended) => calls.start(delivery, held, ended) })
+      },
+      { concurrency, stopGraceMs, timeoutMs, closeTimeoutMs, workers },
+    )
+    this.#ready.take().resolve(worker.ready)
+    return worker
+  }
+}

@@ -1,0 +1,154 @@
+/** Takes part in the consumer group of one topic, and makes deliveries of its records. */
+import { checkNumber, checkOptions } from '@millrace/record'
+import type { Codec } from '../../../base/codec.ts'
+import type { Tracing } from '../../../base/tracing.ts'
+import { positionToken } from '../../../reader/read-position.ts'
+import type { ReaderContext } from '../../../reader/reader-context.ts'
+import { ReceivedRecord, type RecordOrigin } from '../../../reader/received-record.ts'
+import type { ResultsContext } from '../../results/results-context.ts'
+import { checkGroup, groupOptions, memberName, type NewGroupOptions } from '../admin/consume-options.ts'
+import { GroupMember, type GroupMemberOptions, type Membership } from '../member/group-member.ts'
+import type { HandedOutRecord } from '../member/handed-out-record.ts'
+import type { MemberPartition } from '../member/member-partition.ts'
+import { compareSettings } from './changed-settings.ts'
+import { GroupDelivery, type RecordHolder } from './group-delivery.ts'
+import type { GroupWorker, RunOptions } from './group-worker.ts'
+
+export interface ConsumeOptions<T = unknown, K = unknown> extends NewGroupOptions, RunOptions<T, K> {
+  /** Members with the same name share the work. */
+  readonly group: string
+  /** Who this member is, for people who look at the group. Default: host name and process id. */
+  readonly name?: string | undefined
+  /** Records that an observable may have unsettled at a time. Default 32. */
+  readonly window?: number | undefined
+}
+
+/** Of `client.consume()`. */
+export interface ConsumeTopicsOptions<T = unknown, K = unknown> extends ConsumeOptions<T, K> {
+  /**
+   * A whole number from 1 to 1,000 for each topic. While all have records, handlers start in this ratio; the share of a topic
+   * without records goes to the others. Default: a topic gets a handler only when those before it have no record.
+   */
+  readonly weights?: readonly number[] | undefined
+}
+
+/** What a consumption needs of its client. */
+export interface ConsumerScope {
+  readonly reader: ReaderContext
+  readonly results: ResultsContext
+  /** How long leaving may take after the last handler. */
+  readonly closeTimeoutMs: number
+  /** Workers that are to be stopped when the client is closed. */
+  readonly workers: Set<GroupWorker>
+  /** Members whose subscriptions have ended, until they have left: they need the connections of the client. */
+  readonly leaving: Set<Promise<void>>
+  readonly tracing: Tracing | undefined
+}
+
+/** What it needs of its topic. */
+export interface ConsumedTopic<T, K> {
+  readonly name: string
+  readonly value: Codec<T>
+  readonly key: Codec<K>
+}
+
+export interface MemberLimits<T, K>
+  extends Pick<GroupMemberOptions, 'concurrency' | 'places' | 'timeoutMs' | 'fetchesAhead'> {
+  /** @param ended to be called when a handler ends that was overdue */
+  readonly deliver: (delivery: GroupDelivery<T, K>, held: HandedOutRecord, ended: () => void) => void
+  readonly joined?: () => void
+  readonly failed: (error: Error) => void
+}
+
+/** Takes part once more: each worker and each subscription is a member of its own. */
+export type Join<T, K> = (limits: MemberLimits<T, K>) => Membership
+
+export const RUN_OPTIONS: Readonly<Record<keyof RunOptions, true>> = {
+  concurrency: true,
+  onFailure: true,
+  stopGraceMs: true,
+  timeoutMs: true,
+}
+export const CONSUME_OPTIONS: Readonly<Record<keyof ConsumeOptions, true>> = {
+  group: true,
+  name: true,
+  start: true,
+  order: true,
+  attemptsMax: true,
+  backoffMinMs: true,
+  backoffMaxMs: true,
+  deathsMax: true,
+  ratePerSecond: true,
+  keyConcurrency: true,
+  keyRatePerSecond: true,
+  window: true,
+  ...RUN_OPTIONS,
+}
+
+/** @throws INVALID_NAME, INVALID_ARGUMENT naming the option */
+export function joinTopic<T, K>(
+  { reader, results }: ConsumerScope,
+  topic: ConsumedTopic<T, K>,
+  options: ConsumeOptions<T, K>,
+): Join<T, K> {
+  const group = checkGroup(options?.group)
+  checkOptions('consume()', options, Object.keys(CONSUME_OPTIONS))
+  if (options.window !== undefined) checkNumber('window', options.window)
+  const created = groupOptions(options)
+  const name = memberName(options.name, reader.memberName)
+  return ({ deliver, joined, ...limits }) => {
+    let hasJoined = false
+    const sources: Source<T, K>[] = []
+    const ended = (): void => member.ended()
+    const sourceOf = (partition: MemberPartition): Source<T, K> => ({
+      origin: originOf(topic, reader, partition.partition),
+      settle(held, outcome, details) {
+        partition.settle(held, outcome, details)
+        member.settled(held)
+      },
+      results,
+      settleWithResults(held, records) {
+        partition.settleWithResults(held, records)
+        member.settled(held)
+      },
+      report: (held, report) => partition.report(held, report),
+      confirmed: held => partition.confirmed(held),
+    })
+    const start = (held: HandedOutRecord, partition: MemberPartition): void => {
+      sources[partition.partition] ??= sourceOf(partition)
+      const source = sources[partition.partition]!
+      const { columns, baseOffset, timestamp } = held.takeRun()
+      const record = new ReceivedRecord(source.origin, columns, held.offset - baseOffset, held.offset, timestamp)
+      deliver(new GroupDelivery(record, held, source), held, ended)
+    }
+    const member: GroupMember = new GroupMember(reader, {
+      topic: topic.name,
+      group,
+      name,
+      options: created,
+      start,
+      joined: () => {
+        joined?.()
+        if (!hasJoined) void compareSettings(reader.directory, { topic: topic.name, group }, options)
+        hasJoined = true
+      },
+      ...limits,
+    })
+    return member
+  }
+}
+
+/** The partition of a record. */
+interface Source<T, K> extends RecordHolder {
+  readonly origin: RecordOrigin<T, K>
+}
+
+/** What the records of one partition share. */
+function originOf<T, K>({ name, value, key }: ConsumedTopic<T, K>, context: ReaderContext, partition: number) {
+  const positionAfter = (offset: number): string => {
+    const position = { at: 'offset', offset: offset + 1 } as const
+    return positionToken([[partition, position]], context.now(), context.directory.known(name)?.id ?? 0)
+  }
+  const origin: RecordOrigin<T, K> = { topic: name, partition, valueCodec: value, keyCodec: key, positionAfter }
+  return origin
+}

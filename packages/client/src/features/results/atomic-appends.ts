@@ -1,0 +1,209 @@
+/**
+ * Appends records all or none. Those of one partition are one batch of its producer, in order with its other appends. All others
+ * are one call of `AppendAll`, which the partition of the first record counts once however often it is sent.
+ */
+import type { AppendAllResponse } from '@millrace/proto'
+import { ERRORS, MillraceError, OpenCalls, type RecordHeader } from '@millrace/record'
+import { cancelled, untilAborted } from '../../base/cancellation.ts'
+import { CallQueues } from '../../cluster/call-queues.ts'
+import type { TopicView } from '../../cluster/cluster-directory.ts'
+import type { Attempt } from '../../cluster/retry.ts'
+import { checkAbsentElsewhere } from '../../producer/absent-key.ts'
+import { AppendMany, AppendManyError, refusalOf } from '../../producer/append-call.ts'
+import type { Appended, AppendInput } from '../../producer/append-input.ts'
+import { type AppendManyOptions, type AppendTarget, encodeOne, misplacedCondition } from '../../producer/append-many.ts'
+import { routeOf } from '../../producer/expectation.ts'
+import { owned } from '../../producer/unrouted-records.ts'
+import { isFromBroker, rpcError } from '../../transport/rpc-error.ts'
+import { type AppendAllInit, type AppendedTo, appendAllRequest, placesOf } from './append-all-request.ts'
+import { bytesOf, hasCondition, OutgoingRecord, type RoutedRecord, traced } from './outgoing-record.ts'
+import type { PartitionShare, TopicViews } from './record-placement.ts'
+import type { ResultsContext } from './results-context.ts'
+import { isSameTopics, topicsOf } from './target-topics.ts'
+
+/** A call whose records have their partitions. It is repeated as it is. */
+interface PlannedCall {
+  readonly views: TopicViews
+  readonly shares: readonly PartitionShare[]
+  readonly request: AppendAllInit
+  /** Of the deciding partition. */
+  readonly open: OpenCalls
+  readonly number: number
+}
+
+/** Enough for a leader to decide on many calls at a time, and well below the calls that a connection takes. */
+const CALLS_MAX = { partition: 128, node: 256 }
+const UINT32_MAX = 0xffff_ffff
+/** Ends the wait for one batch. No caller gets it. */
+const SPREAD = new MillraceError('INTERNAL', 'the records belong to several partitions')
+
+export class AtomicAppends {
+  readonly #context: ResultsContext
+  readonly #queues = new CallQueues(CALLS_MAX)
+  /** By deciding partition. */
+  readonly #open = new Map<string, OpenCalls>()
+
+  constructor(context: ResultsContext) {
+    this.#context = context
+  }
+
+  /** `client.appendAll()`. */
+  async appendAll(list: readonly OutgoingRecord[], signal: AbortSignal | undefined): Promise<AppendedTo[]> {
+    const { directory, tracing } = this.#context
+    const records = OutgoingRecord.unwrap('records', list, directory)
+    if (tracing === undefined || records.length === 0) return await this.#append(records, signal)
+    const ended = Promise.withResolvers<AppendedTo[]>()
+    ended.resolve(this.#append(traced(records, tracing, ended.promise), signal))
+    return await ended.promise
+  }
+
+  /** `appendMany()` with `atomic`. @param headers for each record. @throws AppendManyError */
+  async appendMany<T, K>(
+    target: AppendTarget<T, K>,
+    inputs: readonly AppendInput<T, K>[],
+    { partition: samePartition, signal }: AppendManyOptions,
+    headers: readonly RecordHeader[],
+  ): Promise<Appended[]> {
+    try {
+      const records = Array.from(inputs, input => {
+        const record = owned(encodeOne(input, target.codecs, headers))
+        if (input.expect !== undefined) throw misplacedCondition()
+        return { topic: target.topic, record, route: routeOf(target, { partition: input.partition ?? samePartition }) }
+      })
+      return (await this.#append(records, signal)).map(({ topic: _, ...place }) => place)
+    } catch (reason) {
+      const error = refusalOf(reason)
+      throw inputs.length === 0 ? error : new AppendManyError(error, new Array(inputs.length).fill(error))
+    }
+  }
+
+  #append(records: readonly RoutedRecord[], signal: AbortSignal | undefined): Promise<AppendedTo[]> {
+    const { calls, buffer } = this.#context
+    const topics = topicsOf(records)
+    return calls.track(topics, async () => {
+      if (signal?.aborted) throw cancelled(signal)
+      if (records.length === 0) return []
+      const bytes = bytesOf(records)
+      buffer.check(bytes)
+      const mayBeOneBatch = topics.length === 1 && !records.some(hasCondition)
+      const places = mayBeOneBatch ? await this.#asOneBatch(records, signal) : undefined
+      if (places !== undefined) return places
+      buffer.take(bytes)
+      try {
+        return await this.#decide(records, topics, signal)
+      } finally {
+        buffer.give(bytes)
+      }
+    })
+  }
+
+  /** @returns undefined, and nothing is stored, where the records belong to several partitions */
+  async #asOneBatch(
+    records: readonly RoutedRecord[],
+    signal: AbortSignal | undefined,
+  ): Promise<AppendedTo[] | undefined> {
+    const { topic, route } = records[0]!
+    const producer = this.#context.producer(topic)
+    const partitionIn = (view: TopicView): number => {
+      const shares = this.#context.placement.place(records, new Map([[topic, view]]))
+      if (shares.length > 1) throw SPREAD
+      return shares[0]!.partition
+    }
+    const call = new AppendMany(records.length)
+    const inputs = records.map(({ record }) => record)
+    try {
+      producer.appendCall(inputs, call, { ...route, together: { count: records.length, partitionIn } })
+      if (signal !== undefined) call.watch(signal, waiter => producer.drop(waiter))
+      return (await call.promise).map(place => ({ topic, ...place }))
+    } catch (reason) {
+      // All records of a batch have the same error.
+      const error = reason instanceof AppendManyError ? reason.results[0] : reason
+      if (error === SPREAD) return undefined
+      throw error
+    }
+  }
+
+  async #decide(
+    records: readonly RoutedRecord[],
+    topics: readonly string[],
+    signal: AbortSignal | undefined,
+  ): Promise<AppendedTo[]> {
+    const { calls, targets } = this.#context
+    let planned: PlannedCall | undefined
+    let refused: { readonly views: TopicViews; readonly error: MillraceError } | undefined
+    const tryOnce = async (attempt: Attempt): Promise<PlannedAnswer> => {
+      planned ??= await this.#plan(records, topics, attempt.signal)
+      const call = planned
+      // The refusal was not about a topic that has changed.
+      if (refused !== undefined && isSameTopics(refused.views, call.views)) throw refused.error
+      try {
+        return { shares: call.shares, response: await this.#send(call, attempt) }
+      } catch (reason) {
+        const error = rpcError(reason, 'not-sent')
+        // What an old topic may have got must not go to the new one too, and conditions speak of the old one's offsets.
+        if (!targets.noteRefusal(error, call.views) || attempt.doubtMs() > 0 || records.some(hasCondition)) throw error
+        call.open.end(call.number)
+        planned = undefined
+        refused = { views: call.views, error }
+        throw new MillraceError(error.code, error.message, { cause: error, retryable: true })
+      }
+    }
+    try {
+      const { shares, response } = await calls.make({ what: `append to ${topics.join(', ')}`, signal }, tryOnce)
+      return placesOf(shares, response)
+    } finally {
+      planned?.open.end(planned.number)
+    }
+  }
+
+  async #plan(records: readonly RoutedRecord[], topics: readonly string[], signal: AbortSignal): Promise<PlannedCall> {
+    const { targets, placement, directory } = this.#context
+    // The topic may have got its index since it was described.
+    if (records.some(({ route }) => route.condition !== undefined) && directory.known(topics[0]!)?.hasKeys === false)
+      await directory.refresh(topics[0]!, signal)
+    const views = await targets.find(topics, 'atomic appends to several partitions', signal)
+    const shares = placement.place(records, views)
+    const request = appendAllRequest(records, shares, placement)
+    const { view, partition } = shares[0]!
+    const absent = view.partitions > 1 ? records.filter(({ route }) => route.condition?.isEverywhere) : []
+    const checks = absent.map(({ record }) => checkAbsentElsewhere(this.#context, view, partition, record.key!))
+    if (checks.length > 0) await untilAborted(Promise.all(checks), signal)
+    const name = `${view.name}/${partition}`
+    const open = this.#open.get(name) ?? new OpenCalls()
+    this.#open.set(name, open)
+    return { views, shares, request, open, number: open.begin() }
+  }
+
+  #send({ shares, request, open, number }: PlannedCall, attempt: Attempt): Promise<AppendAllResponse> {
+    const { directory, connections, attemptTimeoutMs: timeoutMs } = this.#context
+    const { view, partition } = shares[0]!
+    const { signal } = attempt
+    const topic = view.name
+    const send = async (): Promise<AppendAllResponse> => {
+      const { url } = await directory.route(topic, partition, signal)
+      const named = {
+        ...request,
+        caller: open.caller,
+        number: BigInt(number),
+        openFrom: BigInt(open.openFrom),
+        retryAfterMs: Math.min(attempt.doubtMs(), UINT32_MAX),
+      }
+      try {
+        return await attempt.write(() => connections.get(url).results.appendAll(named, { signal, timeoutMs }))
+      } catch (reason) {
+        const error = rpcError(reason, 'sent')
+        if (signal.aborted || !ERRORS[error.code].otherNodeMayHelp) throw error
+        // A call also takes long when the partition of another record is down.
+        if (!isFromBroker(error.cause) && error.code !== 'APPEND_TIMEOUT') directory.noteFailure(url, error.message)
+        directory.forgetLeader(topic, partition, url)
+        throw error
+      }
+    }
+    return this.#queues.run({ topic, partition, node: view.leaderNodes[partition] ?? 0 }, send, signal)
+  }
+}
+
+interface PlannedAnswer {
+  readonly shares: readonly PartitionShare[]
+  readonly response: AppendAllResponse
+}

@@ -1,0 +1,108 @@
+/** A record that is encoded for its topic, to be appended together with others. */
+import { checkOptions, checkRecordParts, MillraceError, type RecordHeader, type RecordInput } from '@millrace/record'
+import { type Tracing, withHeaders } from '../../base/tracing.ts'
+import type { ClusterDirectory } from '../../cluster/cluster-directory.ts'
+import { type AppendInput, encodeInput, estimateBytes, passedMembers } from '../../producer/append-input.ts'
+import type { AppendTarget } from '../../producer/append-many.ts'
+import { routeOf } from '../../producer/expectation.ts'
+import type { Route } from '../../producer/route.ts'
+import { owned } from '../../producer/unrouted-records.ts'
+
+/** What `topic.record()` takes. `expect` counts only in `client.appendAll()`. */
+export type OutgoingInput<T, K = string> = Omit<AppendInput<T, K>, 'id' | 'signal'>
+
+/** A record with its topic, and with what decides its partition. It owns its bytes. */
+export interface RoutedRecord {
+  readonly topic: string
+  readonly record: RecordInput
+  readonly route: Route
+}
+
+const MEMBERS = ['value', 'key', 'headers', 'partition', 'partOf', 'contentType', 'createTime', 'expect'] as const
+const NOT_YET = 'to have it come later, append a job that schedules it'
+const REFUSED_MEMBERS: readonly (readonly [name: string, why: string])[] = [
+  ['id', 'records that are appended together are stored once without one'],
+  ['delayMs', NOT_YET],
+  ['at', NOT_YET],
+]
+
+/** For `delivery.ack({ append })` and `client.appendAll()`. It may be used more than once. */
+export class OutgoingRecord {
+  readonly topic: string
+  readonly #routed: RoutedRecord
+  /** Stands for the client. */
+  readonly #directory: ClusterDirectory
+
+  /** Use `topic.record()`. */
+  constructor(routed: RoutedRecord, directory: ClusterDirectory) {
+    this.topic = routed.topic
+    this.#routed = routed
+    this.#directory = directory
+  }
+
+  /**
+   * @param name of the list, for errors
+   * @throws INVALID_ARGUMENT unless it is a list of records of the client that has this directory
+   */
+  static unwrap(name: string, list: unknown, directory: ClusterDirectory): readonly RoutedRecord[] {
+    if (!Array.isArray(list)) throw invalid(`${name}: must be a list such as [orders.record({ key, value })]`)
+    return Array.from(list, (item: unknown, at) => {
+      if (!(item instanceof OutgoingRecord))
+        throw invalid(`${name}[${at}]: is no record of a topic; topic.record({ key, value }) makes one`)
+      if (item.#directory !== directory) throw invalid(`${name}[${at}]: ${item.topic} belongs to another client`)
+      return item.#routed
+    })
+  }
+}
+
+export interface AckOptions {
+  /** Results of the job, made by `topic.record()`. They are appended once, and exactly if this acknowledgement counts. */
+  readonly append?: readonly OutgoingRecord[] | undefined
+}
+
+/** @throws INVALID_ARGUMENT, INVALID_NAME, RECORD_TOO_LARGE */
+export function routedRecord<T, K>(target: AppendTarget<T, K>, input: OutgoingInput<T, K>): RoutedRecord {
+  if (typeof input !== 'object' || input === null)
+    throw invalid(`record() takes an object such as { key, value }, not ${String(input)}`)
+  for (const [name, why] of REFUSED_MEMBERS)
+    if (Reflect.get(input, name) !== undefined) throw invalid(`record() takes no ${name}: ${why}`)
+  checkOptions('record()', input, MEMBERS, passedMembers(input))
+  const record = owned(encodeInput(input, target.codecs))
+  checkRecordParts(record)
+  return { topic: target.topic, record, route: routeOf(target, input, input.expect && [record]) }
+}
+
+/** What the records take of memory, roughly. */
+export function bytesOf(records: readonly RoutedRecord[]): number {
+  return records.reduce((sum, { record }) => sum + estimateBytes(record), 0)
+}
+
+export function hasCondition({ route }: RoutedRecord): boolean {
+  return route.expect !== undefined || route.condition !== undefined
+}
+
+/**
+ * Begins a span for each topic, side by side.
+ *
+ * @param ended ends the spans. Its failure is left to the caller
+ * @returns the records with the headers of their spans
+ */
+export function traced(
+  records: readonly RoutedRecord[],
+  tracing: Tracing,
+  ended: Promise<unknown>,
+): readonly RoutedRecord[] {
+  const headersOf = new Map<string, readonly RecordHeader[]>()
+  for (const [topic, { length: count }] of Map.groupBy(records, ({ topic }) => topic)) {
+    const span = tracing.send({ topic, count }, headers => {
+      headersOf.set(topic, headers)
+      return ended
+    })
+    span.catch(() => {})
+  }
+  return records.map(each => ({ ...each, record: withHeaders(each.record, headersOf.get(each.topic) ?? []) }))
+}
+
+function invalid(message: string): MillraceError {
+  return new MillraceError('INVALID_ARGUMENT', message)
+}

@@ -1,0 +1,94 @@
+/** Sorts records that count together into one record set for each partition. No I/O. */
+import { LIMITS, MillraceError, RecordSetBuilder, routingBytes } from '@millrace/record'
+import type { TopicView } from '../../cluster/cluster-directory.ts'
+import { addAll, type Compression } from '../../producer/append-batch.ts'
+import { chosenPartition } from '../../producer/route.ts'
+import type { RoutedRecord } from './outgoing-record.ts'
+
+/** The records of one partition. */
+export interface PartitionShare {
+  readonly view: TopicView
+  readonly partition: number
+  /** Of its records in the call, rising. */
+  readonly indexes: number[]
+}
+
+/** As the message `AddressedRecords`. */
+export interface AddressedSet {
+  readonly topic: string
+  readonly topicId: bigint
+  readonly partition: number
+  readonly recordSet: Uint8Array
+}
+
+export type TopicViews = ReadonlyMap<string, TopicView>
+
+export class RecordPlacement {
+  readonly #compression: Compression
+  #builder: RecordSetBuilder | undefined
+  /** By topic: where the next records without a key go. */
+  readonly #turns = new Map<string, number>()
+
+  constructor(compression: Compression) {
+    this.#compression = compression
+  }
+
+  /**
+   * Records without a key join others of their topic, so that a call needs as few partitions as possible.
+   *
+   * @returns in the order of their first records
+   * @throws UNKNOWN_PARTITION, INVALID_ARGUMENT
+   */
+  place(records: readonly RoutedRecord[], views: TopicViews): readonly PartitionShare[] {
+    const forUnkeyed = new Map<string, number>()
+    const chosen = records.map(({ topic, record, route }) => {
+      const partition = chosenPartition(routingBytes(record), route, views.get(topic)!)
+      if (partition !== undefined && !forUnkeyed.has(topic)) forUnkeyed.set(topic, partition)
+      return partition
+    })
+    const shares = new Map<string, PartitionShare>()
+    for (const [index, { topic }] of records.entries()) {
+      const view = views.get(topic)!
+      if (!forUnkeyed.has(topic)) forUnkeyed.set(topic, this.#nextTurn(view))
+      const partition = chosen[index] ?? forUnkeyed.get(topic)!
+      const name = `${topic}/${partition}`
+      const share = shares.get(name)
+      if (share === undefined) shares.set(name, { view, partition, indexes: [index] })
+      else share.indexes.push(index)
+    }
+    return [...shares.values()]
+  }
+
+  /** @throws RECORD_TOO_LARGE, INVALID_ARGUMENT */
+  encode(records: readonly RoutedRecord[], shares: readonly PartitionShare[]): readonly AddressedSet[] {
+    this.#builder ??= new RecordSetBuilder({ codec: this.#compression })
+    const builder = this.#builder
+    try {
+      return shares.map(({ view, partition, indexes }) => {
+        const inputs = indexes.map(index => records[index]!.record)
+        addAll(builder, inputs, `the records for ${view.name}/${partition}`)
+        return { topic: view.name, topicId: BigInt(view.id), partition, recordSet: builder.build().bytes }
+      })
+    } finally {
+      if (builder.count > 0) builder.clear()
+    }
+  }
+
+  #nextTurn({ name, partitions }: TopicView): number {
+    const turn = (this.#turns.get(name) ?? Math.floor(Math.random() * partitions)) % partitions
+    this.#turns.set(name, turn + 1)
+    return turn
+  }
+}
+
+/** @throws RECORD_TOO_LARGE */
+export function checkLimit(what: string, size: number, limit: 'resultPartitionsMax' | 'resultBytesMax'): void {
+  const max = LIMITS[limit]
+  if (size <= max) return
+  const message = `${what}: ${size} is above the limit of ${max} (${limit}); append fewer records together`
+  throw new MillraceError('RECORD_TOO_LARGE', message, { details: { limit, size, max } })
+}
+
+export function setBytes(sets: readonly AddressedSet[]): number {
+  return sets.reduce((sum, { recordSet }) => sum + recordSet.length, 0)
+}

@@ -1,0 +1,91 @@
+/** Calls that do no harm when they are made again: repeats them until they are answered, and knows which ones are open. */
+import { checkNumber, MillraceError } from '@millrace/record'
+import { within } from '../../base/running-clock.ts'
+import type { StatusBoard } from '../../cluster/client-status.ts'
+import { type Attempt, retryWrite, type WriteOptions } from '../../cluster/retry.ts'
+
+export interface RepeatedCall {
+  /** For messages: `append to orders`. */
+  readonly what: string
+  readonly signal?: AbortSignal | undefined
+}
+
+export class RepeatedCalls {
+  readonly #status: StatusBoard
+  readonly #timeoutMs: number
+  readonly #running = new Set<AbortController>()
+  /** With their topics. */
+  readonly #open = new Map<Promise<unknown>, readonly string[]>()
+  #refusal: MillraceError | undefined
+  #closed: MillraceError | undefined
+
+  constructor(status: StatusBoard, appendTimeoutMs: number) {
+    this.#status = status
+    this.#timeoutMs = appendTimeoutMs
+  }
+
+  /** @throws MillraceError, whose outcome is that of all attempts together; APPEND_TIMEOUT after `appendTimeoutMs` */
+  async make<R>(call: RepeatedCall, attempt: (attempt: Attempt) => Promise<R>): Promise<R> {
+    const controller = new AbortController()
+    if (this.#closed !== undefined) controller.abort(this.#closed)
+    this.#running.add(controller)
+    const options: WriteOptions = {
+      status: { board: this.#status, what: call.what },
+      leftMs: () => this.#timeoutMs,
+      timeoutError: last => this.#late(call, last),
+      signals: [call.signal],
+      controller,
+    }
+    try {
+      return await retryWrite(options, attempt)
+    } finally {
+      this.#running.delete(controller)
+    }
+  }
+
+  /** Begins a write for which {@link flush} waits. @throws SHUTTING_DOWN */
+  async track<R>(topics: readonly string[], begin: () => Promise<R>): Promise<R> {
+    if (this.#refusal !== undefined) throw this.#refusal
+    const write = begin()
+    this.#open.set(write, topics)
+    try {
+      return await write
+    } finally {
+      this.#open.delete(write)
+    }
+  }
+
+  /**
+   * Resolves when every write so far has its result, good or bad.
+   *
+   * @param topic only those to this topic
+   * @throws APPEND_TIMEOUT, with outcome unknown, after `timeoutMs`
+   */
+  async flush(timeoutMs: number | undefined, topic?: string): Promise<void> {
+    const open = [...this.#open].filter(([, topics]) => topic === undefined || topics.includes(topic))
+    if (open.length === 0) return
+    const settled = Promise.allSettled(open.map(([write]) => write))
+    if (timeoutMs === undefined) await settled
+    else {
+      const message = `flush: appends are still unacknowledged after ${timeoutMs} ms`
+      await within(checkNumber('timeoutMs', timeoutMs), settled, () => new MillraceError('APPEND_TIMEOUT', message))
+    }
+  }
+
+  /** Takes no more writes. */
+  refuse(error: MillraceError): void {
+    this.#refusal = error
+  }
+
+  /** Ends all calls, each with its own outcome. */
+  close(error: MillraceError): void {
+    this.#closed = error
+    for (const call of this.#running) call.abort(error)
+  }
+
+  #late({ what }: RepeatedCall, last: MillraceError | undefined): MillraceError {
+    const why = last === undefined ? '' : `: ${last.message}`
+    const message = `${what}: no answer within appendTimeoutMs (${this.#timeoutMs})${why}`
+    return new MillraceError('APPEND_TIMEOUT', message, last && { cause: last })
+  }
+}

@@ -1,0 +1,125 @@
+/** Options and results of the calls of a stream, and how they stand in messages. */
+import type { CreateStreamRequest, StreamInfo } from '@millrace/proto'
+import { checkNumber, MillraceError } from '@millrace/record'
+import type { CallOptions } from '../../cluster/topic-admin.ts'
+import { placeOf, type StreamPlace } from './stream-items.ts'
+
+export interface CreateStreamOptions extends CallOptions {
+  /** The stream expires when nobody has read it or written to it for so long. Rounded up to whole seconds. */
+  readonly ttlMs?: number | undefined
+  /** The stream expires at this time, in milliseconds since 1970. Not together with `ttlMs`. */
+  readonly expireTime?: number | Date | undefined
+}
+
+/** A fork with neither `ttlMs` nor `expireTime` has those of its source. */
+export interface ForkStreamOptions extends CreateStreamOptions {
+  /** The fork inherits all before this offset, such as that of the last item to keep. Default `latest`: all that there is. */
+  readonly at?: StreamFrom | undefined
+}
+
+/** The beginning of a stream, its present end, or an offset that an item, an append or `describe` has given. */
+export type StreamFrom = 'earliest' | 'latest' | (string & {})
+
+export interface StreamObserveOptions {
+  /** Default `earliest`. */
+  readonly from?: StreamFrom | undefined
+  /** Go on until the stream is closed; otherwise end when caught up. Default: false for `read`, true for `observe`. */
+  readonly live?: boolean | undefined
+  /**
+   * How long to wait for a stream that does not exist yet, before UNKNOWN_STREAM. Default: without limit for a live read from
+   * `earliest` or `latest`, otherwise 0. A stream that was deleted or has expired looks like one that does not exist yet.
+   */
+  readonly waitMs?: number | undefined
+}
+
+export interface StreamReadOptions extends StreamObserveOptions {
+  /** Ends the read with CANCELLED. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** What an append has reached. */
+export interface StreamEnd {
+  /** An offset behind the value. Values that were appended without waiting for this one may lie before it too. */
+  readonly offset: string
+}
+
+export interface StreamDescription {
+  readonly name: string
+  readonly partition: number
+  readonly contentType: string
+  /** Its end. */
+  readonly offset: string
+  readonly closed: boolean
+  readonly ttlMs: number | undefined
+  /** All times are milliseconds since 1970. */
+  readonly expireTime: number | undefined
+  readonly createTime: number
+  /** Of its newest record. */
+  readonly updateTime: number
+}
+
+/** The options of a read, checked and with their defaults. */
+export interface ReadPlan {
+  readonly from: StreamPlace
+  readonly live: boolean
+  readonly waitMs: number
+  readonly signal: AbortSignal | undefined
+}
+
+/** As nodes call them. */
+export const BEGINNING = '-1'
+export const END = 'now'
+
+/** @throws INVALID_ARGUMENT */
+export function readPlan({ from = 'earliest', live = false, waitMs, signal }: StreamReadOptions): ReadPlan {
+  if (typeof live !== 'boolean') throw new MillraceError('INVALID_ARGUMENT', `live: ${live} is neither true nor false`)
+  const place = checkedPlace('from', from)
+  const waits = live && (place.offset === BEGINNING || place.offset === END) && place.subOffset === 0
+  return {
+    from: place,
+    live,
+    waitMs: checkNumber('timeoutMs', waitMs ?? (waits ? Number.POSITIVE_INFINITY : 0), 'waitMs'),
+    signal,
+  }
+}
+
+/** @throws INVALID_ARGUMENT */
+export function checkedPlace(option: string, from: StreamFrom): StreamPlace {
+  if (typeof from === 'string' && from !== '')
+    return placeOf(from === 'earliest' ? BEGINNING : from === 'latest' ? END : from)
+  throw new MillraceError(
+    'INVALID_ARGUMENT',
+    `${option}: takes 'earliest', 'latest' or an offset of the stream, which is a text`,
+  )
+}
+
+/** @throws INVALID_ARGUMENT */
+export function wireExpiry({
+  ttlMs,
+  expireTime,
+}: CreateStreamOptions): Partial<Pick<CreateStreamRequest, 'ttlSeconds' | 'expireTime'>> {
+  if (expireTime === undefined)
+    return ttlMs === undefined ? {} : { ttlSeconds: BigInt(Math.ceil(checkNumber('time', ttlMs, 'ttlMs') / 1_000)) }
+  if (ttlMs !== undefined) throw new MillraceError('INVALID_ARGUMENT', 'give either ttlMs or expireTime, not both')
+  return {
+    expireTime: BigInt(
+      checkNumber('time', expireTime instanceof Date ? expireTime.getTime() : expireTime, 'expireTime'),
+    ),
+  }
+}
+
+export function descriptionOf({ info }: { readonly info?: StreamInfo | undefined }): StreamDescription {
+  if (info === undefined) throw new MillraceError('INTERNAL', 'a broker describes a stream with nothing')
+  const { name, partition, contentType, offset, ttlSeconds, expireTime } = info
+  return {
+    name,
+    partition,
+    contentType,
+    offset,
+    closed: info.isClosed,
+    ttlMs: ttlSeconds === undefined ? undefined : Number(ttlSeconds) * 1_000,
+    expireTime: expireTime === undefined ? undefined : Number(expireTime),
+    createTime: Number(info.createTime),
+    updateTime: Number(info.updateTime),
+  }
+}

@@ -1,0 +1,193 @@
+/**
+ * Reads one stream. After a lost or silent connection another call goes on behind the last chunk, so none is missed or comes
+ * twice. Pull only: nothing is fetched that is not asked for, but for what fits into the connection's window.
+ */
+
+import type { ReadStreamResponse } from '@millrace/proto'
+import { MillraceError } from '@millrace/record'
+import { backoffMs } from '../../base/backoff.ts'
+import { toCaller } from '../../base/caller-error.ts'
+import { abortWith, cancelled, sleep } from '../../base/cancellation.ts'
+import type { Codec } from '../../base/codec.ts'
+import { within } from '../../base/running-clock.ts'
+import type { ReaderContext } from '../../reader/reader-context.ts'
+import { BACKOFF } from '../../reader/until-answered.ts'
+import { isRenewal } from '../../transport/authorized-transport.ts'
+import { isFromBroker, isTransient } from '../../transport/rpc-error.ts'
+import {
+  described,
+  type StreamCalls,
+  type StreamName,
+  type StreamRoute,
+  streamError,
+  unansweredError,
+} from './stream-calls.ts'
+import type { StreamHandle } from './stream-change.ts'
+import { type StreamItem, StreamItems } from './stream-items.ts'
+import { BEGINNING, END, type ReadPlan } from './stream-options.ts'
+
+export interface StreamSource<T> {
+  readonly reader: ReaderContext
+  readonly calls: StreamCalls
+  readonly name: StreamName
+  readonly codec: Codec<T>
+  readonly handle: StreamHandle
+}
+
+/** How often the time limit for a message is doubled. */
+const SILENCES_MAX = 3
+
+export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undefined> {
+  readonly #source: StreamSource<T>
+  readonly #plan: ReadPlan
+  readonly #items: StreamItems<T>
+  readonly #values: AsyncGenerator<StreamItem<T>, undefined>
+  /** Fires when the read ends, for whichever reason. */
+  readonly #ended = new AbortController()
+  #isLeft = false
+  /** A node has said whether the stream exists. */
+  #wasAnswered = false
+  #hasExisted = false
+  /** Says more than the end of an attempt that had only the rest of `connectTimeoutMs`. */
+  #lastError: MillraceError | undefined
+  /** Calls in a row that brought no message. */
+  #failures = 0
+  /** Those of them that were given up as silent. Each doubles the time limit, since the link may only be slow. */
+  #silences = 0
+
+  constructor(source: StreamSource<T>, plan: ReadPlan) {
+    this.#source = source
+    this.#plan = plan
+    this.#items = new StreamItems(source.name, source.codec, plan.from)
+    this.#values = this.#read()
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this
+  }
+
+  next(): Promise<IteratorResult<StreamItem<T>, undefined>> {
+    return this.#values.next().catch(toCaller)
+  }
+
+  /** Ends the read, also while `next` waits. */
+  return(): Promise<IteratorResult<StreamItem<T>, undefined>> {
+    this.#isLeft = true
+    this.#ended.abort()
+    return this.#values.return(undefined)
+  }
+
+  async *#read(): AsyncGenerator<StreamItem<T>, undefined> {
+    const { closed, status } = this.#source.reader
+    const { signal } = this.#ended
+    const stop = abortWith(this.#ended, [closed, this.#plan.signal])
+    try {
+      for await (const { chunks, offset, isUpToDate, isClosed } of this.#pages()) {
+        for (const chunk of chunks) {
+          for (const item of this.#items.of(chunk)) {
+            if (signal.aborted) throw cancelled(signal)
+            yield item
+          }
+        }
+        this.#items.offset = offset
+        if (isUpToDate) this.#items.caughtUp()
+        if (isClosed) this.#items.end()
+      }
+    } catch (error) {
+      if (!this.#isLeft) throw error
+    } finally {
+      stop()
+      status.remove(this)
+    }
+  }
+
+  /** Of one call after the other. */
+  async *#pages(): AsyncGenerator<ReadStreamResponse> {
+    const { reader, calls, name } = this.#source
+    const { signal } = this.#ended
+    const startedAt = reader.now()
+    for (;;) {
+      if (signal.aborted) throw cancelled(signal)
+      const route = calls.route(name)
+      try {
+        return yield* this.#call(route, startedAt)
+      } catch (reason) {
+        if (signal.aborted) throw cancelled(signal)
+        this.#recover(reason, route, reader.now() - startedAt)
+      }
+      // The first try after a loss is made at once.
+      if (++this.#failures > 1) await sleep(backoffMs(this.#failures - 1, Math.random(), BACKOFF), signal)
+    }
+  }
+
+  /** Returns at the end of the read. */
+  async *#call(route: StreamRoute, startedAt: number): AsyncGenerator<ReadStreamResponse> {
+    const { reader, calls, name } = this.#source
+    const { live } = this.#plan
+    const { connection, release } = reader.connections.read(route.url)
+    const call = new AbortController()
+    const stop = abortWith(call, [this.#ended.signal])
+    try {
+      const request = { ...name, from: this.#items.offset, live }
+      const responses = connection.streams.readStream(request, { signal: call.signal })[Symbol.asyncIterator]()
+      let idleMs = 0
+      for (let isFirst = true; ; isFirst = false) {
+        const silenceMs = (calls.attemptTimeoutMs + 2 * idleMs) * 2 ** this.#silences
+        const leftMs = this.#wasAnswered ? silenceMs : startedAt + reader.connectTimeoutMs - reader.now()
+        const limitMs = Math.max(0, Math.min(silenceMs, leftMs))
+        const { done, value: page } = await within(limitMs, responses.next(), () => {
+          this.#silences = Math.min(this.#silences + 1, SILENCES_MAX)
+          return new MillraceError('CONNECTION_LOST', `${route.url} has been silent for ${Math.ceil(limitMs)} ms`)
+        })
+        if (done) throw new MillraceError('CONNECTION_LOST', `${route.url} has ended the read`)
+        if (isFirst) {
+          idleMs = page.idleMs
+          this.#opened(route, page)
+        }
+        // Only a sign of life.
+        if (page.offset === '') continue
+        yield page
+        if (page.isClosed || (page.isUpToDate && !live)) return
+      }
+    } finally {
+      stop()
+      call.abort()
+      release()
+    }
+  }
+
+  #opened(route: StreamRoute, { isLeader }: ReadStreamResponse): void {
+    this.#wasAnswered = true
+    this.#hasExisted = true
+    this.#source.handle.hasExisted = true
+    this.#failures = 0
+    this.#silences = 0
+    this.#source.calls.answered(route, isLeader)
+    this.#source.reader.status.clear(this)
+  }
+
+  /** @throws where another try does not help */
+  #recover(reason: unknown, route: StreamRoute, elapsedMs: number): void {
+    const { reader, calls, name } = this.#source
+    const error = streamError(reason, route)
+    if (error.code === 'UNKNOWN_STREAM' && !this.#hasExisted && elapsedMs < this.#plan.waitMs) {
+      this.#wasAnswered = true
+      // All that it will have is newer than this read.
+      if (this.#items.offset === END) this.#items.offset = BEGINNING
+      reader.status.clear(this)
+      return
+    }
+    // The offset came from a node, so it is refused as one of another stream.
+    if (error.code === 'INVALID_ARGUMENT' && this.#hasExisted && isFromBroker(reason)) {
+      const message = `${described(name)} was deleted while it was read, and another one has its name`
+      throw new MillraceError('UNKNOWN_STREAM', message, { cause: error, details: { ...name } })
+    }
+    if (!isTransient(error)) throw error
+    if (!this.#wasAnswered && elapsedMs >= reader.connectTimeoutMs)
+      throw unansweredError(reader, this.#lastError ?? error)
+    this.#lastError = error
+    calls.failed(route, reason)
+    if (!isRenewal(error))
+      reader.status.report(this, { state: 'reconnecting', what: `read of ${described(name)}`, reason: error.message })
+  }
+}

@@ -1,0 +1,178 @@
+/**
+ * The changes that one client makes to one stream, in the order of their calls, whichever handles they come from. One call is
+ * under way at a time, and the appends that wait meanwhile share the next. It exists only while it has work.
+ *
+ * Exactly once: the client is one producer, and each call is the number 0 of a new, higher epoch. A call that is sent again is
+ * therefore recognised as a duplicate, and one that was given up and arrives late is fenced by any later call. No call depends on
+ * whether the one before was stored, so nothing has to be remembered between calls, and a refusal leaves no gap in the numbers.
+ *
+ * No holes: when an append or a creation fails, all appends that wait behind it fail too.
+ */
+
+import { MillraceError } from '@millrace/record'
+import { toCaller } from '../../base/caller-error.ts'
+import { cancelled } from '../../base/cancellation.ts'
+import { runningMs } from '../../base/running-clock.ts'
+import { withOutcome } from '../../base/with-outcome.ts'
+import { RECORD_OVERHEAD_BYTES } from '../../producer/append-batch.ts'
+import type { AppendBuffer } from '../../producer/append-buffer.ts'
+import { rpcError } from '../../transport/rpc-error.ts'
+import { described, type StreamCall, type StreamCalls, type StreamName } from './stream-calls.ts'
+import { type AppendChange, type StreamChange, sharedCount } from './stream-change.ts'
+import { bodyOf } from './stream-values.ts'
+
+/** Of all writers of a client. */
+export interface WriterContext {
+  readonly calls: Pick<StreamCalls, 'make'>
+  readonly buffer: AppendBuffer
+  readonly appendTimeoutMs: number
+  /** The same id each time, with a higher epoch. */
+  readonly nextProducer: () => { readonly producerId: string; readonly producerEpoch: bigint }
+}
+
+interface Waiter {
+  readonly change: StreamChange
+  /** Taken of the buffer. */
+  readonly bytes: number
+  readonly deadline: number
+  /** Gives the caller its result. Only the first call counts. */
+  readonly settle: (result: Result) => void
+}
+
+type Result = { readonly answer: unknown } | { readonly error: MillraceError }
+
+export class StreamWriter {
+  readonly name: StreamName
+  readonly #context: WriterContext
+  readonly #onIdle: () => void
+  /** Not sent yet, in order. */
+  readonly #waiting = new Set<Waiter>()
+  readonly #closed = new AbortController()
+  #sent: readonly Waiter[] = []
+  /** Those who wait for results, each with the changes that have none yet. */
+  readonly #flushes = new Map<Set<Waiter>, () => void>()
+
+  /** @param onIdle called once, when all changes have their results; the writer takes no more then */
+  constructor(context: WriterContext, name: StreamName, onIdle: () => void) {
+    this.name = name
+    this.#context = context
+    this.#onIdle = onIdle
+    // Appends that are made in one go share the first call.
+    queueMicrotask(() => void this.#run())
+  }
+
+  /** @returns the answer to its call. @throws BUFFER_FULL at once */
+  add(change: StreamChange, signal: AbortSignal | undefined): Promise<unknown> {
+    const { buffer, appendTimeoutMs } = this.#context
+    const data = change.type === 'append' ? change.data : undefined
+    // A character of the name has three bytes at most.
+    const bytes = data === undefined ? 0 : data.length + 3 * this.name.stream.length + RECORD_OVERHEAD_BYTES
+    if (bytes > 0) buffer.check(bytes)
+    buffer.take(bytes)
+    const { promise, resolve } = Promise.withResolvers<unknown>()
+    let isSettled = false
+    const settle = (result: Result): void => {
+      if (isSettled) return
+      isSettled = true
+      signal?.removeEventListener('abort', abort)
+      resolve('error' in result ? toCaller(result.error) : result.answer)
+    }
+    const waiter = { change, bytes, deadline: runningMs() + appendTimeoutMs, settle }
+    const abort = (): void => {
+      if (this.#waiting.delete(waiter)) this.#finish(waiter, { error: withOutcome(cancelled(signal!), 'not_stored') })
+      // Its call goes on: others may share it, and those behind it must not overtake it.
+      else settle({ error: withOutcome(cancelled(signal!), 'unknown') })
+    }
+    signal?.addEventListener('abort', abort, { once: true })
+    this.#waiting.add(waiter)
+    return promise
+  }
+
+  /** Resolves when every change so far has its result. */
+  flush(): Promise<void> {
+    const open = new Set([...this.#sent, ...this.#waiting])
+    return open.size === 0 ? Promise.resolve() : new Promise(resolve => this.#flushes.set(open, resolve))
+  }
+
+  /** Fails all that is left. */
+  close(error: MillraceError): void {
+    this.#failWaiting(error, () => true)
+    this.#closed.abort(error)
+  }
+
+  async #run(): Promise<void> {
+    while (this.#waiting.size > 0) {
+      const count = sharedCount(this.#waiting)
+      const sent: Waiter[] = []
+      for (const waiter of this.#waiting) {
+        this.#waiting.delete(waiter)
+        if (sent.push(waiter) === count) break
+      }
+      this.#sent = sent
+      const result = await this.#send(sent).then(
+        (answer): Result => ({ answer }),
+        (reason: unknown) => ({ error: rpcError(reason, 'sent') }),
+      )
+      this.#sent = []
+      for (const waiter of sent) this.#finish(waiter, result)
+      const { type } = sent[0]!.change
+      if ('error' in result && (type === 'append' || type === 'create'))
+        this.#failWaiting(behind(result.error), ({ change }) => change.type === 'append')
+    }
+    this.#onIdle()
+  }
+
+  async #send(waiters: readonly Waiter[]): Promise<unknown> {
+    const { calls, appendTimeoutMs } = this.#context
+    const { change, deadline } = waiters[0]!
+    const appends = waiters.flatMap(waiter => (waiter.change.type === 'append' ? [waiter.change] : []))
+    const answer = await calls.make(this.name, {
+      send: change.type === 'append' ? this.#appendCall(appends) : change.send,
+      signals: [this.#closed.signal],
+      deadline,
+      late: cause => {
+        const message = `${described(this.name)}: no acknowledgement within appendTimeoutMs (${appendTimeoutMs})`
+        return new MillraceError('APPEND_TIMEOUT', cause ? `${message}: ${cause.message}` : message, { cause })
+      },
+    })
+    for (const { handle } of appends) handle.hasExisted = true
+    return answer
+  }
+
+  #appendCall(appends: readonly AppendChange[]): StreamCall<unknown>['send'] {
+    const { handle } = appends[0]!
+    const request = {
+      ...this.name,
+      ...this.#context.nextProducer(),
+      contentType: handle.contentType,
+      body: bodyOf(
+        handle.framing,
+        appends.flatMap(({ data }) => data ?? []),
+      ),
+      closes: appends.at(-1)!.closes,
+    }
+    return (streams, limits) => streams.appendToStream({ ...request, creates: !handle.hasExisted }, limits)
+  }
+
+  #failWaiting(error: MillraceError, isMeant: (waiter: Waiter) => boolean): void {
+    for (const waiter of this.#waiting)
+      if (isMeant(waiter) && this.#waiting.delete(waiter)) this.#finish(waiter, { error })
+  }
+
+  #finish(waiter: Waiter, result: Result): void {
+    this.#context.buffer.give(waiter.bytes)
+    waiter.settle(result)
+    for (const [open, resolve] of this.#flushes) {
+      if (!open.delete(waiter) || open.size > 0) continue
+      this.#flushes.delete(open)
+      resolve()
+    }
+  }
+}
+
+/** The error of appends that wait behind a change that has failed. */
+function behind(cause: MillraceError): MillraceError {
+  const { code, message, details, retryable } = cause
+  const options = { outcome: 'not_stored', details, retryable, cause } as const
+  return new MillraceError(code, `not sent, since an earlier call for this stream has failed: ${message}`, options)
+}

@@ -1,0 +1,245 @@
+/** A stream as callers hold it: a codec bound to a name. It owns nothing; what is under way belongs to the client. */
+import type { CreateStreamResponse } from '@millrace/proto'
+import { checkOptions, MillraceError, validateStreamName } from '@millrace/record'
+import { Observable } from 'rxjs'
+import { callSite, toCaller } from '../../base/caller-error.ts'
+import type { Codec } from '../../base/codec.ts'
+import type { Tracing } from '../../base/tracing.ts'
+import type { CallOptions } from '../../cluster/topic-admin.ts'
+import type { ReaderContext } from '../../reader/reader-context.ts'
+import { rpcError } from '../../transport/rpc-error.ts'
+import { type StreamCalls, type StreamName, unansweredError } from './stream-calls.ts'
+import type { OtherChange, StreamHandle } from './stream-change.ts'
+import type { StreamItem } from './stream-items.ts'
+import {
+  type CreateStreamOptions,
+  checkedPlace,
+  descriptionOf,
+  END,
+  type ForkStreamOptions,
+  type ReadPlan,
+  readPlan,
+  type StreamDescription,
+  type StreamEnd,
+  type StreamObserveOptions,
+  type StreamReadOptions,
+  wireExpiry,
+} from './stream-options.ts'
+import { StreamRead } from './stream-read.ts'
+import { encodeValue, formatOf } from './stream-values.ts'
+import type { StreamWriters } from './stream-writers.ts'
+
+/** What a stream needs of its client. */
+export interface StreamContext {
+  readonly reader: ReaderContext
+  readonly calls: StreamCalls
+  readonly writers: StreamWriters
+  readonly tracing: Tracing | undefined
+}
+
+/**
+ * One stream of a topic. Its content type is that of the topic's codec:
+ *
+ * - With `json()`, each value is one message, also an array.
+ * - With `text` and `bytes`, the stream is one long sequence. Readers get it in pieces that need not be those that were appended.
+ *   Each text is encoded on its own, so do not cut one between the two halves of a surrogate pair.
+ * - With any other codec, each value is stored by a call of its own and read as one item. Readers over HTTP get the bytes without
+ *   boundaries.
+ *
+ * `create`, `append`, `close`, `fork` and `delete` take effect in the order of their calls, across all handles that a client has
+ * for the stream; `fork` is a call of the source. Each is tried for `appendTimeoutMs`. All calls may fail with UNKNOWN_TOPIC, and
+ * with UNSUPPORTED where the topic has no `keys` or a node is too old.
+ */
+export class Stream<T> {
+  readonly topic: string
+  readonly name: string
+  readonly #context: StreamContext
+  readonly #name: StreamName
+  readonly #codec: Codec<T>
+  readonly #handle: StreamHandle
+
+  /** Use `topic.stream(name)`. */
+  constructor(context: StreamContext, name: StreamName, codec: Codec<T>) {
+    validateStreamName(name.stream)
+    this.topic = name.topic
+    this.name = name.stream
+    this.#context = context
+    this.#name = name
+    this.#codec = codec
+    this.#handle = { ...formatOf(codec), hasExisted: false }
+  }
+
+  /**
+   * Creates the stream, empty. Only needed for one that is to expire, or to exist before its first value. Succeeds also if it
+   * exists with the same settings and is open.
+   *
+   * @throws MillraceError STREAM_CONFLICT
+   */
+  async create(options: CreateStreamOptions = {}): Promise<StreamDescription> {
+    checkOptions('create()', options, ['ttlMs', 'expireTime', 'signal'])
+    const request = { ...this.#name, contentType: this.#handle.contentType, ...wireExpiry(options) }
+    const send: OtherChange['send'] = async (streams, limits) => {
+      const answer = await streams.createStream(request, limits)
+      this.#handle.hasExisted = true
+      return answer
+    }
+    return descriptionOf(await this.#change<CreateStreamResponse>({ type: 'create', send }, options))
+  }
+
+  /**
+   * Appends a value, exactly once also across lost connections and changes of leaders. Resolves when it is on the disks of a
+   * majority. Calls may overlap: they keep their order, and travel together. If one that was accepted fails, all that wait behind
+   * it fail too, with the outcome `not_stored`, so the stream has no hole.
+   *
+   * Creates a stream that does not exist, unless any call of this handle has found the stream before: then it fails with
+   * UNKNOWN_STREAM. A new handle knows nothing, so keep one handle for a stream that others may delete. A deletion also forgets
+   * which values were stored: one whose answer is lost just then may be stored again, in a new stream of the same name.
+   *
+   * @example
+   * for await (const text of answer) await chat.append({ text })
+   * await chat.close()
+   * @param options a `signal` gives up this value alone: not stored where it was not sent yet, otherwise unknown
+   * @throws MillraceError STREAM_CLOSED, UNKNOWN_STREAM, STREAM_GONE; STREAM_CONFLICT for another content type; APPEND_TIMEOUT.
+   *   `outcome` says what is known of the value. BUFFER_FULL, RECORD_TOO_LARGE and INVALID_ARGUMENT reject at once
+   */
+  async append(value: T, options: CallOptions = {}): Promise<StreamEnd> {
+    checkOptions('append()', options, ['signal'])
+    return await this.#append(encodeValue(this.#codec, this.#handle.framing, value), false, options)
+  }
+
+  /**
+   * Closes the stream, after all earlier appends: its readers end, and it takes no more values. Without a last value, it
+   * succeeds also if the stream is closed already. Creates the stream where `append` would.
+   *
+   * @param last a value that is stored together with the closing
+   * @throws MillraceError as `append`
+   */
+  async close(last?: T, options: CallOptions = {}): Promise<StreamEnd> {
+    checkOptions('close()', options, ['signal'])
+    // Otherwise options in its place would be stored as a value.
+    if (last instanceof Object && 'signal' in last && last.signal instanceof AbortSignal)
+      throw new MillraceError('INVALID_ARGUMENT', 'option signal: close() takes it in its second argument')
+    const data = last === undefined ? undefined : encodeValue(this.#codec, this.#handle.framing, last)
+    return await this.#append(data, true, options)
+  }
+
+  /**
+   * Deletes the stream; its readers fail. Its records stay in the topic until retention removes them, and its forks keep what
+   * they have inherited.
+   *
+   * @throws MillraceError UNKNOWN_STREAM, STREAM_GONE
+   */
+  async delete(options: CallOptions = {}): Promise<void> {
+    checkOptions('delete()', options, ['signal'])
+    const send: OtherChange['send'] = async (streams, limits, isInDoubt) => {
+      await streams.deleteStream(this.#name, limits).catch((reason: unknown) => {
+        const { code } = rpcError(reason, 'sent')
+        if (!isInDoubt || (code !== 'UNKNOWN_STREAM' && code !== 'STREAM_GONE')) throw reason
+      })
+      this.#handle.hasExisted = true
+      return {}
+    }
+    await this.#change({ type: 'delete', send }, options)
+  }
+
+  /**
+   * The stream as it is after all that was acknowledged. Does not count as a use for `ttlMs`.
+   *
+   * @throws MillraceError UNKNOWN_STREAM, STREAM_GONE; after `connectTimeoutMs` without an answer, why there was none
+   */
+  async describe(options: CallOptions = {}): Promise<StreamDescription> {
+    checkOptions('describe()', options, ['signal'])
+    const { reader, calls } = this.#context
+    const answer = await calls
+      .make(this.#name, {
+        send: (streams, limits) => streams.describeStream(this.#name, limits),
+        signals: [options.signal, reader.closed],
+        deadline: reader.now() + reader.connectTimeoutMs,
+        late: last => unansweredError(reader, last),
+      })
+      .catch(toCaller)
+    this.#handle.hasExisted = true
+    return descriptionOf(answer)
+  }
+
+  /**
+   * Creates a stream of the same topic that begins with what this one has, and then goes its own way. Nothing is copied.
+   *
+   * @example
+   * const retry = await chat.fork('chat/42/retry', { at: question.offset })
+   * @throws MillraceError UNKNOWN_STREAM, STREAM_GONE; STREAM_CONFLICT where another stream has that name
+   */
+  async fork(name: string, options: ForkStreamOptions = {}): Promise<Stream<T>> {
+    checkOptions('fork()', options, ['at', 'ttlMs', 'expireTime', 'signal'])
+    const fork = new Stream(this.#context, { topic: this.topic, stream: name }, this.#codec)
+    const { offset, subOffset } = checkedPlace('at', options.at ?? 'latest')
+    const point = { source: this.name, offset: offset === END ? '' : offset, subOffset }
+    const request = { ...fork.#name, ...wireExpiry(options), fork: point }
+    const send: OtherChange['send'] = async (streams, limits) => {
+      const answer = await streams.createStream(request, limits)
+      this.#handle.hasExisted = true
+      fork.#handle.hasExisted = true
+      return answer
+    }
+    await this.#change({ type: 'fork', send }, options)
+    return fork
+  }
+
+  /**
+   * Reads item by item. Continues automatically after lost connections and failed nodes, so that none is missed or comes twice.
+   * A live read waits for a stream that does not exist yet (see `waitMs`), and ends when the stream is closed. Leaving the loop
+   * ends the read.
+   *
+   * @example
+   * for await (const { value, offset } of chat.read({ from: saved, live: true })) show(value, offset)
+   * @throws INVALID_ARGUMENT at once. While reading: UNKNOWN_STREAM or STREAM_GONE, also when the stream is deleted or expires;
+   *   INVALID_ARGUMENT for an offset of another stream; UNDECODABLE, whose `details.offset` is behind the value; UNREACHABLE if
+   *   no node answers at first; CANCELLED; SHUTTING_DOWN when the client is closed
+   */
+  read(options: StreamReadOptions = {}): AsyncIterableIterator<StreamItem<T>, undefined> {
+    checkOptions('read()', options, ['from', 'live', 'waitMs', 'signal'])
+    return this.#read(readPlan(options))
+  }
+
+  /**
+   * `read` as a cold Observable, live by default; each subscription reads on its own. It completes when the stream is closed, and
+   * a live one also when the client is. Items come as fast as `next` returns: for slow asynchronous work, use `read`.
+   *
+   * @throws INVALID_ARGUMENT at once
+   */
+  observe(options: StreamObserveOptions = {}): Observable<StreamItem<T>> {
+    checkOptions('observe()', options, ['from', 'live', 'waitMs'])
+    const plan = readPlan({ ...options, live: options.live ?? true })
+    const { closed } = this.#context.reader
+    const fromCaller = callSite()
+    return new Observable(subscriber => {
+      const read = this.#read(plan)
+      const deliver = async (): Promise<void> => {
+        for await (const item of read) subscriber.next(item)
+      }
+      deliver().then(
+        () => subscriber.complete(),
+        error => (closed.aborted && plan.live ? subscriber.complete() : subscriber.error(fromCaller(error))),
+      )
+      return () => void read.return()
+    })
+  }
+
+  #read(plan: ReadPlan): StreamRead<T> {
+    const { reader, calls } = this.#context
+    return new StreamRead({ reader, calls, name: this.#name, codec: this.#codec, handle: this.#handle }, plan)
+  }
+
+  async #append(data: Uint8Array | undefined, closes: boolean, { signal }: CallOptions): Promise<StreamEnd> {
+    const { writers, tracing } = this.#context
+    const change = { type: 'append', handle: this.#handle, data, closes } as const
+    const send = (): Promise<StreamEnd> => writers.add(this.#name, change, signal)
+    // Records of streams have no headers, so a trace ends with this span.
+    const { offset } = await (tracing && data ? tracing.send({ topic: this.topic, count: 1 }, send) : send())
+    return { offset }
+  }
+
+  #change<Answer>(change: OtherChange, { signal }: CallOptions): Promise<Answer> {
+    return this.#context.writers.add(this.#name, change, signal)
+  }
+}
