@@ -270,8 +270,8 @@ importers:
         specifier: 'catalog:'
         version: 7.1.5(zod@4.6.7)
       millrace:
-        specifier: link:../../package
-        version: link:../../package
+        specifier: link:../../release
+        version: link:../../release
       rolldown:
         specifier: 'catalog:'
         version: 1.2.19
@@ -299,8 +299,8 @@ importers:
   examples/mail:
     dependencies:
       millrace:
-        specifier: link:../../package
-        version: link:../../package
+        specifier: link:../../release
+        version: link:../../release
     devDependencies:
       '@types/node':
         specifier: 'catalog:'
@@ -318,8 +318,8 @@ importers:
         specifier: 12.6.3
         version: 12.6.3(@grpc/grpc-js@1.14.7)(@nestjs/common@12.7.2(reflect-metadata@0.2.2)(rxjs@7.8.2)(supports-color@7.2.0))(@nestjs/core@12.7.0)(kafkajs@2.2.4)(reflect-metadata@0.2.2)(rxjs@7.8.2)
       millrace:
-        specifier: link:../../package
-        version: link:../../package
+        specifier: link:../../release
+        version: link:../../release
       reflect-metadata:
         specifier: 0.2.2
         version: 0.2.2
@@ -334,8 +334,8 @@ importers:
   examples/orders:
     dependencies:
       millrace:
-        specifier: link:../../package
-        version: link:../../package
+        specifier: link:../../release
+        version: link:../../release
     devDependencies:
       '@types/node':
         specifier: 'catalog:'
@@ -344,8 +344,8 @@ importers:
   examples/outbox:
     dependencies:
       millrace:
-        specifier: link:../../package
-        version: link:../../package
+        specifier: link:../../release
+        version: link:../../release
       pg:
         specifier: 'catalog:'
         version: 8.23.1
@@ -360,14 +360,14 @@ importers:
   examples/worker:
     dependencies:
       millrace:
-        specifier: link:../../package
-        version: link:../../package
+        specifier: link:../../release
+        version: link:../../release
     devDependencies:
       '@types/node':
         specifier: 'catalog:'
         version: 24.19.2
 
-  package:
+  release:
     dependencies:
       '@millrace/broker':
         specifier: workspace:*
@@ -930,8 +930,8 @@ importers:
         specifier: 'catalog:'
         version: 6.44.2
       millrace:
-        specifier: link:../package
-        version: link:../package
+        specifier: link:../release
+        version: link:../release
       node:
         specifier: 'catalog:'
         version: 24.21.0

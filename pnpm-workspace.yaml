@@ -1,6 +1,6 @@
 packages:
   - packages/*
-  - package
+  - release
   - test
   - bench
   - examples/*
@@ -77,7 +77,7 @@ allowBuilds:
   msgpackr-extract: false
   protobufjs: false
 
-# The tools that scripts of the root call. test/ and package/ declare them, since the root's dependencies are also those of
+# The tools that scripts of the root call. test/ and release/ declare them, since the root's dependencies are also those of
 # the published package.
 publicHoistPattern:
   - '@arethetypeswrong/cli'

@@ -8,7 +8,7 @@ WORKDIR /src
 COPY . .
 # The published package, with the versions of the lockfile. pnpm installs only what the package is built from.
 RUN npx -y pnpm@12 install --frozen-lockfile --filter millrace \
- && node package/build.mjs \
+ && node release/build.mjs \
  && npx -y pnpm@12 --filter millrace deploy --prod --ignore-scripts /opt/millrace \
  && chmod +x /opt/millrace/program/main.js
 

@@ -10,8 +10,8 @@ const ROOT = join(import.meta.dirname, '..')
 test('a new clone is installed before it is built, and only once', () => {
   const clone = mkdtempSync(join(tmpdir(), 'millrace-prepack-'))
   onTestFinished(() => rmSync(clone, { recursive: true }))
-  cpSync(join(ROOT, 'package/prepack.mjs'), join(clone, 'package/prepack.mjs'))
-  writeFileSync(join(clone, 'package/build.mjs'), `import '../node_modules/rolldown-plugin-dts/index.mjs'`)
+  cpSync(join(ROOT, 'release/prepack.mjs'), join(clone, 'release/prepack.mjs'))
+  writeFileSync(join(clone, 'release/build.mjs'), `import '../node_modules/rolldown-plugin-dts/index.mjs'`)
   const install = `#!/bin/sh
     echo "$* $npm_config_dry_run" | tee -a calls
     mkdir -p node_modules/rolldown-plugin-dts && touch node_modules/rolldown-plugin-dts/index.mjs`

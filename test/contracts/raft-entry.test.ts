@@ -1,7 +1,7 @@
 /** `millrace/raft` has what a program like examples/kv needs. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import * as raft from '../../package/raft.ts'
+import * as raft from '../../release/raft.ts'
 
 test('all that examples/kv imports is there', () => {
   const folder = new URL('../../examples/kv/src/', import.meta.url)

@@ -9,8 +9,8 @@ import { promisify } from 'node:util'
 import * as broker from '@millrace/broker'
 import * as client from '@millrace/client'
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import { packMillrace } from '../../package/pack.ts'
 import { dailyShare } from '../../packages/log-store/src/testing/daily-share.ts'
+import { packMillrace } from '../../release/pack.ts'
 import { temporaryFolder } from './testkit.ts'
 
 const CHECKOUT = join(import.meta.dirname, '../..')

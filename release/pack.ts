@@ -13,7 +13,7 @@ import { ROOT } from './bundle.mjs'
 export async function packMillrace(folder: string): Promise<string> {
   for (const file of ['package.json', 'README.md', 'LICENSE', 'CHANGELOG.md'])
     cpSync(join(ROOT, file), join(folder, file))
-  await promisify(execFile)(process.execPath, [join(ROOT, 'package/build.mjs'), folder])
+  await promisify(execFile)(process.execPath, [join(ROOT, 'release/build.mjs'), folder])
   const args = ['pack', folder, '--ignore-scripts', '--silent', '--pack-destination', folder]
   const { stdout } = await promisify(execFile)('npm', args)
   return join(folder, stdout.trim())

@@ -1,7 +1,7 @@
 /**
  * Makes `dist` and `program` of the package `millrace` out of the sources. npm and pnpm run it before they pack the root.
  *
- *     node package/build.mjs [FOLDER]      FOLDER: where to, instead of the root
+ *     node release/build.mjs [FOLDER]      FOLDER: where to, instead of the root
  */
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -31,7 +31,7 @@ const FORMATS = /** @type {const} */ ([
 ])
 
 /** @param {readonly string[]} names */
-const entries = names => Object.fromEntries(names.map(name => [name, join(ROOT, `package/${name}.ts`)]))
+const entries = names => Object.fromEntries(names.map(name => [name, join(ROOT, `release/${name}.ts`)]))
 
 async function buildLibraries() {
   // An older Node can read them, and say that it is too old.
@@ -71,7 +71,7 @@ if (Number.parseInt(node, 10) < ${major}) throw new Error(\`millrace needs Node.
 }
 
 async function buildTypes() {
-  const logger = join(ROOT, 'package/logger.ts')
+  const logger = join(ROOT, 'release/logger.ts')
   const files = await bundle(
     {
       input: entries([...FOR_NODE, 'web']),
