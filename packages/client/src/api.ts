@@ -16,8 +16,8 @@ export {
 export type { ClientStatus } from './cluster/client-status.ts'
 export type { ClusterDescription, ClusterNode } from './cluster/cluster-admin.ts'
 export type { Routing } from './cluster/cluster-directory.ts'
+export type { GroupSettings, GroupStart, NewGroupOptions } from './cluster/consume-options.ts'
 export type { PartitionDescription, TopicConfig, TopicDescription } from './cluster/topic-admin.ts'
-export type { GroupSettings, GroupStart, NewGroupOptions } from './features/groups/admin/consume-options.ts'
 export type { FoundRecord, RecordName } from './features/groups/admin/found-record.ts'
 export type {
   ConsumerGroup,

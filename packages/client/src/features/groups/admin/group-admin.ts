@@ -15,7 +15,6 @@ import {
   numbersOf,
 } from '@millrace/record'
 import type { ClusterDirectory } from '../../../cluster/cluster-directory.ts'
-import type { CallOptions } from '../../../cluster/topic-admin.ts'
 import {
   checkGroup,
   type GroupSettings,
@@ -25,7 +24,8 @@ import {
   type NewGroupOptions,
   startPosition,
   warnOfOtherSettings,
-} from './consume-options.ts'
+} from '../../../cluster/consume-options.ts'
+import type { CallOptions } from '../../../cluster/topic-admin.ts'
 import { type FoundRecord, followRecord, foundRecord, type RecordName, wireName } from './found-record.ts'
 import {
   type FailedRecord,
