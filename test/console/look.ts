@@ -1,4 +1,5 @@
-/** What every page has to pass. `SHOTS=1` also takes its picture. */
+/** Checks that every page must pass. `SHOTS=1` also refreshes the pictures in `shots`, which docs/operate/console.md shows. */
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import axe, { type AxeResults } from 'axe-core'
 import type { Page } from 'playwright-core'
@@ -19,5 +20,6 @@ export async function look(page: Page, name: string): Promise<void> {
   expect(found, name).toEqual([])
   const isWide = await page.evaluate('document.documentElement.scrollWidth > document.documentElement.clientWidth')
   expect(isWide, `${name} scrolls sideways`).toBe(false)
-  if (process.env.SHOTS === '1') await page.screenshot({ path: join(SHOTS, `${name}.png`) })
+  const path = join(SHOTS, `${name}.png`)
+  if (process.env.SHOTS === '1' && existsSync(path)) await page.screenshot({ path })
 }
