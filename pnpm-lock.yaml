@@ -923,6 +923,9 @@ importers:
       axe-core:
         specifier: 'catalog:'
         version: 4.14.1
+      fast-check:
+        specifier: 'catalog:'
+        version: 4.10.2
       kafkajs:
         specifier: 'catalog:'
         version: 2.2.4

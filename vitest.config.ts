@@ -22,6 +22,7 @@ const UNIT_TESTS = [
   'test/jobs/**/*.test.ts',
   'test/linearizability/**/*.test.ts',
   'test/log-reader/**/*.test.ts',
+  'test/runner/**/*.test.ts',
   'test/streams/**/*.test.ts',
 ]
 
@@ -35,6 +36,7 @@ function unitTests(name: string, files: { include: string[]; exclude?: string[] 
     ssr: { resolve: { conditions } },
     test: {
       ...{ name, ...files, isolate },
+      setupFiles: 'test/runner/unit-setup.ts',
       // Three on two cores: two leave a quarter of them to waiting for disks and timers (411 and 356 s).
       maxWorkers: 3,
       // Real files and sockets, and simulations that take 20 s of a slow processor of their own: generous, since no test
@@ -64,7 +66,7 @@ export default defineConfig({
     sequence: { sequencer: LongFirst },
     tags: [
       { name: 'slow', description: 'takes more than a second or two; left out of `pnpm test`' },
-      { name: 'one-mode', description: 'an end-to-end test that does the same with and without `SECURE=1`' },
+      { name: 'secure', description: 'a file of end-to-end tests whose clusters use TLS and tokens' },
     ],
     // `pnpm coverage`: the algorithm, by its unit, paper and conformance tests.
     coverage: {

@@ -1,10 +1,9 @@
 /**
  * `pnpm check`: all static checks of the sources. Each step runs even if another one has failed; the exit code is 1 if
- * any has.
- * `--json FILE` also writes the counts for test/run.ts.
+ * any has. Ends with `N passed, N failed`.
  */
 import { spawn, spawnSync } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { packageTrouble } from '../release/check.ts'
@@ -104,7 +103,7 @@ const importArrows: Step = {
 }
 
 /**
- * The text that a defect replaces must still exist. Only a few defects are planted every day, so their runs would
+ * The text that a defect replaces must still exist. Only a few defects are planted for each commit, so their runs would
  * notice late.
  */
 const mutantsFit: Step = {
@@ -133,16 +132,16 @@ const STEPS: readonly Step[] = [
 ]
 
 async function main(): Promise<void> {
-  const counts = { passed: 0, failed: 0, notRun: [] as string[] }
+  const counts = { passed: 0, failed: 0 }
   const waiting = [...STEPS]
   const runStep = async (step: Step): Promise<void> => {
     const started = performance.now()
     const problem = await step.run()
     const seconds = `${((performance.now() - started) / 1000).toFixed(1)} s`
     if (problem === undefined) counts.passed++
-    else if (problem.startsWith('not run')) counts.notRun.push(`${step.name}: ${problem}`)
+    else if (problem.startsWith('not run')) return void process.stdout.write(`${problem} (${step.name})\n`)
     else counts.failed++
-    const verdict = problem === undefined ? 'ok' : problem.startsWith('not run') ? problem : `FAILED\n${problem}`
+    const verdict = problem === undefined ? 'ok' : `FAILED\n${problem}`
     process.stdout.write(`${step.name} (${seconds}): ${verdict}\n`)
   }
   const runWaiting = async (): Promise<void> => {
@@ -151,9 +150,7 @@ async function main(): Promise<void> {
   // This step first: it writes the declarations that the types of the tests need.
   await runStep(command('tsc', ['-b']))
   await Promise.all(Array.from({ length: STEPS_AT_ONCE }, runWaiting))
-  const json = process.argv.indexOf('--json')
-  const file = json === -1 ? undefined : process.argv[json + 1]
-  if (file !== undefined) writeFileSync(file, JSON.stringify(counts))
+  process.stdout.write(`${counts.passed} passed, ${counts.failed} failed\n`)
   process.exitCode = counts.failed === 0 ? 0 : 1
 }
 

@@ -1,5 +1,4 @@
 // @module-tag slow
-// @module-tag one-mode
 /** Everything that somebody can do in the console, in a real browser. Each result is checked by the SDK. */
 import { globSync, readFileSync } from 'node:fs'
 import { type Client, json, type ReadFrom, type ReceivedRecord, type Topic, text } from '@millrace/client'

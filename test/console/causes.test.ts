@@ -1,5 +1,4 @@
 // @module-tag slow
-// @module-tag one-mode
 /** Whatever goes wrong, the console tells the cause within a minute. Tried on running nodes. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,5 +1,4 @@
 // @module-tag slow
-// @module-tag one-mode
 /** Nodes that die while somebody uses the console. */
 import { type Client, text } from '@millrace/client'
 import type { Browser, Page } from 'playwright-core'
@@ -18,7 +17,7 @@ describe.runIf(hasChromium)('a node dies (needs Chromium)', () => {
 
   beforeAll(async () => {
     browser = await startBrowser()
-    cluster = await startCluster()
+    cluster = await startCluster({ secure: false })
     client = cluster.connect()
     await client.topics.create('orders', { partitions: 6 })
     const orders = client.topic('orders', { value: text })

@@ -1,5 +1,4 @@
 // @module-tag slow
-// @module-tag one-mode
 /** Flows in the console, and what an operator sees of an outbox that is stuck. */
 import { type Client, text } from '@millrace/client'
 import type { Browser } from 'playwright-core'

@@ -1,12 +1,10 @@
 // @module-tag slow
-// @module-tag one-mode
 /**
  * Every page in both colour schemes and on a telephone: axe-core finds nothing, nothing scrolls sideways, and texts that are
- * meant to break a page stay texts. `SHOTS=1` also takes the pictures in `shots`, for people to compare.
+ * meant to break a page stay texts.
  */
 import type { Client } from '@millrace/client'
 import { text } from '@millrace/client'
-import { dailyShare } from '@millrace/log-store/testing'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { startCluster, type TestCluster } from '../end-to-end/testkit.ts'
@@ -72,10 +70,7 @@ describe.runIf(hasChromium)('the pages of the console (needs Chromium)', () => {
     await cluster?.[Symbol.asyncDispose]()
   })
 
-  // Each takes half a minute, so they take turns.
-  const views = Object.entries(VIEWS)
-  const today = process.env.SHOTS === '1' ? views : [...dailyShare(views.length, views.length)].map(at => views[at]!)
-  test.each(today)('%s', async (view, options) => {
+  test.each(Object.entries(VIEWS))('%s', async (view, options) => {
     await using seen: Visit = await visit(browser, cluster, options)
     const { page } = seen
     for (const [name, { address, shows, open }] of Object.entries(PAGES)) {

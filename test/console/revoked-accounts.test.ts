@@ -1,5 +1,4 @@
 // @module-tag slow
-// @module-tag one-mode
 /** An administrator locks an account out and lets it in again, in a real browser. */
 import { TestProvider } from '@millrace/test-provider'
 import { expect, test } from 'vitest'

@@ -1,5 +1,4 @@
 // @module-tag slow
-// @module-tag one-mode
 /** A large cluster: 1,000 topics and groups, 10,000 records a second while somebody watches, and values of 1 MiB. */
 import { type Client, text } from '@millrace/client'
 import type { Browser, CDPSession, Page } from 'playwright-core'

@@ -1,5 +1,4 @@
 // @module-tag slow
-// @module-tag one-mode
 /** The way of an account through the console, in a real browser. `accounts.test.ts` has what can go wrong. */
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'

@@ -1,5 +1,4 @@
 // @module-tag slow
-// @module-tag one-mode
 /** Streams in the console: their list, a session as a conversation, and control records in searches. */
 import { type Client, json, text } from '@millrace/client'
 import type { Browser } from 'playwright-core'

@@ -2,6 +2,5 @@
 import { builtCli } from '../../bench/src/built-program.ts'
 
 export default async function build(): Promise<void> {
-  // `.ci/run` says so for its second command.
-  if (process.env.PROGRAM_IS_BUILT !== '1') await builtCli()
+  await builtCli()
 }

@@ -1,4 +1,5 @@
 // @module-tag slow
+// @module-tag secure
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from 'vitest'
 import { createTopic, readAll, runMillrace, startCluster, waitFor } from './testkit.ts'

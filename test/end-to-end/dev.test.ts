@@ -1,5 +1,4 @@
 // @module-tag slow
-// @module-tag one-mode
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'

@@ -1,4 +1,5 @@
 // @module-tag slow
+// @module-tag secure
 /**
  * Every unary method answers on every node, whichever node leads, also while leaders move. With `OLD=CHECKOUT`, an installed
  * checkout of the first version with consumer groups, one node is of that version.

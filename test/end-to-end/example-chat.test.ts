@@ -35,7 +35,7 @@ async function prepare(cluster: TestCluster, folder: string): Promise<NodeJS.Pro
   return { ...cluster.programEnv, MILLRACE_TOKEN: printed[1], SIGNER_KEY_FILE: key }
 }
 
-describe.runIf(hasChromium).concurrent('the chat (needs Chromium)', { tags: ['one-mode'] }, () => {
+describe.runIf(hasChromium).concurrent('the chat (needs Chromium)', () => {
   let browser: Browser
   beforeAll(async () => {
     browser = await startBrowser()

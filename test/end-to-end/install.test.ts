@@ -1,5 +1,4 @@
 // @module-tag slow
-// @module-tag one-mode
 /** Installs the package `millrace` as users do: from its tarball and from git, in folders outside of the repository. */
 import { execFile } from 'node:child_process'
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
@@ -9,7 +8,7 @@ import { promisify } from 'node:util'
 import * as broker from '@millrace/broker'
 import * as client from '@millrace/client'
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import { dailyShare } from '../../packages/log-store/src/testing/daily-share.ts'
+import { sampleVariants } from '../../packages/log-store/src/testing/sample.ts'
 import { packMillrace } from '../../release/pack.ts'
 import { temporaryFolder } from './testkit.ts'
 
@@ -222,11 +221,10 @@ describe('the package millrace', () => {
     await expect(failed).rejects.toThrow('Error: millrace needs Node.js 22 or newer; this is 20.20.2')
   })
 
-  // Each one installs the tools and builds the package, which takes minutes: they take turns.
-  for (const turn of dailyShare(FROM_GIT.length, FROM_GIT.length)) {
-    const { how, install } = FROM_GIT[turn]!
+  // Each variant installs the tools and builds the package, which takes minutes.
+  for (const [at, { how, install }] of sampleVariants(FROM_GIT).entries()) {
     it(`is installed from git by ${how}`, { timeout: 600_000 }, async () => {
-      const other = inFolder(`git-${turn}`)
+      const other = inFolder(`git-${at}`)
       await install(other)
       expect(await run(other, process.execPath, 'program.js')).toBe('hello\n')
     })

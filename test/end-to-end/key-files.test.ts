@@ -1,5 +1,4 @@
 // @module-tag slow
-// @module-tag one-mode
 /** The folder `keys` of a node is derived from the log: whatever happens to it, calls by key answer as the log says. */
 import { cpSync, globSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,7 +1,5 @@
 // @module-tag slow
-// @module-tag one-mode
-import { randomInt } from 'node:crypto'
-import { dailyShare } from '@millrace/log-store/testing'
+import { sampleVariants, testSeed } from '@millrace/log-store/testing'
 import { describe, expect, it } from 'vitest'
 import { DISTURBANCES } from '../linearizability/disturbances.ts'
 import { NODES } from '../linearizability/kv-processes.ts'
@@ -10,7 +8,7 @@ import { DefectiveStore, PLANTED_DEFECTS } from '../linearizability/planted-defe
 import { seededRandom, shuffled } from '../linearizability/random-history.ts'
 
 /** Decides the operations of the clients and the order of the disturbances, but not their timing. */
-const SEED = Number(process.env.KV_SEED ?? randomInt(2 ** 31))
+const SEED = testSeed()
 /** Most disturbances until a defect must be found, since a single one does not always show it. */
 const TRIES_MAX = 5
 
@@ -20,7 +18,7 @@ function print(text: string): void {
 
 describe('examples/kv', () => {
   it('the history of its clients is linearizable under kills, stops and partitions', async () => {
-    print(`KV_SEED=${SEED}`)
+    print(`TEST_SEED=${SEED}`)
     await using run = await KeyValueRun.start(SEED)
     await run.progress()
     for (const [name, disturb] of shuffled(Object.entries(DISTURBANCES), seededRandom(SEED))) {
@@ -33,7 +31,7 @@ describe('examples/kv', () => {
 
     const { history, reads } = run.clients
     const verdict = run.check()
-    expect(verdict.type, `KV_SEED=${SEED}: ${'message' in verdict && verdict.message}`).toBe('linearizable')
+    expect(verdict.type, `TEST_SEED=${SEED}: ${'message' in verdict && verdict.message}`).toBe('linearizable')
 
     for (const id of NODES) expect(reads.get(`index ${id}`), `reads of node ${id}`).toBeGreaterThan(20)
     const leaders = NODES.filter(id => (reads.get(`lease ${id}`) ?? 0) > 0)
@@ -46,9 +44,7 @@ describe('examples/kv', () => {
     expect(refused).toBeGreaterThan(0)
   })
 
-  // A different defect every day; all of them with MILLRACE_TEST_ALL=1.
-  for (const at of dailyShare(PLANTED_DEFECTS.length, PLANTED_DEFECTS.length)) {
-    const defect = PLANTED_DEFECTS[at]!
+  for (const defect of sampleVariants(PLANTED_DEFECTS)) {
     // Concurrent, since these tests mostly wait for elections.
     it.concurrent(`the check finds: ${defect.description}`, async () => {
       using store = new DefectiveStore(defect)
@@ -58,7 +54,7 @@ describe('examples/kv', () => {
         await DISTURBANCES[defect.shownBy](run)
       }
       const verdict = run.check()
-      expect(verdict.type, `KV_SEED=${SEED}`).toBe('violation')
+      expect(verdict.type, `TEST_SEED=${SEED}`).toBe('violation')
       if ('message' in verdict) print(`  ${defect.description}: ${verdict.message}`)
     })
   }

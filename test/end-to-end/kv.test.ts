@@ -1,5 +1,4 @@
 // @module-tag slow
-// @module-tag one-mode
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

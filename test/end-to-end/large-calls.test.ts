@@ -1,9 +1,8 @@
 // @module-tag slow
-// @module-tag one-mode
 /**
  * Every method and route answers requests with long lists and large texts, on a node with little memory, and the node serves
  * others meanwhile. The requests are made from the descriptors and the table of routes, so new ones are covered.
- * Each day has its share of them; `MILLRACE_TEST_ALL=1` sends all, and `TURNS=20` reports the 20 longest turns.
+ * A normal run sends a fixed sample; `MILLRACE_TEST_ALL=1` sends all, and `TURNS=20` reports the 20 longest turns.
  */
 import { once } from 'node:events'
 import { type ClientHttp2Session, connect } from 'node:http2'
@@ -17,7 +16,7 @@ import {
   largeRequests,
   METHODS,
 } from '../../packages/broker/src/testing/large-requests.ts'
-import { dailyShare } from '../../packages/log-store/src/testing/daily-share.ts'
+import { isExhaustive } from '../../packages/log-store/src/testing/sample.ts'
 import { largeBodies, largeRouteCalls, type RouteCall } from './large-route-calls.ts'
 import { appendOne, createTopic } from './testkit.ts'
 import { startWatchedNode, type WatchedNode } from './watched-node.ts'
@@ -26,8 +25,8 @@ import { startWatchedNode, type WatchedNode } from './watched-node.ts'
 const ERROR_BYTES_MAX = 24_000
 const RECORDS = 100
 const AT_ONCE = 30
-/** One in so many requests is sent on a day. Odd, since the two encodings take turns. */
-const SHARE = 11
+/** A normal run sends one in so many requests. The step is odd, since the two encodings alternate. */
+const STEP = 11
 const JSON_TYPE = { 'content-type': 'application/json' }
 
 let node: WatchedNode
@@ -60,10 +59,13 @@ afterAll(async () => {
   await node[Symbol.asyncDispose]()
 })
 
-/** @param shift differs between lists, so that no day has the first request of all of them */
-function ofToday<T>(all: readonly T[], shift: number = 0): readonly T[] {
-  const skipped = shift % SHARE
-  return [...dailyShare(all.length + skipped, SHARE)].flatMap(at => (at < skipped ? [] : [all[at - skipped]!]))
+/**
+ * Selects at least one request of a list. The lists of all methods begin and end with the same kinds of request, so each
+ * sample starts at another position.
+ */
+function sampleOf<T>(all: readonly T[], shift: number): readonly T[] {
+  const first = shift % Math.min(STEP, all.length)
+  return isExhaustive() ? all : all.filter((_, at) => at % STEP === first)
 }
 
 type Method = (typeof METHODS)[number]
@@ -112,14 +114,14 @@ it('large records are read and searched', async () => {
     ['TakeRecords', 'many records', { group: LARGE.group, recordsMax: 1_000 }],
     ['Read', 'decoded records', { format: 'FORMAT_RECORDS', recordsMax: 10, from: { earliest: true } }],
   ]
-  for (const [name, what, request] of ofToday(calls)) {
+  for (const [name, what, request] of calls) {
     const send = () => call(methodNamed(name), 'json', json({ topic, ...request }))
     expect((await node.watch(`${name}, ${what}`, send)).error).toBe('')
   }
 })
 
 it.each(METHODS)('$parent.name/$name answers large requests', async method => {
-  for (const { name, encoding, body, list } of ofToday(largeRequests(method), METHODS.indexOf(method))) {
+  for (const { name, encoding, body, list } of sampleOf(largeRequests(method), METHODS.indexOf(method))) {
     const what = `${method.name}, ${name}, ${encoding}`
     const message = body()
     const { error } = await node.watch(what, () => call(method, encoding, message))
@@ -139,8 +141,7 @@ async function expectAnswer({ name, path, ...options }: RouteCall): Promise<numb
 }
 
 it('an append over HTTP takes as many lines as a batch may have', async () => {
-  for (const { status, ...sent } of ofToday(largeBodies('lines')))
-    expect.soft(await expectAnswer(sent), sent.name).toBe(status)
+  for (const { status, ...sent } of largeBodies('lines')) expect.soft(await expectAnswer(sent), sent.name).toBe(status)
 })
 
 it('many small requests that become many objects are answered, or told to wait', async () => {
@@ -151,7 +152,7 @@ it('many small requests that become many objects are answered, or told to wait',
     lines: post('/v1/topics/lines/records', 'text/plain', '\n'.repeat(65_537)),
     records: post(`/${append.parent.typeName}/Append`, 'application/proto', emptyRecords('unknown')),
   }
-  for (const [name, send] of ofToday(Object.entries(calls), 3)) {
+  for (const [name, send] of Object.entries(calls)) {
     const answers = await node.watch(`${AT_ONCE} calls with ${name}`, () =>
       Promise.all(Array.from({ length: AT_ONCE }, send)),
     )
@@ -168,5 +169,5 @@ const routes = [
 it.each(routes)('$method $path answers large requests', async route => {
   const names = { topic: 'routes', group: LARGE.group, id: 'one', stream: 'one' }
   const calls = await largeRouteCalls(node.cluster, route, names)
-  for (const sent of ofToday(calls, routes.indexOf(route))) await expectAnswer(sent)
+  for (const sent of sampleOf(calls, routes.indexOf(route))) await expectAnswer(sent)
 })

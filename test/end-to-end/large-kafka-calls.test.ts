@@ -1,18 +1,17 @@
 // @module-tag slow
-// @module-tag one-mode
 /** Large Kafka requests get an answer or an orderly end from a node with little memory, which serves others meanwhile. */
 import { connect } from 'node:net'
 import { gzipSync } from 'node:zlib'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { APIS, encodeBatch, KafkaError, type KafkaRecord } from '../../packages/kafka/src/index.ts'
 import { ProtocolClient, packedBatch } from '../../packages/kafka/src/testing/index.ts'
-import { dailyShare } from '../../packages/log-store/src/testing/daily-share.ts'
+import { samplePositions } from '../../packages/log-store/src/testing/sample.ts'
 import { largeRequests, TOPIC } from './large-kafka-requests.ts'
 import { createTopic } from './testkit.ts'
 import { startWatchedNode, type WatchedNode } from './watched-node.ts'
 
-/** One in so many of the large requests is sent each day. */
-const SHARE = 7
+/** A normal run sends one in so many of the large requests. */
+const STEP = 7
 
 let node: WatchedNode
 beforeAll(async () => {
@@ -42,7 +41,7 @@ async function onNewConnection<T>(ask: (client: ProtocolClient) => Promise<T>): 
 it('every list and text is answered at its limit, and refused above it', { timeout: 600_000 }, async () => {
   const wrong: string[] = []
   const requests = [...largeRequests()]
-  for (const at of dailyShare(requests.length, SHARE)) {
+  for (const at of samplePositions(requests.length, STEP)) {
     const { name, api, version, isAboveLimit, make } = requests[at]!
     const answer = await node.watch(name, () => onNewConnection(client => client.ask(api, make(), version)))
     const isRefused = answer === undefined || answer.errorCode === KafkaError.INVALID_REQUEST

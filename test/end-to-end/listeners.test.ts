@@ -1,4 +1,5 @@
 // @module-tag slow
+// @module-tag secure
 import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'

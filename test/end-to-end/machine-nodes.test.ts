@@ -1,5 +1,4 @@
 // @module-tag slow
-// @module-tag one-mode
 /** `millrace serve --nodes`: several nodes on one machine, as one service. */
 import { spawnSync } from 'node:child_process'
 import { afterEach, beforeEach, expect, it } from 'vitest'

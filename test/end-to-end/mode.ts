@@ -1,12 +1,12 @@
 /**
- * Sets the mode of a test file before it is loaded, where `pnpm test` has chosen one for each. With `SECURE=1`, clusters of
- * the testkit use TLS and ask who calls.
+ * Sets the security mode of a test file before it is loaded. In a file with the tag `secure`, clusters of the testkit use TLS
+ * and tokens. `SECURE=1` and `SECURE=0` choose one mode for all files, and `SECURE=other` inverts the mode of each.
  */
-import { relative } from 'node:path'
+import { readFileSync } from 'node:fs'
 import { expect } from 'vitest'
 
-const { SECURE_FILES } = process.env
-if (SECURE_FILES !== undefined) {
-  const file = relative(process.cwd(), expect.getState().testPath ?? '')
-  process.env.SECURE = SECURE_FILES.split(',').includes(file) ? '1' : '0'
+const { SECURE } = process.env
+if (SECURE === undefined || SECURE === 'other') {
+  const isTagged = /^\/\/ @module-tag secure$/m.test(readFileSync(expect.getState().testPath!, 'utf8'))
+  process.env.SECURE = isTagged === (SECURE === undefined) ? '1' : '0'
 }

@@ -1,5 +1,4 @@
 // @module-tag slow
-// @module-tag one-mode
 /** Follows docs/operate/production.md: its files and commands, as they are written there. */
 import { appendFileSync, copyFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,5 +1,4 @@
 // @module-tag slow
-// @module-tag one-mode
 /** An account that is revoked with the command, on three nodes. Each test goes on from the one before. */
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,13 +1,11 @@
-// @module-tag one-mode
+// @module-tag slow
 /** A token on every node of a cluster, as soon as it is made and revoked, also on one that cannot hear of it. */
 import { expect, test } from 'vitest'
 import { ClusterUser, createTopic, runMillrace, startCluster } from './testkit.ts'
 
 const NODES = [1, 2, 3]
 
-test('a new token counts on all nodes, a revoked one on none, and a node that is cut off shows only its state', {
-  tags: ['slow'],
-}, async () => {
+test('a new token counts on all nodes, a revoked one on none, and a node that is cut off shows only its state', async () => {
   await using cluster = await startCluster({ secure: true })
   await createTopic(cluster, 'orders', 1)
   const created = await runMillrace(['tokens', 'create', 'shop', '--allow', 'read:orders'], { env: cluster.env })

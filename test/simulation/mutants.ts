@@ -1,10 +1,9 @@
 /**
- * `pnpm sim:mutants [NAME…] [--rotate N]`: plants one defect after the other in a copy of the sources and runs seeds
- * until it is found. A defect that is not found, or an edit that no longer applies, is a failure. `--rotate N` runs N
- * mutants, different ones every day, out of those that few seeds find. Ends with `N passed, N failed`.
+ * `pnpm sim:mutants [NAME…]`: plants one defect after the other in a copy of the sources and runs seeds
+ * until it is found. A defect that is not found, or an edit that no longer applies, is a failure.
+ * Ends with `N passed, N failed`.
  */
 import { parseArgs } from 'node:util'
-import { testDay } from '../../packages/log-store/src/testing/daily-share.ts'
 import { scriptArguments } from '../script-arguments.ts'
 import { MutantCopy } from './mutant-copy.ts'
 import { MUTANTS } from './mutants/all.ts'
@@ -102,28 +101,18 @@ async function run(mutant: Mutant): Promise<boolean> {
   }
 }
 
-function chosen(names: readonly string[], rotate: string | undefined): readonly Mutant[] {
+function chosen(names: readonly string[]): readonly Mutant[] {
   const unknown = names.filter(name => !MUTANTS.some(mutant => mutant.name === name))
   if (unknown.length > 0) {
     throw new RangeError(`no mutant ${unknown.join(', ')}; there are: ${MUTANTS.map(({ name }) => name).join(', ')}`)
   }
-  if (names.length > 0) return MUTANTS.filter(({ name }) => names.includes(name))
-  if (rotate === undefined) return MUTANTS
-  const common = MUTANTS.filter(({ seeds = SEEDS }) => seeds <= SEEDS)
-  const count = Math.min(Number(rotate), common.length)
-  if (!Number.isSafeInteger(count) || count < 1) throw new RangeError(`--rotate ${rotate}: a number ≥ 1 is needed`)
-  const first = testDay() * count
-  return Array.from({ length: count }, (_, i) => common[(first + i) % common.length] as Mutant)
+  return names.length === 0 ? MUTANTS : MUTANTS.filter(({ name }) => names.includes(name))
 }
 
-const { values, positionals } = parseArgs({
-  args: scriptArguments,
-  options: { rotate: { type: 'string' } },
-  allowPositionals: true,
-})
+const { positionals } = parseArgs({ args: scriptArguments, allowPositionals: true })
 let passed = 0
 let failed = 0
-for (const mutant of chosen(positionals, values.rotate)) {
+for (const mutant of chosen(positionals)) {
   if (await run(mutant)) passed++
   else failed++
 }

@@ -1,15 +1,15 @@
 // @module-tag slow
 /**
- * The conformance tests of the Durable Streams protocol. Each day has one kind of node; `pnpm test --all` and
- * `LONG_TESTS=all` have all four. Millrace has no subscriptions, so their tests count as not run.
+ * The conformance tests of the Durable Streams protocol. A normal run uses the first and the last kind of node, and
+ * `MILLRACE_TEST_ALL=1` all four. Millrace has no subscriptions, so their tests count as not run.
  */
 import { readFileSync } from 'node:fs'
 import { getCACertificates, setDefaultCACertificates } from 'node:tls'
 import { runConformanceTests } from '@durable-streams/server-conformance-tests'
 import { startBroker } from '@millrace/broker'
+import { samplePositions } from '@millrace/log-store/testing'
 import { afterAll, beforeAll, describe, expect, vi } from 'vitest'
 import { startCluster, type TestCluster, temporaryFolder } from '../../packages/testkit/src/index.ts'
-import { inTurn } from '../long-tests.ts'
 
 const TOPIC = 'sessions'
 /** The suite sends a preflight from this origin, and waits for several long polls to end. */
@@ -57,7 +57,8 @@ function logIn(stack: AsyncDisposableStack, { access }: TestCluster): void {
   stack.defer(() => void vi.unstubAllGlobals())
 }
 
-for (const { name, start } of inTurn(NODES)) {
+for (const at of samplePositions(NODES.length, NODES.length)) {
+  const { name, start } = NODES[at]!
   describe(`Durable Streams on ${name}`, () => {
     const stack = new AsyncDisposableStack()
     const options = { baseUrl: '', subscriptions: false }

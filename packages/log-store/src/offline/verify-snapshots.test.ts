@@ -3,7 +3,7 @@ import { cp, mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { openSnapshotStore } from '../snapshots/file-snapshot-store.ts'
-import { dailyShare } from '../testing/daily-share.ts'
+import { samplePositions } from '../testing/sample.ts'
 import { removeTemporaryFolders, temporaryFolder } from '../testing/temporary-folder.ts'
 import { makeSmallFolder } from './testing/small-folder.ts'
 import { type VerifyReport, verifyDataFolder } from './verify.ts'
@@ -37,7 +37,7 @@ test('counts an intact snapshot', async () => {
 })
 
 test('reports a flipped bit in any byte', { tags: ['slow'] }, async () => {
-  for (const at of dailyShare(content.length, 5)) {
+  for (const at of samplePositions(content.length, 5)) {
     const bytes = Buffer.from(content)
     bytes[at]! ^= 1 << (at % 8)
     expect((await verifiedWith(bytes)).damage, `byte ${at}`).toMatchObject([{ file }])
@@ -45,7 +45,7 @@ test('reports a flipped bit in any byte', { tags: ['slow'] }, async () => {
 })
 
 test('reports a truncation at any length, and extra bytes at the end', { tags: ['slow'] }, async () => {
-  for (const length of dailyShare(content.length, 5))
+  for (const length of samplePositions(content.length, 5))
     expect((await verifiedWith(content.subarray(0, length))).damage, `${length} bytes`).toMatchObject([{ file }])
   expect((await verifiedWith(Buffer.concat([content, Buffer.alloc(1)]))).damage).toMatchObject([{ file }])
 })

@@ -6,7 +6,7 @@ import { beforeAll, describe, expect, test } from 'vitest'
 import type { GroupLog, LogStore } from '../contract/log-store.ts'
 import { readMark } from '../files/mark-file.ts'
 import { decodeRoundRecord, encodeRoundRecord, ROUND_RECORD_BYTES } from '../files/round-record.ts'
-import { dailyShare, FaultDisk, openOn, seededRandom, TestLog, testBase, written } from '../testing/index.ts'
+import { FaultDisk, openOn, samplePositions, seededRandom, TestLog, testBase, written } from '../testing/index.ts'
 import { allOf, FOLDER, GROUP, hex, lastRoundLength, makeSample, type Sample } from '../testing/sample-log.ts'
 
 let sample: Sample
@@ -45,7 +45,7 @@ test('drops a last round that is truncated at any length', async () => {
   const path = newestSegment(sample.killed)
   const whole = sample.killed.contentOf(path)
   const start = whole.length - lastRoundLength(whole)
-  for (const cut of dailyShare(whole.length - start, 5)) {
+  for (const cut of samplePositions(whole.length - start, 5)) {
     const length = start + cut
     const disk = sample.killed.clone()
     disk.replace(path, whole.slice(0, length))
@@ -155,7 +155,7 @@ test.each([
     const whole = sample.clean.contentOf(path)
     // In the vote file, only the slot in use, in both copies. The rest is 8 KiB of unused slots.
     const used = path === 'log/votes' ? 4_096 + 128 : whole.length
-    for (const at of dailyShare(used, 5)) {
+    for (const at of samplePositions(used, 5)) {
       if (path === 'log/votes' && at >= 128 && at < 4_096) continue
       const bytes = Uint8Array.from(whole)
       bytes[at]! ^= 1 << (at % 8)

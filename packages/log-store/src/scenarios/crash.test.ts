@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { CRASH_MODES, exploreCrashes } from '../testing/crash-exploration.ts'
 import { CrashModel, CrashViolation } from '../testing/crash-model.ts'
 import { WORKLOAD_NAMES } from '../testing/crash-workloads.ts'
-import { dailyShare } from '../testing/daily-share.ts'
+import { sampleVariants } from '../testing/sample.ts'
 
 const STATES_MIN = 1_000
 let states = 0
@@ -12,7 +12,7 @@ describe.each(WORKLOAD_NAMES)('after a stop at every operation: %s', workload =>
   test.each(CRASH_MODES.map(mode => [mode.name, mode] as const))('%s', { tags: ['slow'] }, async (_name, mode) => {
     const seed = 1 + CRASH_MODES.indexOf(mode) * 2
     let visited = 0
-    for (const more of dailyShare(2, 2)) visited += await exploreCrashes(workload, mode, seed + more)
+    for (const more of sampleVariants([0, 1])) visited += await exploreCrashes(workload, mode, seed + more)
     expect(visited).toBeGreaterThan(20)
     states += visited
   })

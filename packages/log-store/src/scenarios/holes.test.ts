@@ -14,7 +14,7 @@ import {
   roundEnd,
 } from '../files/round-record.ts'
 import { decodeSegmentHeader, parseSegmentFileName } from '../files/segment-header.ts'
-import { dailyShare, FaultDisk, openOn, seededRandom, TestLog, testBase, written } from '../testing/index.ts'
+import { FaultDisk, openOn, samplePositions, seededRandom, TestLog, testBase, written } from '../testing/index.ts'
 import { allOf, FOLDER, GROUP, hex, makeSample, type Sample } from '../testing/sample-log.ts'
 
 let sample: Sample
@@ -131,7 +131,7 @@ describe.each([
   }, async () => {
     const counts = { range: 0, nothing: 0, refused: 0, end: 0 }
     for (const [path, costs] of costsOf(sample.clean)) {
-      for (const at of dailyShare(costs.length, share)) {
+      for (const at of samplePositions(costs.length, share)) {
         const cost = costs[at]!
         const disk = sample.clean.clone()
         const bytes = Uint8Array.from(disk.contentOf(path))

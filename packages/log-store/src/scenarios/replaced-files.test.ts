@@ -5,9 +5,9 @@
 import { beforeAll, describe, expect, test } from 'vitest'
 import { positionAfter } from '../contract/frame-sequence.ts'
 import type { GroupLog } from '../contract/log-store.ts'
-import { dailyShare } from '../testing/daily-share.ts'
 import { FaultDisk, seededRandom } from '../testing/fault-disk.ts'
 import { written } from '../testing/log-store-contract.ts'
+import { samplePositions } from '../testing/sample.ts'
 import { hex, makeSample, type Sample } from '../testing/sample-log.ts'
 import { openOn } from '../testing/store-on.ts'
 import { TestLog, testBase } from '../testing/test-log.ts'
@@ -89,7 +89,7 @@ describe('a segment truncated at any length', () => {
   test.each([0, 1])('segment %i', { tags: ['slow'] }, async at => {
     const path = segments[at]!
     const { length } = sample.clean.contentOf(path)
-    for (const kept of dailyShare(length, 5)) {
+    for (const kept of samplePositions(length, 5)) {
       const disk = replaced(path, bytes => bytes.slice(0, kept))
       // A round ends with a padding of zeroes. If only part of that is missing, no frame is.
       const isPadding = sample.clean

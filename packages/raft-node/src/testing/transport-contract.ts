@@ -1,4 +1,6 @@
 /** The suite that every transport must pass. Called with a function that makes transports of one network. */
+
+import { testSeed } from '@millrace/log-store/testing'
 import type { Message } from '@millrace/raft-core'
 import { crc32, type Frame } from '@millrace/record'
 import { describe, expect, test } from 'vitest'
@@ -108,7 +110,7 @@ export function describeTransport(name: string, open: () => Promise<TransportNet
 
     test('carries every field of every type of message', async () => {
       const { a, b, seenByA, seenByB } = await pair()
-      const seed = 1 + Math.floor(Math.random() * 2 ** 31)
+      const seed = testSeed()
       const random = new MessageRandom(seed)
       for (let round = 0; round < RANDOM_ROUNDS; round++) {
         // Votes wait for their answers; a group of its own keeps the rounds apart.

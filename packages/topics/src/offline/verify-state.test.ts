@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { dailyShare } from '@millrace/log-store/testing'
+import { samplePositions } from '@millrace/log-store/testing'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { META_BYTES, PAGE_HEADER_BYTES } from '../checkpoints/lmdb-layout.ts'
 import { makeStateFolder, STATE_GROUPS } from './testing/state-folder.ts'
@@ -121,7 +121,7 @@ test.each([0, 1])(
   { tags: ['slow'], timeout: 180_000 },
   async at => {
     const start = at * PAGE_BYTES
-    const positions = Array.from(dailyShare(META_BYTES, 3), position => start + position)
+    const positions = samplePositions(META_BYTES, 3).map(position => start + position)
     const { named, harmless } = await flipAt(positions)
     expect(named).toBeGreaterThan(50 / 3)
     expect(named + harmless).toBe(positions.length)

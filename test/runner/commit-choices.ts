@@ -1,0 +1,46 @@
+/** The commit's hash chooses some seeds and three mutants. Their number is the same for every commit, and their time is bounded. */
+import { spawnSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
+import { MUTANTS } from '../simulation/mutants/all.ts'
+import { type Mutant, SEEDS } from '../simulation/mutants/mutant.ts'
+
+/** Every commit runs the seeds from 1 to this number, and as many extra seeds. It is even, since every second seed runs twice. */
+export const COMMIT_SEEDS = 10
+/** The nightly run covers the seeds from 1 to this number, which include the extra seeds of every commit. */
+export const NIGHT_SEEDS = 300
+const COMMIT_MUTANTS = 3
+/** A seed of Raft groups or of elections takes seconds, and a seed of the other simulations a tenth of a second. */
+const LONG_SEEDS_MAX = 30
+
+/** Returns the hash of HEAD, or a constant where git or the history is missing. */
+export function commitHash(): string {
+  const { status, stdout } = spawnSync('git', ['rev-parse', 'HEAD'], { encoding: 'utf8' })
+  return status === 0 ? stdout.trim() : 'no commit'
+}
+
+/** Derives a number from 0 to `count` − 1. Different purposes give independent numbers. */
+function draw(commit: string, purpose: string, count: number): number {
+  return createHash('sha256').update(`${commit} ${purpose}`).digest().readUInt32BE() % count
+}
+
+export function firstExtraSeed(commit: string): number {
+  return COMMIT_SEEDS + 1 + draw(commit, 'simulation', NIGHT_SEEDS - 2 * COMMIT_SEEDS + 1)
+}
+
+/** The value of `TEST_SEED` in the nightly run. */
+export function nightTestSeed(commit: string): number {
+  return 1 + draw(commit, 'tests', 999_999_999)
+}
+
+/** Chooses among the mutants whose whole budget of seeds takes about a minute of one core, or less. */
+export function mutantsOf(commit: string): readonly string[] {
+  const names = MUTANTS.filter(isShort).map(({ name }) => name)
+  return Array.from(
+    { length: COMMIT_MUTANTS },
+    (_, i) => names.splice(draw(commit, `mutant ${i}`, names.length), 1)[0]!,
+  )
+}
+
+function isShort({ simulation, seeds = SEEDS }: Mutant): boolean {
+  return seeds <= (simulation === undefined || simulation === 'elections' ? LONG_SEEDS_MAX : SEEDS)
+}

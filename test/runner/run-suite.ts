@@ -1,0 +1,80 @@
+/**
+ * Runs one suite in a process of its own. All suites report in lines of text:
+ *
+ *     progress: 12 of 40 files     optional, while it runs
+ *     not run: NAME                a test that this machine cannot run
+ *     FAILED NAME: REASON          any line with this word is repeated at the end of the run
+ *     39 passed, 1 failed
+ */
+import { spawn } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { constants, setPriority } from 'node:os'
+import { createInterface } from 'node:readline'
+import { stripVTControlCharacters } from 'node:util'
+
+export interface Suite {
+  readonly name: string
+  /** The run that includes the suite: `pnpm test`, `--slow` or `--night`. */
+  readonly run: 'quick' | 'slow' | 'night'
+  readonly command: readonly [file: string, ...args: string[]]
+  /** Variables that are added to those of this process. */
+  readonly env?: Readonly<Record<string, string>>
+  /** A folder of data that the suite needs and that is not part of the repository. */
+  readonly needs?: string
+  /** Whether the suite runs with low priority beside the others, while their tests wait for elections and disks. */
+  readonly background?: boolean
+  /** The command that repeats what the commit's hash has chosen for the suite. */
+  readonly repeat?: string
+}
+
+export interface Outcome {
+  readonly passed: number
+  readonly failed: number
+  readonly notRun: readonly string[]
+  /** One line for each failure that the suite has named. */
+  readonly failures: readonly string[]
+  /** Standard output and standard error, without lines of progress. */
+  readonly output: string
+}
+
+const FAILURE_LENGTH_MAX = 400
+
+/** A suite that ends without counts, or with an error although it counts no failure, has one failure. */
+export async function runSuite(suite: Suite, onProgress: (detail: string) => void): Promise<Outcome> {
+  if (suite.needs !== undefined && !existsSync(suite.needs))
+    return { passed: 0, failed: 0, notRun: [`${suite.name}: ${suite.needs} is missing`], failures: [], output: '' }
+  const { lines, error } = await execute(suite, onProgress)
+  const counts = lines.map(line => /^(\d+) passed, (\d+) failed$/.exec(line)).findLast(match => match !== null)
+  const failed = Number(counts?.[2] ?? 0)
+  const failures = failed === 0 ? [] : lines.filter(line => /\bFAILED\b|^NEVER OCCURRED/.test(line))
+  const problem = error ?? (counts === undefined ? 'ended without a result' : undefined)
+  if (failed === 0 && problem !== undefined) failures.push(`FAILED ${suite.name}: ${problem}`)
+  return {
+    passed: Number(counts?.[1] ?? 0),
+    failed: failed || failures.length,
+    notRun: lines.flatMap(line => /^not run: (.*)/.exec(line)?.[1] ?? []),
+    failures: failures.map(line => line.slice(0, FAILURE_LENGTH_MAX)),
+    output: lines.join('\n'),
+  }
+}
+
+function execute(
+  { command: [file, ...args], env, background }: Suite,
+  onProgress: (detail: string) => void,
+): Promise<{ lines: readonly string[]; error: string | undefined }> {
+  const lines: string[] = []
+  const child = spawn(file, args, { env: { ...process.env, ...env }, stdio: ['ignore', 'pipe', 'pipe'] })
+  if (background && child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW)
+  for (const input of [child.stdout, child.stderr])
+    createInterface({ input }).on('line', line => {
+      const detail = /^progress: (.*)/.exec(line)?.[1]
+      if (detail === undefined) lines.push(stripVTControlCharacters(line))
+      else onProgress(detail)
+    })
+  return new Promise(resolve => {
+    child.on('error', error => resolve({ lines, error: error.message }))
+    child.on('close', (code, signal) =>
+      resolve({ lines, error: code === 0 ? undefined : `ended with ${signal ?? `exit code ${code}`}` }),
+    )
+  })
+}

@@ -1,0 +1,83 @@
+/** The suites of `pnpm test`, in the order in which they run. */
+import { globSync, readFileSync } from 'node:fs'
+import { COMMIT_SEEDS, commitHash, firstExtraSeed, mutantsOf, NIGHT_SEEDS, nightTestSeed } from './commit-choices.ts'
+import type { Suite } from './run-suite.ts'
+
+type Command = Suite['command']
+
+function script(file: string, ...args: readonly string[]): Command {
+  return [process.execPath, '--conditions=millrace-source', file, ...args]
+}
+
+function vitest(project: string, ...args: readonly string[]): Command {
+  const reporters = ['--reporter=minimal', '--reporter=./test/runner/vitest-reporter.ts']
+  return ['vitest', 'run', '--project', project, ...reporters, ...args]
+}
+
+const TEST_FILES = globSync('{bench,packages,test}/**/*.test.ts', { exclude: ['**/node_modules', '**/dist'] })
+
+/** Vitest knows the tags of a file only after loading it, which takes much longer than searching its text. */
+function filesMatching(pattern: RegExp): string[] {
+  return TEST_FILES.filter(file => pattern.test(readFileSync(file, 'utf8')))
+}
+
+const QUICK = ['--tags-filter=!slow', ...filesMatching(/^\/\/ @module-tag slow$/m).map(file => `--exclude=${file}`)]
+const SLOW = ['--tags-filter=slow', ...filesMatching(/^\/\/ @module-tag slow$|tags: \[[^\]]*'slow'/m)]
+
+/** Test data of etcd's Raft, which is not part of this repository. */
+const CONFORMANCE = process.env.CONFORMANCE_DATA ?? '../shared/conformance/etcd-raft'
+
+const simulation = (args: string): Command => script('test/simulation/main.ts', ...args.split(' '))
+const mutants = (...names: readonly string[]): Command => script('test/simulation/mutants.ts', ...names)
+
+const commit = commitHash()
+const extraSeeds = `--seeds ${COMMIT_SEEDS} --from ${firstExtraSeed(commit)}`
+const commitMutants = mutantsOf(commit)
+
+/** Runs all tests of a project with all their cases, and with the commit's seed. */
+function exhaustive(name: string, project: string, variables: Suite['env'] = {}): Suite {
+  const env = { ...variables, MILLRACE_TEST_ALL: '1', TEST_SEED: String(nightTestSeed(commit)) }
+  const assignments = Object.entries(env).map(entry => entry.join('='))
+  return { name, run: 'night', command: vitest(project), env, repeat: `${assignments.join(' ')} pnpm unit FILE` }
+}
+
+export const SUITES: readonly Suite[] = [
+  { name: 'unit', run: 'quick', command: vitest('unit*', ...QUICK) },
+  { name: 'end-to-end', run: 'quick', command: vitest('end-to-end', ...QUICK) },
+
+  { name: 'check', run: 'slow', command: script('test/check.ts') },
+  {
+    name: 'conformance',
+    run: 'slow',
+    command: script('packages/raft-core/conformance/main.ts', CONFORMANCE),
+    needs: CONFORMANCE,
+  },
+  { name: 'unit-slow', run: 'slow', command: vitest('unit*', ...SLOW) },
+  { name: 'end-to-end-slow', run: 'slow', command: vitest('end-to-end', ...SLOW) },
+  { name: 'simulation', run: 'slow', command: simulation(`--seeds ${COMMIT_SEEDS}`), background: true },
+  {
+    name: 'simulation-extra',
+    run: 'slow',
+    command: simulation(extraSeeds),
+    background: true,
+    repeat: `pnpm sim ${extraSeeds}`,
+  },
+  {
+    name: 'mutants',
+    run: 'slow',
+    command: mutants(...commitMutants),
+    background: true,
+    repeat: `pnpm sim:mutants ${commitMutants.join(' ')}`,
+  },
+
+  exhaustive('unit-exhaustive', 'unit*'),
+  exhaustive('end-to-end-exhaustive', 'end-to-end', { SECURE: 'other' }),
+  { name: 'keycloak', run: 'night', command: vitest('keycloak') },
+  { name: 'simulation-long', run: 'night', command: simulation(`--seeds ${NIGHT_SEEDS}`) },
+  { name: 'partitions-long', run: 'night', command: simulation('--only partitions --seeds 10000') },
+  { name: 'keys-long', run: 'night', command: simulation('--only keys --seeds 10000') },
+  { name: 'results-long', run: 'night', command: simulation('--only results,flows --seeds 10000') },
+  { name: 'elections-long', run: 'night', command: simulation('--only elections --seeds 24') },
+  { name: 'mutants-all', run: 'night', command: mutants() },
+  { name: 'guards', run: 'night', command: script('test/guards/main.ts') },
+]

@@ -1,0 +1,56 @@
+/** Reports a run of Vitest in the lines that run-suite.ts reads. Vitest's own reporter prints the details of failures. */
+import type { Reporter, SerializedError, TestCase, TestModule, TestSpecification, Vitest } from 'vitest/node'
+
+export default class SuiteReporter implements Reporter {
+  #tagsFilter: readonly string[] = []
+  #files = 0
+  #filesDone = 0
+
+  onInit({ config }: Vitest): void {
+    this.#tagsFilter = config.tagsFilter ?? []
+  }
+
+  onTestRunStart(files: readonly TestSpecification[]): void {
+    this.#files = files.length
+  }
+
+  onTestModuleEnd(): void {
+    print(`progress: ${++this.#filesDone} of ${this.#files} files`)
+  }
+
+  onTestRunEnd(files: readonly TestModule[], unhandledErrors: readonly SerializedError[]): void {
+    const tests = files.flatMap(file => [...file.children.allTests()]).filter(test => this.#isSelected(test))
+    const failures = [...files.flatMap(failuresOf), ...unhandledErrors.map(error => `unhandled: ${summaryOf([error])}`)]
+    let passed = 0
+    for (const test of tests) {
+      const result = test.result()
+      if (result.state === 'passed') passed++
+      else if (result.state !== 'failed')
+        print(`not run: ${test.fullName}${result.state === 'skipped' && result.note ? ` (${result.note})` : ''}`)
+    }
+    for (const failure of failures) print(`FAILED ${failure}`)
+    print(`${passed} passed, ${failures.length} failed`)
+  }
+
+  /** Vitest also reports the tests that the filter `slow` or `!slow` excludes, as skipped. */
+  #isSelected({ tags }: TestCase): boolean {
+    return !this.#tagsFilter.includes(tags.includes('slow') ? '!slow' : 'slow')
+  }
+}
+
+/** Lists the failed tests of a file. A file that fails without one, in an import or a hook, is one failure. */
+function failuresOf(file: TestModule): string[] {
+  const name = file.relativeModuleId
+  const tests = [...file.children.allTests('failed')]
+  if (tests.length > 0) return tests.map(test => `${name}: ${test.fullName}: ${summaryOf(test.result().errors)}`)
+  const errors = [file, ...file.children.allSuites()].flatMap(suite => suite.errors())
+  return file.state() === 'failed' ? [`${name}: ${summaryOf(errors)}`] : []
+}
+
+function summaryOf(errors: readonly SerializedError[] = []): string {
+  return errors[0]?.message?.split('\n', 1)[0] ?? 'no message'
+}
+
+function print(line: string): void {
+  process.stdout.write(`${line}\n`)
+}
