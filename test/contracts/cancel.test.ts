@@ -68,7 +68,7 @@ test('a partition that stands still holds up no cancel of another one', async ()
   expect(await mails.schedules.cancel({ id: stuck[0]! })).toBe(false)
 })
 
-test('many cancels are sent a few at a time', async () => {
+test('many cancels are sent a few at a time', { tags: ['slow'] }, async () => {
   const scheduled = await Promise.all(idsOf('many', 150).map(id => mails.schedule({ id, ...LATER })))
   isHeld = method => method === 'CancelScheduled'
   const cancels = Promise.all(scheduled.map(record => mails.schedules.cancel(record)))

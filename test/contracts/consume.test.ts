@@ -92,7 +92,10 @@ test('keys keep their order when partitions are added, also behind a backlog', a
   for (const numbers of handled.values()) expect(numbers).toEqual(inOrder)
 }, 30_000)
 
-test('keys keep their order with programs that do not know the new partitions yet, and after a seek', async () => {
+test('keys keep their order with programs that do not know the new partitions yet, and after a seek', {
+  tags: ['slow'],
+  timeout: 60_000,
+}, async () => {
   const keys = Array.from({ length: 20 }, (_, i) => `k${i}`)
   const appendToAll = (topic: Topic<Job>, n: number) =>
     topic.appendMany(keys.map(key => ({ key, value: { n } }))).then(stored => stored.map(({ partition }) => partition))
@@ -124,7 +127,7 @@ test('keys keep their order with programs that do not know the new partitions ye
   handled.clear()
   await client.groups.seek('jobs', 'g', 'earliest')
   await expect.poll(numbers, { timeout: 20_000 }).toEqual(inOrder)
-}, 60_000)
+})
 
 test('a record that fails comes again, its key waits for it, and after the last attempt it is parked', async () => {
   await append('a', 'b', 'a')
@@ -290,7 +293,9 @@ test('the program and the group hear why a handler has failed', async () => {
   await worker.stop()
 })
 
-test('a group that holds as many records as it can says so, and goes on when some are done', async () => {
+test('a group that holds as many records as it can says so, and goes on when some are done', {
+  tags: ['slow'],
+}, async () => {
   await append(...Array.from({ length: 17_000 }, () => null))
   const release = Promise.withResolvers<void>()
   let started = 0

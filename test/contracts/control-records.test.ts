@@ -1,3 +1,4 @@
+// @module-tag slow
 /** A topic with streams as its readers see it: both SDKs, HTTP, consumer groups and Kafka's clients. */
 import { type Broker, startBroker } from '@millrace/broker'
 import * as sdk from '@millrace/client'

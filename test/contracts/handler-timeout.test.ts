@@ -28,7 +28,7 @@ function gate(): PromiseWithResolvers<void> {
   return end
 }
 
-test('a handler that takes too long has failed once, and its result does not count', async () => {
+test('a handler that takes too long has failed once, and its result does not count', { tags: ['slow'] }, async () => {
   await jobs.append({ key: 'k', value: 'slow' })
   await jobs.append({ key: 'k', value: 'next' })
   const { promise: end, resolve } = gate()

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Limits for each key of a consumer group, through the SDK and over HTTP. */
 import { type Broker, startBroker } from '@millrace/broker'
 import { type Client, connect, type Topic, text } from '@millrace/client'

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** A program ends when it has closed what it uses: nothing of Millrace keeps its process alive. */
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'

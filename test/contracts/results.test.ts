@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Results that count with their job, and appends that count together, against a broker in memory. */
 import { type Broker, startBroker } from '@millrace/broker'
 import {
@@ -136,7 +137,7 @@ describe('ack({ append })', () => {
     }
   })
 
-  test('many jobs with large results get through', { tags: ['slow'] }, async () => {
+  test('many jobs with large results get through', async () => {
     const large = client.topic('paid', { value: bytes })
     const append = [0, 1].map(partition => large.record({ partition, value: new Uint8Array(1_000_000) }))
     await jobs.appendMany(Array(8).fill({ value: 'a' }))
@@ -159,7 +160,7 @@ describe('appendAll', () => {
     expect(await client.appendAll([])).toEqual([])
   })
 
-  test('calls that overlap are each stored once', { tags: ['slow'] }, async () => {
+  test('calls that overlap are each stored once', async () => {
     const places = await Promise.all(
       numbered(300).map(input => client.appendAll([paid.record(input), mails.record(input)])),
     )

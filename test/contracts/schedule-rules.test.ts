@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Repeated records that end or are skipped, the longest wait of a debounce, and cancelling by a prefix. */
 import { type Broker, startBroker } from '@millrace/broker'
 import { type Client, connect, type ScheduledRecord, type Topic, text } from '@millrace/client'
@@ -76,7 +77,7 @@ describe('times', () => {
     expect([await listed(), (await came()).toSorted()]).toEqual([[], ['named', 'unnamed']])
   })
 
-  test('survives a restart of the broker', { tags: ['slow'] }, async () => {
+  test('survives a restart of the broker', async () => {
     using folder = temporaryFolder('times')
     const once = { id: 'once', value: 'once', everyMs: 1_000, times: 1 }
     for (const isFirst of [true, false]) {
@@ -144,7 +145,6 @@ describe('overlap', () => {
 
   test.each([2, 7])(
     'skips no time for an acknowledgement that is not committed yet (%i partitions)',
-    { tags: ['slow'] },
     async partitions => {
       await jobs.schedule({ ...hourly, key: 'c-1', everyMs: 1_000, times: 4, overlap: { group: 'reports' } })
       await client.topics.alter('jobs', { partitions })

@@ -203,7 +203,7 @@ test('an id is known after more partitions were added, to programs that know of 
   expect(await before.appendMany(numbers.map(record))).toEqual(all.map(place => ({ ...place, duplicate: true })))
 })
 
-test('what waits, and which ids are known, survives a restart of the broker', async () => {
+test('what waits, and which ids are known, survives a restart of the broker', { tags: ['slow'] }, async () => {
   using folder = temporaryFolder('later')
   const options = { dataDir: folder.path, topics: { jobs: { partitions: 1 } } }
   const first = await startBroker(options)

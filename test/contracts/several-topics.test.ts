@@ -1,3 +1,4 @@
+// @module-tag slow
 /** One worker for several topics, in order of preference or by weights. */
 import { type Broker, startBroker } from '@millrace/broker'
 import { type Client, connect, json, type Topic, text } from '@millrace/client'

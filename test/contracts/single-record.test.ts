@@ -1,3 +1,4 @@
+// @module-tag slow
 /** One record of a consumer group: where it is, ended, given back for later; and how many go out in a second. */
 import { type Broker, startBroker } from '@millrace/broker'
 import { type Client, connect, type Topic, text } from '@millrace/client'

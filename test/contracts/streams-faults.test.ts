@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Streams in the SDK when calls are lost, late or refused. The SDK for browsers is used where a test steps into `fetch`. */
 import { generateKeyPairSync } from 'node:crypto'
 import { type Broker, startBroker } from '@millrace/broker'
@@ -121,9 +122,7 @@ test('a deletion and a fork succeed when their answers are lost', async () => {
   await expect(fork.describe()).rejects.toMatchObject({ code: 'UNKNOWN_STREAM' })
 })
 
-test('a time-out fails the appends behind it, and its call cannot overtake a later one', {
-  tags: ['slow'],
-}, async () => {
+test('a time-out fails the appends behind it, and its call cannot overtake a later one', async () => {
   const chat = streamOf(newClient({ appendTimeoutMs: 1_500 }))
   await chat.append(0)
   const held = heldCall()
@@ -198,7 +197,7 @@ test('calls that reach no node end after connectTimeoutMs', async () => {
     await expect(call()).rejects.toMatchObject({ code: 'UNREACHABLE', message: expect.stringContaining(broker.url) })
 })
 
-test('appends go to the leader once it is found, also after it has changed', { tags: ['slow'] }, async () => {
+test('appends go to the leader once it is found, also after it has changed', async () => {
   const nodes = await startMemoryNodes(3)
   const client = connect(nodes[0]!.url)
   onTestFinished(async () => {

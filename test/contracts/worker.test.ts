@@ -1,3 +1,4 @@
+// @module-tag slow
 /** What a worker of a consumer group promises the program that runs it. */
 import { type Broker, startBroker } from '@millrace/broker'
 import { type Client, connect, type GroupDelivery, type GroupWorker, type Topic, text } from '@millrace/client'

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** The health check of the image, against servers that answer as the admin port does. */
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'

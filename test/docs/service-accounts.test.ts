@@ -18,7 +18,7 @@ const blocks = (language: string): string[] =>
 const TOKEN_URL = /https:\/\/login\.example\.com\/\S+\/token/
 const clients = { billing: { secret: 'open sesame' } }
 
-test('a pod and a client with credentials append, with the settings of the page', async () => {
+test('a pod and a client with credentials append, with the settings of the page', { tags: ['slow'] }, async () => {
   using folder = temporaryFolder('service-accounts')
   const file = (name: string, content: string): string => {
     writeFileSync(join(folder.path, name), content)

@@ -93,27 +93,32 @@ const withCode = pages().filter(page => programOf(page) !== '')
 it('the pages that are named here have programs', () =>
   expect(withCode).toEqual(expect.arrayContaining(Object.keys(PRINTS))))
 
-it.for(withCode)('the TypeScript of %s runs to its end, and its workers handle records', async page => {
-  await using broker = await startBroker({ topics: { orders: { partitions: 3 }, demo: { partitions: 3 } } })
-  await using client = connect(broker)
-  // The README's worker stops after one record, which is to be its own.
-  if (page !== 'README.md') await client.topic('orders', { value: json() }).append({ key: 'c-1', value: { total: 7 } })
-  const program = programOf(page)
-  const { child, output, ended } = start(program.replaceAll(URL_IN_DOCS, broker.url))
-  const isEndless = ENDLESS.includes(page)
-  const printed = PRINTS[page] ?? /^/
-  if (isEndless || program.includes('SIGTERM')) {
-    const hasWorked = async (): Promise<boolean> =>
-      printed.test(output()) && (await idleGroups(client, program)).length === 0
-    await expect.poll(async () => child.exitCode !== null || (await hasWorked()), { timeout: 60_000 }).toBe(true)
-    expect(child.exitCode, `it has not waited for its signal\n${output()}`).toBeNull()
-    child.kill('SIGTERM')
-  }
-  expect(await ended, output()).toBe(isEndless ? 'SIGTERM' : 0)
-  expect(output()).toMatch(printed)
-  if (!isEndless) expect(output()).toContain(LAST_LINE)
-  expect(await idleGroups(client, program), output()).toEqual([])
-})
+it.for(withCode)(
+  'the TypeScript of %s runs to its end, and its workers handle records',
+  { tags: ['slow'] },
+  async page => {
+    await using broker = await startBroker({ topics: { orders: { partitions: 3 }, demo: { partitions: 3 } } })
+    await using client = connect(broker)
+    // The README's worker stops after one record, which is to be its own.
+    if (page !== 'README.md')
+      await client.topic('orders', { value: json() }).append({ key: 'c-1', value: { total: 7 } })
+    const program = programOf(page)
+    const { child, output, ended } = start(program.replaceAll(URL_IN_DOCS, broker.url))
+    const isEndless = ENDLESS.includes(page)
+    const printed = PRINTS[page] ?? /^/
+    if (isEndless || program.includes('SIGTERM')) {
+      const hasWorked = async (): Promise<boolean> =>
+        printed.test(output()) && (await idleGroups(client, program)).length === 0
+      await expect.poll(async () => child.exitCode !== null || (await hasWorked()), { timeout: 60_000 }).toBe(true)
+      expect(child.exitCode, `it has not waited for its signal\n${output()}`).toBeNull()
+      child.kill('SIGTERM')
+    }
+    expect(await ended, output()).toBe(isEndless ? 'SIGTERM' : 0)
+    expect(output()).toMatch(printed)
+    if (!isEndless) expect(output()).toContain(LAST_LINE)
+    expect(await idleGroups(client, program), output()).toEqual([])
+  },
+)
 
 // typescript-eslint needs an older compiler than ours. This is what its rules found in samples.
 it.for(withCode)('the TypeScript of %s leaves no promise of stop() or close() alone', page => {

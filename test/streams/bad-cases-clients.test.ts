@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Clients that go away, or never finish. */
 import { once } from 'node:events'
 import { type IncomingMessage, request } from 'node:http'

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** What could make a node's memory grow: sessions without number, and a reader that is far too slow. */
 import { createHash } from 'node:crypto'
 import { Agent, type IncomingMessage } from 'node:http'
@@ -44,9 +45,7 @@ async function expectGrowthBelow(sessions: number, bytesPerSessionMax: number): 
 // So few are all in the leader's memory, which keeps the streams that were used last.
 test('sessions that a loop creates take little memory', () => expectGrowthBelow(3_000, 3_000))
 
-test('with 100,000 of them memory has stopped growing', { tags: ['slow'], timeout: 300_000 }, () =>
-  expectGrowthBelow(100_000, 300),
-)
+test('with 100,000 of them memory has stopped growing', { timeout: 300_000 }, () => expectGrowthBelow(100_000, 300))
 
 /** Takes 1 kB a second until the signal, and then all that comes. */
 async function* slowly(response: IncomingMessage, hurry: AbortSignal): AsyncGenerator<Uint8Array> {

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** The clients and adapters of the Durable Streams protocol, as they are published. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -108,7 +109,7 @@ describe('@durable-streams/client', () => {
       expect(await ended).toMatchObject({ status: 404 })
     })
 
-    test('goes on when its node has stopped and started', { tags: ['slow'] }, async () => {
+    test('goes on when its node has stopped and started', async () => {
       const { url, write, restart } = await restartable()
       const { seen, ended } = await follow(url('a'), live)
       await write('POST', 'a', JSON_TYPE, '2')
@@ -121,7 +122,7 @@ describe('@durable-streams/client', () => {
   })
 })
 
-test('EventSource goes on after a restart, and stops at the end', { tags: ['slow'] }, async () => {
+test('EventSource goes on after a restart, and stops at the end', async () => {
   const { url, restart } = await restartable()
   const program = `const source = new EventSource(process.argv[1])
     source.addEventListener('data', ({ data }) => console.log(data))

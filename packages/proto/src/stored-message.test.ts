@@ -72,7 +72,7 @@ function levelOf(field: DescField, value: unknown): number | undefined {
   return ofValue && Math.max(own, ofValue)
 }
 
-test('no field and no value can be stored below its feature level', () => {
+test('no field and no value can be stored below its feature level', { tags: ['slow'] }, () => {
   const examples = [...storedTypes()].flatMap(type =>
     type.fields.flatMap(field => examplesOf(field).map(value => ({ type, field, value }))),
   )

@@ -105,7 +105,7 @@ test('a token counts until its end', () => {
   )
 })
 
-test('the first use on a day is noted, and again if that failed', async () => {
+test('the first use on a day is noted, and again if that failed', { tags: ['slow'] }, async () => {
   const notes: [number, readonly number[]][] = []
   const noteUses = async (...note: [number, readonly number[]]): Promise<void> => {
     notes.push(note)

@@ -1,3 +1,4 @@
+// @module-tag slow
 // An `init` that is interrupted after any step is finished by the next one. Other folders are never founded again.
 import { vi } from 'vitest'
 

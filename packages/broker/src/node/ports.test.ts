@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Which calls each port of a node accepts. */
 import { create, type DescMethod, toBinary } from '@bufbuild/protobuf'
 import { Client, credentials, Metadata, status as StatusCode } from '@grpc/grpc-js'

@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Every number that a caller can send, in every method of every service and in every route: there is an answer, which is
  * no defect, and the node works afterwards.
@@ -96,23 +97,19 @@ describe('in calls', () => {
     service.methods.map((method): [string, DescMethod] => [`${service.name}/${method.name}`, method]),
   )
 
-  test.each(methods.filter(([, { input }]) => paths(input).length > 0))(
-    '%s',
-    { tags: ['slow'] },
-    async (name, method) => {
-      const alone = paths(method.input).flatMap(path => NUMBERS.map(number => set(baseOf(method), path, number)))
-      const several = fc
-        .subarray([...paths(method.input)], { minLength: 1 })
-        .chain(chosen => fc.tuple(...chosen.map(path => fc.constantFrom(...NUMBERS).map(number => ({ path, number })))))
-        .map(all => all.reduce((message, { path, number }) => set(message, path, number), baseOf(method)))
-      const property = fc.asyncProperty(several, async message => {
-        for (const answer of await callBoth(method, message)) expectAnswer(answer, `${name} ${JSON.stringify(message)}`)
-      })
-      const examples = alone.map((message): [Json] => [message])
-      await fc.assert(property, { examples, numRuns: examples.length + 10 })
-      await expectWorking()
-    },
-  )
+  test.each(methods.filter(([, { input }]) => paths(input).length > 0))('%s', async (name, method) => {
+    const alone = paths(method.input).flatMap(path => NUMBERS.map(number => set(baseOf(method), path, number)))
+    const several = fc
+      .subarray([...paths(method.input)], { minLength: 1 })
+      .chain(chosen => fc.tuple(...chosen.map(path => fc.constantFrom(...NUMBERS).map(number => ({ path, number })))))
+      .map(all => all.reduce((message, { path, number }) => set(message, path, number), baseOf(method)))
+    const property = fc.asyncProperty(several, async message => {
+      for (const answer of await callBoth(method, message)) expectAnswer(answer, `${name} ${JSON.stringify(message)}`)
+    })
+    const examples = alone.map((message): [Json] => [message])
+    await fc.assert(property, { examples, numRuns: examples.length + 10 })
+    await expectWorking()
+  })
 })
 
 describe('in routes', () => {

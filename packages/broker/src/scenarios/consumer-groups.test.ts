@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Consumer groups in a cluster of three: over HTTP, through any node, and over changes of leaders. */
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { type DurableCluster, durableCluster } from '../testing/durable-cluster.ts'
@@ -161,7 +162,7 @@ test('records that wait, that are parked and that somebody has are listed in pag
   await expect.poll(gap, { timeout: 20_000 }).toMatchObject({ nodesMissing: [2, 3] })
 })
 
-test('what a member holds stays its own over a restart of all nodes', { tags: ['slow'] }, async () => {
+test('what a member holds stays its own over a restart of all nodes', async () => {
   await append('a', 'b', 'c')
   const held = [...(await take(0, 'waitMs=5000')).records, ...(await take(0, 'waitMs=5000')).records]
   for (const node of NODES) {

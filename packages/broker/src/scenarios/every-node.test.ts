@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Calls work on every node, also without a replica of the topic. */
 import { createClient } from '@connectrpc/connect'
 import { createConnectTransport } from '@connectrpc/connect-node'
@@ -47,7 +48,7 @@ test('appends, offsets, trims and leaders of partitions on other nodes', async (
   }
 })
 
-test('a topic that was deleted through one node is deleted on all', { tags: ['slow'] }, async () => {
+test('a topic that was deleted through one node is deleted on all', async () => {
   for (const [i, url] of urls.entries()) {
     await fetch(`${url}/v1/topics`, { method: 'POST', body: `{"name":"gone-${i}"}` })
     expect((await fetch(`${url}/v1/topics/gone-${i}`, { method: 'DELETE' })).status).toBe(200)

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Flows and outboxes where calls pass between nodes, reports are late, topics are replaced, and room is short. */
 import { createClient } from '@connectrpc/connect'
 import { createConnectTransport } from '@connectrpc/connect-node'

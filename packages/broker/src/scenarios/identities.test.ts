@@ -1,3 +1,4 @@
+// @module-tag slow
 /** What identities may do on a running broker, while they are created, used and revoked. */
 import { once } from 'node:events'
 import { createClient, type Transport } from '@connectrpc/connect'

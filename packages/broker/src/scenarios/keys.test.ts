@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Look-ups, reads and conditions by key in the LogService, on three nodes. */
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import { type Client, ConnectError, createClient } from '@connectrpc/connect'

@@ -85,7 +85,10 @@ test('one of three such nodes is refused, with the name of a node that remembers
   expect((await refusal(2)).code).toBe('CLUSTER_EXISTS')
 })
 
-test('two of three such nodes cannot found a second cluster: they wait for the third, and are refused', async () => {
+test('two of three such nodes cannot found a second cluster: they wait for the third, and are refused', {
+  tags: ['slow'],
+  timeout: 60_000,
+}, async () => {
   const clusterId = await threeStopped()
   await lose(2, clusterId)
   await lose(3, clusterId)
@@ -98,7 +101,7 @@ test('two of three such nodes cannot found a second cluster: they wait for the t
   expect((await refused).map(({ code }) => code)).toEqual(['CLUSTER_EXISTS', 'CLUSTER_EXISTS'])
   expect(cluster.nodes[0]!.context.topics.list().map(({ name }) => name)).toEqual(['kept'])
   expect(cluster.nodes[0]!.context.topics.catalogue.leaderNode).toBe(0)
-}, 60_000)
+})
 
 test('after init --or-join while the cluster is down, such a node waits to be admitted, and gets new replica ids', {
   tags: ['slow'],

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Records that are damaged on every replica, in an entry that none has applied. On real sockets and files. */
 
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Measures who may do what: every call and route of every listener, by callers of each kind. The result is
  * docs/reference/permission-table.md; `vitest -u` writes it after a change.
@@ -379,7 +380,7 @@ const SERVICES = [
   FlowService,
 ]
 
-test('every call and route of every listener', { tags: ['slow'] }, async () => {
+test('every call and route of every listener', async () => {
   const rows = await Promise.all([
     ...rpcRows(SERVICES, sent => transport(createConnectTransport, sent)),
     ...ROUTES.map(({ method, path, needs, accepts }) => {

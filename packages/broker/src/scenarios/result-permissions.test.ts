@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Results, appends to several topics and flows name further topics. None of them opens a topic that is closed to the caller. */
 import { randomBytes } from 'node:crypto'
 import { create, toBinary } from '@bufbuild/protobuf'

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Signed tokens and the permission `stream` on a running broker, as browsers and backends use them over HTTP. */
 import { generateKeyPairSync, type KeyObject } from 'node:crypto'
 import { once } from 'node:events'

@@ -59,7 +59,9 @@ describe.runIf(platform === 'linux')('as on Windows', () => {
   beforeEach(() => void Object.defineProperty(process, 'platform', { value: 'win32' }))
   afterEach(() => void Object.defineProperty(process, 'platform', { value: platform }))
 
-  test('a broker stores, deletes a topic, is backed up, keeps others out, and starts again', async () => {
+  test('a broker stores, deletes a topic, is backed up, keeps others out, and starts again', {
+    tags: ['slow'],
+  }, async () => {
     const dataDir = join(temporaryFolder(), 'data')
     {
       await using broker = await startBroker({ dataDir, topics })

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** `get`, `tail --key` and `append --expect` against a broker in this process. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** `consume --append`, `append --atomic` and flows against a broker in this process. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -141,7 +142,7 @@ describe('consume --append', () => {
     expect(await client.groups.list(jobs)).toEqual([])
   })
 
-  test('a worker that may not append its results ends, and its record is not done', { tags: ['slow'] }, async () => {
+  test('a worker that may not append its results ends, and its record is not done', async () => {
     const topics = { jobs: { partitions: 1 }, closed: { partitions: 1 } }
     await using secure = await startBroker({ settings: { 'auth.enabled': true }, topics })
     const as = (token: string) => ['--url', secure.url, '--token', token]

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { spawnSync } from 'node:child_process'
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -13,7 +14,7 @@ describe('compileCacheFolder', () => {
     [{ HOME: '/home/a', XDG_CACHE_HOME: 'caches' }, '/home/a/.cache/millrace/compiled'],
     [{ HOME: '/home/a', NODE_COMPILE_CACHE: '/other' }, '/other'],
     [{ NODE_COMPILE_CACHE: '' }, undefined],
-  ])('%j', { tags: ['slow'] }, (env, folder) => {
+  ])('%j', (env, folder) => {
     expect(compileCacheFolder(env)).toBe(folder)
   })
 })
@@ -35,7 +36,7 @@ describe('a command', () => {
     return stdout.trim()
   }
 
-  test('leaves what was compiled in the home of its user', { tags: ['slow'] }, () => {
+  test('leaves what was compiled in the home of its user', () => {
     expect(version({ HOME: home })).toMatch(/^\d+\.\d+\.\d+/)
     expect(readdirSync(join(home, '.cache', 'millrace', 'compiled'))).not.toEqual([])
   })

@@ -29,7 +29,7 @@ test('what has arrived is read before a limit is reached', async () => {
   server.close()
 })
 
-test('a long pause of the program hardly counts', async () => {
+test('a long pause of the program hardly counts', { tags: ['slow'] }, async () => {
   const limit = timeLimit(60_000, () => {})
   const before = runningMs()
   compute(1_600)

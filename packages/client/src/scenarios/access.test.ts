@@ -1,3 +1,4 @@
+// @module-tag slow
 // Clusters that ask who calls: refusals end what was asked for, at once, and nothing shows a token.
 import { createServer } from 'node:http2'
 import type { AddressInfo } from 'node:net'

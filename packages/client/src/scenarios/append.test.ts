@@ -340,7 +340,7 @@ describe('outcomes', () => {
     await expect(topic.append({ value: 'b' })).rejects.toMatchObject({ code: 'UNREACHABLE', outcome: 'not_stored' })
   })
 
-  test('refused each time: not stored, and the error says how', async () => {
+  test('refused each time: not stored, and the error says how', { tags: ['slow'] }, async () => {
     const topic = single({ appendTimeoutMs: 2_000 })
     await topic.append({ value: 'a' })
     cluster.fault = () => new MillraceError('DISK_FULL', 'no room on node 1')

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Programs that compute for long, and programs that end.
 import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
@@ -58,7 +59,7 @@ describe('a program ends when nothing is left to do, without close()', () => {
     expect(await output('void topic.append({ value: "x" }).then(() => console.log("stored"))')).toBe('stored\n')
   })
 
-  test('after a read to the end', { tags: ['slow'] }, async () => {
+  test('after a read to the end', async () => {
     const script = `await topic.append({ value: 'x' })
       for await (const batch of topic.read({ from: 'earliest' })) console.log(batch.partition)`
     expect(await output(script)).toMatch(/^0\n/)

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Browsers open six connections to a host, and a read of many partitions takes one of them.
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { connect as connectNode } from '../index.ts'

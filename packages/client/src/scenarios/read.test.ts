@@ -346,7 +346,7 @@ test('partitions take turns: a long one does not hold up the others', { tags: ['
   expect(order.indexOf(2)).toBeLessThan(order.length - 1)
 })
 
-test('a reader that stops asking stops the broker', async () => {
+test('a reader that stops asking stops the broker', { tags: ['slow'] }, async () => {
   const topic = topicOf('single')
   const value = 'x'.repeat(500_000)
   for (let i = 0; i < 40; i++) await topic.append({ value })

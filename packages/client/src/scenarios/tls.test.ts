@@ -92,7 +92,7 @@ describe('nodes that advertise http:// addresses, as while a cluster moves to TL
   })
 })
 
-test('without the option, the CAs of Node.js count', async () => {
+test('without the option, the CAs of Node.js count', { tags: ['slow'] }, async () => {
   await start({ nodes: 1 })
   const file = join(folder, 'extra.pem')
   writeFileSync(file, ca.cert)

@@ -1,3 +1,4 @@
+// @module-tag slow
 // The option token as a function that returns a promise, which may be slow, be rejected, or never settle.
 import { inspect } from 'node:util'
 import { MillraceError } from '@millrace/record'

@@ -80,7 +80,7 @@ describe.each(Object.values(CompressionAlgorithms))('compressed with %s', compre
     if (compression !== 'none') await expect(recordsOf(large, 500_000)).rejects.toMatchObject({ fault: 'too-large' })
   })
 
-  test('damaged ones are refused, also where their checksum is right', async () => {
+  test('damaged ones are refused, also where their checksum is right', { tags: ['slow'] }, async () => {
     const position = fc.integer({ min: 12, max: bytes.length - 1 })
     await fc.assert(
       fc.asyncProperty(position, fc.integer({ min: 1, max: 255 }), fc.boolean(), async (at, change, isSealed) => {

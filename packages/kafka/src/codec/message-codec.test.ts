@@ -81,7 +81,7 @@ test('every message of every version is read as it was written', () => {
   )
 })
 
-test('damaged requests are refused, or read as another one, and nothing else happens', () => {
+test('damaged requests are refused, or read as another one, and nothing else happens', { tags: ['slow'] }, () => {
   const damage = fc.array(fc.record({ at: fc.nat(), byte: fc.integer({ min: 0, max: 255 }) }), {
     minLength: 1,
     maxLength: 4,

@@ -41,7 +41,7 @@ test('the sample has several segments, and its last round is in the middle of on
   expect(segments.length).toBeGreaterThan(1)
 })
 
-test('drops a last round that is truncated at any length', async () => {
+test('drops a last round that is truncated at any length', { tags: ['slow'] }, async () => {
   const path = newestSegment(sample.killed)
   const whole = sample.killed.contentOf(path)
   const start = whole.length - lastRoundLength(whole)
@@ -148,27 +148,31 @@ test('does not mistake client data for a round', async () => {
 test.each([
   ['scanning whole segments', 1 << 20],
   ['skipping what is known to be durable', 0],
-])('detects a flipped bit in any place: returns nothing wrong and loses nothing silently (%s)', async (_, least) => {
-  const counts = { harmless: 0, refused: 0, uncertain: 0, damagedRead: 0 }
-  for (const path of sample.clean.files()) {
-    if (path.startsWith('log/trash/')) continue
-    const whole = sample.clean.contentOf(path)
-    // In the vote file, only the slot in use, in both copies. The rest is 8 KiB of unused slots.
-    const used = path === 'log/votes' ? 4_096 + 128 : whole.length
-    for (const at of samplePositions(used, 5)) {
-      if (path === 'log/votes' && at >= 128 && at < 4_096) continue
-      const bytes = Uint8Array.from(whole)
-      bytes[at]! ^= 1 << (at % 8)
-      const disk = sample.clean.clone()
-      disk.replace(path, bytes)
-      counts[await outcomeOf(disk, least)]++
+])(
+  'detects a flipped bit in any place: returns nothing wrong and loses nothing silently (%s)',
+  { tags: ['slow'] },
+  async (_, least) => {
+    const counts = { harmless: 0, refused: 0, uncertain: 0, damagedRead: 0 }
+    for (const path of sample.clean.files()) {
+      if (path.startsWith('log/trash/')) continue
+      const whole = sample.clean.contentOf(path)
+      // In the vote file, only the slot in use, in both copies. The rest is 8 KiB of unused slots.
+      const used = path === 'log/votes' ? 4_096 + 128 : whole.length
+      for (const at of samplePositions(used, 5)) {
+        if (path === 'log/votes' && at >= 128 && at < 4_096) continue
+        const bytes = Uint8Array.from(whole)
+        bytes[at]! ^= 1 << (at % 8)
+        const disk = sample.clean.clone()
+        disk.replace(path, bytes)
+        counts[await outcomeOf(disk, least)]++
+      }
     }
-  }
-  expect(counts.refused + counts.damagedRead).toBeGreaterThan(200)
-  expect(counts.refused).toBeGreaterThan(100)
-  expect(counts.uncertain).toBeGreaterThan(100)
-  expect(counts.harmless).toBeGreaterThan(200)
-})
+    expect(counts.refused + counts.damagedRead).toBeGreaterThan(200)
+    expect(counts.refused).toBeGreaterThan(100)
+    expect(counts.uncertain).toBeGreaterThan(100)
+    expect(counts.harmless).toBeGreaterThan(200)
+  },
+)
 
 async function outcomeOf(
   disk: FaultDisk,

@@ -109,7 +109,9 @@ test('a missing sealed segment is a hole that a patch fills permanently', {
   expect(holes).toBeGreaterThan(SEEDS / 2)
 })
 
-test('without the newest segment, the end is uncertain and the durable entries are fetched again', async () => {
+test('without the newest segment, the end is uncertain and the durable entries are fetched again', {
+  tags: ['slow'],
+}, async () => {
   for (let seed = 1; seed <= 20; seed++) {
     const { disk, frames } = await history(seededRandom(seed), seed)
     disk.replace(segmentsOf(disk).at(-1)!, null)

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** A recovery that reads the log only from the mark on finds the same as a scan of everything, and reads much less. */
 import { FrameKind } from '@millrace/record'
 import { beforeAll, describe, expect, test } from 'vitest'

@@ -138,7 +138,9 @@ test('a waiting founding names the missing nodes, and can be aborted', { tags: [
   await expect(first.bootstrap(FOUNDING, { timeoutMs: 0 })).rejects.toThrow('nodes 2, 3 were not there')
 })
 
-test('a node that stopped right after its creation joins a running one, although the third is lost and a log was trimmed', async () => {
+test('a node that stopped right after its creation joins a running one, although the third is lost and a log was trimmed', {
+  tags: ['slow'],
+}, async () => {
   const { nodes, stores, handles } = await founded()
   const { birthGroup } = await import('../group/group-founding.ts')
   const leader = handles.findIndex(handle => handle.leading)

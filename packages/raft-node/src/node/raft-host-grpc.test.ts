@@ -1,3 +1,4 @@
+// @module-tag slow
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -70,7 +71,7 @@ test('a leader whose process ends is replaced on the evidence of its closed port
   expect(c.up.get(next)!.events.some(event => event.message === `node ${old} is gone`)).toBe(true)
 })
 
-test('many groups share the connections and the disk', { tags: ['slow'] }, async () => {
+test('many groups share the connections and the disk', async () => {
   const groups = Array.from({ length: 40 }, (_, i) => i + 1)
   const c = await realCluster({ groups })
   await Promise.all(groups.flatMap(group => [c.append('a', group), c.append('b', group)]))

@@ -1,3 +1,4 @@
+// @module-tag slow
 // In virtual time, with the timing of a real node: a busy machine changes nothing.
 import { afterEach, expect, test } from 'vitest'
 import { TIMING_DEFAULTS } from '../base/timing.ts'

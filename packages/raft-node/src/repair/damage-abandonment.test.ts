@@ -105,7 +105,9 @@ async function ask(c: SnapshotCluster, without: readonly number[], accept: boole
 const isStuck = (c: SnapshotCluster): boolean =>
   [...c.up.values()].every(({ handle }) => handle.status().applied < DAMAGED)
 
-test('the leader gives up entries that no replica has, on every replica, and everything else is kept', async () => {
+test('the leader gives up entries that no replica has, on every replica, and everything else is kept', {
+  tags: ['slow'],
+}, async () => {
   const { c, start } = await lostCluster()
   for (const node of [1, 2, 3]) await start(node)
   const range = { first: DAMAGED, last: expect.any(Number), firstOffset: 0, nextOffset: 0 }

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Replicas whose segment files are damaged: nothing is lost, and the others give back what the disk cannot. */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -221,7 +222,7 @@ describe('with damage in its segment files', () => {
   })
 })
 
-test('over sockets', { tags: ['slow'] }, async () => {
+test('over sockets', async () => {
   const ports = await freePorts(3)
   const peers = new Map(ports.map((port, i) => [i + 1, `127.0.0.1:${port}`]))
   const { c, damage } = await fileCluster({

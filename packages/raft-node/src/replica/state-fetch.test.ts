@@ -258,7 +258,9 @@ test('a state machine that has lost all its snapshots gets one of another replic
   expect(snapshotStore.list()).toHaveLength(1)
 })
 
-test('damaged entries that all others have trimmed are replaced by the state of another replica', async () => {
+test('damaged entries that all others have trimmed are replaced by the state of another replica', {
+  tags: ['slow'],
+}, async () => {
   const folder = await mkdtemp(join(tmpdir(), 'millrace-raft-node-'))
   onTestFinished(() => rm(folder, { recursive: true }))
   const dirOf = (node: number): string => join(folder, `node-${node}`)

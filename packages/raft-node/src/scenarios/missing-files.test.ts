@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Replicas that lack whole segment files, or have damage in entries that are not read: others repair them. */
 import { mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

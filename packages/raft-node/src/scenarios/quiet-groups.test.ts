@@ -1,3 +1,4 @@
+// @module-tag slow
 import { afterEach, describe, expect, test } from 'vitest'
 import { GROUPS_TICKED_SINGLY_MAX } from '../node/ticker.ts'
 import type { RaftGroupHandle } from '../replica/raft-group-handle.ts'
@@ -49,9 +50,7 @@ describe('quiet groups of three nodes', () => {
     for (const group of groups) await c.converged(2, group)
   })
 
-  test('are optional: many groups that never rest keep their leaders, and replace one that falls silent', {
-    tags: ['slow'],
-  }, async () => {
+  test('are optional: many groups that never rest keep their leaders, and replace one that falls silent', async () => {
     const groups = Array.from({ length: GROUPS_TICKED_SINGLY_MAX + 8 }, (_, i) => i + 1)
     const c = await start({ groups, timing: RESTLESS })
     const appendToAll = (value: string) => Promise.all(groups.map(group => c.append(value, group)))
@@ -204,7 +203,7 @@ describe('quiet groups of three nodes', () => {
     }
   })
 
-  test('elect another leader on evidence that the process of theirs is gone', { tags: ['slow'] }, async () => {
+  test('elect another leader on evidence that the process of theirs is gone', async () => {
     const c = await start({ timing: { ...FAST, heartbeatMs: 100, electionTimeoutMinMs: 60_000 } })
     await c.append('a')
     await until('it rests', () => c.handle(c.leaderOf()).status().followers.length === 2)

@@ -212,7 +212,7 @@ test('a snapshot that cannot be written is reported, and has no other effect', a
   expect([warnings.length, baseOf(leader), leader.handle.status().halted]).toEqual([1, 1, undefined])
 })
 
-test('proposals from before an installed snapshot have an unknown outcome', async () => {
+test('proposals from before an installed snapshot have an unknown outcome', { tags: ['slow'] }, async () => {
   const c = await clusterOf([1, 2, 3], { snapshots: { trailingEntriesMax: 0 } })
   await setKeys(c, 0, 3)
   const old = await c.leader()
@@ -238,7 +238,7 @@ test('proposals from before an installed snapshot have an unknown outcome', asyn
 
 const QUIET = { applied: () => undefined, failed: () => undefined }
 
-test('the status of a leader shows a follower that is behind', async () => {
+test('the status of a leader shows a follower that is behind', { tags: ['slow'] }, async () => {
   const c = await clusterOf([1, 2], { snapshots: { trailingEntriesMax: 0, snapshotBytesPerSecondMax: 200_000 } })
   for (let key = 0; key < 4; key++) await c.set(key, 100_000)
   const leader = await c.leader()
@@ -255,7 +255,9 @@ test('the status of a leader shows a follower that is behind', async () => {
   expect(late.handle.status().receiving).toBe(undefined)
 })
 
-test('a leadership that ends during a transfer ends the transfer; the next leader sends its own', async () => {
+test('a leadership that ends during a transfer ends the transfer; the next leader sends its own', {
+  tags: ['slow'],
+}, async () => {
   const c = await clusterOf([1, 2], { snapshots: { trailingEntriesMax: 0, snapshotBytesPerSecondMax: 400_000 } })
   for (let key = 0; key < 4; key++) await c.set(key, 200_000)
   await c.converged()

@@ -4,7 +4,7 @@ import { RecordSetBuilder } from './record-set-builder.ts'
 
 const MIB = 1_048_576
 
-test('many builders that have taken turns hold no more than a few', async () => {
+test('many builders that have taken turns hold no more than a few', { tags: ['slow'] }, async () => {
   const value = new Uint8Array(MIB - 1_000)
   await collectGarbage()
   const before = process.memoryUsage().arrayBuffers

@@ -6,7 +6,9 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 
-test('opening a state store without free file descriptors fails with EMFILE until there are enough', async () => {
+test('opening a state store without free file descriptors fails with EMFILE until there are enough', {
+  tags: ['slow'],
+}, async () => {
   const folder = mkdtempSync(join(tmpdir(), 'millrace-state-'))
   const program = `
     import { closeSync, openSync } from 'node:fs'

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Killed nodes: every acknowledged batch is stored once, at its offset, and retries find it. */
 import { MillraceError } from '@millrace/record'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'

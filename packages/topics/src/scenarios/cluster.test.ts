@@ -52,7 +52,7 @@ describe('leaders', () => {
     expect(cluster.leaders('orders', 60)).toEqual(partitions.map(({ replicas }) => replicas[0]?.node))
   })
 
-  test('of new partitions are other nodes when the preferred one is down', async () => {
+  test('of new partitions are other nodes when the preferred one is down', { tags: ['slow'] }, async () => {
     await cluster.stop(2)
     await createTopic('orders')
     expect(new Set(cluster.leaders('orders', 3))).toEqual(new Set([1, 3]))

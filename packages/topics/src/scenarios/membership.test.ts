@@ -1,3 +1,4 @@
+// @module-tag slow
 /**
  * Nodes are replaced, added and removed while producers append: every acknowledged batch is stored once, at its offset.
  */
@@ -198,7 +199,6 @@ test('a partition begins although it was moved away from its only node while tha
 }, 40_000)
 
 test('a sixth and a seventh node are learners of the catalogue, until a voter is removed', {
-  tags: ['slow'],
   timeout: 40_000,
 }, async () => {
   for (const node of [4, 5, 6, 7]) {
@@ -225,7 +225,6 @@ function members(): string {
 }
 
 test('from three nodes to five and back to three others, one at a time', {
-  tags: ['slow'],
   timeout: 40_000,
 }, async () => {
   const load = await underLoad()
@@ -272,7 +271,6 @@ test('from three nodes to five and back to three others, one at a time', {
 test.each([1, 2, 3, 17, 206, 211])(
   'an operator changes topics and drains nodes while others die, and nothing is lost (%d)',
   {
-    tags: ['slow'],
     timeout: 120_000,
   },
   async seed => {

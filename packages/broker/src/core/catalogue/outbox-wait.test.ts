@@ -1,3 +1,4 @@
+// @module-tag slow
 import { create } from '@bufbuild/protobuf'
 import { DeleteTopicRequestSchema, ResultService, TopicService } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'

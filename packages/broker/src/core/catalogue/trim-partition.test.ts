@@ -1,3 +1,4 @@
+// @module-tag slow
 import { createClient } from '@connectrpc/connect'
 import { createConnectTransport } from '@connectrpc/connect-node'
 import { TopicService } from '@millrace/proto'

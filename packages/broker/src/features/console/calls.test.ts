@@ -1,3 +1,4 @@
+// @module-tag slow
 /** The calls of the console on three nodes: each knows what it leads, and the one that is asked adds it up. */
 import { createClient } from '@connectrpc/connect'
 import { createConnectTransport } from '@connectrpc/connect-node'

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** A member asks for no more records while it expects some. So room that brings none has to be there again. */
 import { PassThrough } from 'node:stream'
 import { create, type MessageInitShape } from '@bufbuild/protobuf'

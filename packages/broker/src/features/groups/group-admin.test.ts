@@ -1,3 +1,4 @@
+// @module-tag slow
 import { ConsumerOrder, GroupService } from '@millrace/proto'
 import { FEATURE_LEVEL } from '@millrace/record'
 import { expect, test } from 'vitest'

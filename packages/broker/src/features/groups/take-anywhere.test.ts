@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Calls for records that several nodes answer. Each of three nodes leads one partition; what a call had has to be there again. */
 import { once } from 'node:events'
 import { connect, constants } from 'node:http2'

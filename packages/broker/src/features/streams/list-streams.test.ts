@@ -47,7 +47,7 @@ async function listAll(request: MessageInitShape<typeof ListStreamsRequestSchema
 
 const numbered = (count: number) => Array.from({ length: count }, (_, i) => `chat/${i}`)
 
-test('lists the newest first across partitions and pages, by prefix and by time', async () => {
+test('lists the newest first across partitions and pages, by prefix and by time', { tags: ['slow'] }, async () => {
   const names = numbered(30)
   const times = await createInTurn(names)
   for (const size of [1, 7, 0]) {

@@ -90,7 +90,7 @@ describe.each([
   })
 })
 
-test('a quiet reader gets empty pages, and keeps a stream with a time to live alive', async () => {
+test('a quiet reader gets empty pages, and keeps a stream with a time to live alive', { tags: ['slow'] }, async () => {
   const chat = await on(nodes[1]!, 'quiet')
   await chat.create({ ttlSeconds: 2 })
   const follower = chat.follow('now', 750)
@@ -99,7 +99,10 @@ test('a quiet reader gets empty pages, and keeps a stream with a time to live al
   await chat.describe()
 })
 
-test('a reader that takes no pages keeps a stream with a time to live alive, too', async () => {
+test('a reader that takes no pages keeps a stream with a time to live alive, too', {
+  tags: ['slow'],
+  timeout: 15_000,
+}, async () => {
   const chat = await on(nodes[1]!, 'stalled')
   const { info } = await chat.create({ ttlSeconds: 2 })
   const follower = chat.follow()
@@ -108,7 +111,7 @@ test('a reader that takes no pages keeps a stream with a time to live alive, too
   await vi.waitFor(() => expect(Date.now()).toBeGreaterThan(info.createTimeMs + 3_000), 10_000)
   expect(texts(await follower.next())).toHaveLength(1)
   follower.close()
-}, 15_000)
+})
 
 test('forks inherit across partitions, and their source stays taken until the last one is gone', async () => {
   const [a, b, c] = await Promise.all(['a', 'd', 'f'].map((name, i) => on(nodes[i]!, name, 'wide')))

@@ -44,7 +44,10 @@ afterAll(async () => {
   for (const node of nodes) await node.close()
 })
 
-test('a live reader goes on when the replica of its node knows the leader and gets no records', async () => {
+test('a live reader goes on when the replica of its node knows the leader and gets no records', {
+  tags: ['slow'],
+  timeout: 30_000,
+}, async () => {
   const writer = await on(1, 'chats', 'full')
   await writer.create()
   const reader = (await on(2, 'chats', 'full')).follow()
@@ -61,7 +64,7 @@ test('a live reader goes on when the replica of its node knows the leader and ge
   await writer.append('from its own replica again')
   expect((await reader.next())!.chunks.map(({ data }) => String(data))).toEqual(['from its own replica again'])
   reader.close()
-}, 30_000)
+})
 
 test('an append whose answer was lost is not called "not stored" when its producer is fenced before the retry', async () => {
   const chat = await on(1, 'chats', 'fenced')
@@ -96,7 +99,10 @@ test('a long content type of a close does not end the call that carries the step
   expect(answers.map(({ isClosed }) => isClosed)).toEqual([true, false])
 })
 
-test('many forks with long lists of sources are passed on in messages that the leader accepts', async () => {
+test('many forks with long lists of sources are passed on in messages that the leader accepts', {
+  tags: ['slow'],
+  timeout: 30_000,
+}, async () => {
   const nameOf = (i: number) => `deep/${i}`.padEnd(LIMITS.streamNameBytesMax, '-')
   await (await on(1, 'chats', nameOf(0))).create()
   for (let i = 1; i <= 60; i++) await (await on(1, 'chats', nameOf(i))).create({ fork: { source: nameOf(i - 1) } })
@@ -104,7 +110,7 @@ test('many forks with long lists of sources are passed on in messages that the l
   const calls = vi.spyOn(nodes[2]!.context.directory, 'clients')
   await Promise.all(forks.map(fork => fork.create({ fork: { source: nameOf(60) } })))
   expect(calls.mock.calls.length).toBe(0)
-}, 30_000)
+})
 
 test('a node without a replica reaches the leader while the first replica is frozen', async () => {
   await nodes[0]!.cluster.lead('chats', 0, 2)

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeEach, describe, expect, test } from 'vitest'
@@ -38,9 +39,7 @@ describe('a backup', { timeout: 90_000 }, () => {
     )
   }
 
-  test('with one flipped bit in any file is reported as damaged, and cannot be restored', {
-    tags: ['slow'],
-  }, async () => {
+  test('with one flipped bit in any file is reported as damaged, and cannot be restored', async () => {
     const files = filesOf(out)
     expect(files).toHaveLength(2 + 2 * manifest.groups.length)
     for (const file of files) {
@@ -76,7 +75,7 @@ describe('a backup', { timeout: 90_000 }, () => {
     expect(await verifyBackup(out)).toMatchObject({ damage: [], others: ['notes.txt'] })
   })
 
-  test('without a manifest is reported as unfinished', { tags: ['slow'] }, async () => {
+  test('without a manifest is reported as unfinished', async () => {
     const folder = temporaryFolder()
     mkdirSync(join(folder, 'groups'))
     await expect(verifyBackup(folder)).rejects.toMatchObject({ code: 'NOT_A_BACKUP' })
@@ -90,14 +89,14 @@ describe('a backup', { timeout: 90_000 }, () => {
     await expect(createBackup({ urls: [], out: other })).rejects.toMatchObject({ code: 'OUT_EXISTS' })
   })
 
-  test('can be restored into an empty folder only, with a new cluster id', { tags: ['slow'] }, async () => {
+  test('can be restored into an empty folder only, with a new cluster id', async () => {
     await expect(restoreBackup(out, node)).rejects.toMatchObject({ code: 'FOLDER_NOT_EMPTY' })
     const [fresh] = freshFolders([node])
     await expect(restoreBackup(out, fresh!, { clusterId: 'first' })).rejects.toMatchObject({ code: 'CONFIG_INVALID' })
     expect(existsSync(fresh!.dataDir)).toBe(false)
   })
 
-  test('that was restored partly does not start until it is restored completely', { tags: ['slow'] }, async () => {
+  test('that was restored partly does not start until it is restored completely', async () => {
     const [config] = freshFolders([node])
     const path = join(out, 'groups/2.frames')
     const whole = readFileSync(path)

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { create } from '@bufbuild/protobuf'
 import { type Client, Code, ConnectError, createClient } from '@connectrpc/connect'
 import { createConnectTransport } from '@connectrpc/connect-node'
@@ -156,7 +157,7 @@ describe('AppendStream', () => {
     requests.end()
   })
 
-  test('stops reading while the unanswered bytes are at the limit', { tags: ['slow'] }, async () => {
+  test('stops reading while the unanswered bytes are at the limit', async () => {
     await start(1, { 'limits.streamInflightBytesMax': '2MiB' })
     const release = nodes[0]!.cluster.holdWrites(1)
     const requests = new Requests()

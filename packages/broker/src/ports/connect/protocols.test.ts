@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Streams of records with every kind of client. All must get the same results, whichever code serves them. */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
 import { type Client, ConnectError, createClient, type Transport } from '@connectrpc/connect'

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Large answers of GetRecords and SearchRecords, from three nodes with a small budget. */
 import { createClient, type Transport } from '@connectrpc/connect'
 import { createConnectTransport, createGrpcTransport, createGrpcWebTransport } from '@connectrpc/connect-node'
@@ -66,9 +67,7 @@ test('more calls than the budget has room for take turns', async () => {
   for (const { records } of await Promise.all(calls)) expect(records).toHaveLength(9)
 })
 
-test('an answer whose records are removed while it is written does not pass for whole', {
-  tags: ['slow'],
-}, async () => {
+test('an answer whose records are removed while it is written does not pass for whole', async () => {
   await fill('removed', 1, 1, 1_000_000)
   const response = await fetch(`${nodes[0]!.url}/${ConsoleService.typeName}/GetRecords`, {
     method: 'POST',

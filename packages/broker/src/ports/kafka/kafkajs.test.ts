@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Kafka's most used JavaScript client against a broker in this process. */
 import { AssignerProtocol, Kafka, logLevel } from 'kafkajs'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Connections and members of accounts, whose tokens end while they are in use. The tests move the node's clock. */
 import { APIS, encodeBatch, KafkaError } from '@millrace/kafka'
 import type { ProtocolClient } from '@millrace/kafka/testing'
@@ -194,9 +195,7 @@ test('a member whose token is not renewed loses its place after its session time
   await vi.waitUntil(async () => (await membersOf('billing')) === 0, POLL)
 })
 
-test('a withdrawn key ends connections, and a member comes back with a token of the new one', {
-  tags: ['slow'],
-}, async () => {
+test('a withdrawn key ends connections, and a member comes back with a token of the new one', async () => {
   const { clientOf, provider } = await start({ renewKeysMs: 1_000 })
   const client = await clientOf()
   const member = await joinAlone(client, 'billing', 'orders')

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** What one caller can make the client port hold: requests that it does not finish, and answers that it does not take. */
 import { once } from 'node:events'
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2'
@@ -128,7 +129,7 @@ const READERS: Readonly<Record<string, (at: number) => ClientHttp2Stream>> = {
   'that take': at => post(`/v1/topics/demo/groups/g${at}/take?max=10`, 'application/json').end(),
 }
 
-test.each(Object.keys(READERS))('stalled readers %s stay near the share', { tags: ['slow'] }, async kind => {
+test.each(Object.keys(READERS))('stalled readers %s stay near the share', async kind => {
   await start()
   await append(900_000, 3)
   const streams = Array.from({ length: 20 }, (_, at) => READERS[kind]!(at))
@@ -140,26 +141,22 @@ test.each(Object.keys(READERS))('stalled readers %s stay near the share', { tags
   await expectAllReleased(streams)
 })
 
-test.each([1, 2])(
-  'idle readers hold nothing, and all get a large record in turn: %i nodes',
-  { tags: ['slow'] },
-  async count => {
-    await start(60_000, count)
-    const streams = Array.from({ length: 12 }, () => READERS['of lines']!(0))
-    await Promise.all(streams.map(stream => once(stream, 'response')))
-    expect(held()).toBe(0)
-    await append(900_000, 1)
-    await expect.poll(limited, POLL).toBeGreaterThan(0)
-    expect(held()).toBeLessThanOrEqual(1.5 * SHARE)
-    const bytes = streams.map(() => 0)
-    for (const [at, stream] of streams.entries()) stream.on('data', chunk => (bytes[at]! += chunk.length))
-    await expect.poll(() => Math.min(...bytes), POLL).toBeGreaterThan(900_000)
-    await expect.poll(held, POLL).toBe(0)
-    expect(Math.max(...bytes)).toBeLessThan(901_000)
-  },
-)
+test.each([1, 2])('idle readers hold nothing, and all get a large record in turn: %i nodes', async count => {
+  await start(60_000, count)
+  const streams = Array.from({ length: 12 }, () => READERS['of lines']!(0))
+  await Promise.all(streams.map(stream => once(stream, 'response')))
+  expect(held()).toBe(0)
+  await append(900_000, 1)
+  await expect.poll(limited, POLL).toBeGreaterThan(0)
+  expect(held()).toBeLessThanOrEqual(1.5 * SHARE)
+  const bytes = streams.map(() => 0)
+  for (const [at, stream] of streams.entries()) stream.on('data', chunk => (bytes[at]! += chunk.length))
+  await expect.poll(() => Math.min(...bytes), POLL).toBeGreaterThan(900_000)
+  await expect.poll(held, POLL).toBe(0)
+  expect(Math.max(...bytes)).toBeLessThan(901_000)
+})
 
-test('stalled reads that are forwarded stay near the share on both nodes', { tags: ['slow'] }, async () => {
+test('stalled reads that are forwarded stay near the share on both nodes', async () => {
   await start(60_000, 2)
   await append(900_000, 4)
   const streams = Array.from({ length: 30 }, () => READERS['of lines']!(0))
@@ -169,9 +166,7 @@ test('stalled reads that are forwarded stay near the share on both nodes', { tag
   await expectAllReleased(streams)
 })
 
-test('a forwarded read of many partitions takes turns, and leaves the leader alone while it stalls', {
-  tags: ['slow'],
-}, async () => {
+test('a forwarded read of many partitions takes turns, and leaves the leader alone while it stalls', async () => {
   await start(60_000, 2)
   const [node, leader] = [nodes[0]!, nodes[1]!]
   await node.topics.create({ name: 'wide', config: { partitions: 32 }, ifNotExists: false })
@@ -195,7 +190,7 @@ test('a forwarded read of many partitions takes turns, and leaves the leader alo
   await expectAllReleased([])
 })
 
-test('stalled calls end when their caller is short of room, and not before', { tags: ['slow'] }, async () => {
+test('stalled calls end when their caller is short of room, and not before', async () => {
   await start(100)
   await append(900_000, 3)
   const first = READERS['of an SDK']!(0)
@@ -211,7 +206,7 @@ test('stalled calls end when their caller is short of room, and not before', { t
   await expectAllReleased(unfinished)
 })
 
-test('many calls that take small records wait for room, and keep little of it', { tags: ['slow'] }, async () => {
+test('many calls that take small records wait for room, and keep little of it', async () => {
   await start()
   await append(10, 20)
   const share = nodes[0]!.access.held.of('address 127.0.0.1').count('answer', SHARE)

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Calls whose tokens take time to check, as the new tokens of a provider do. */
 import { once } from 'node:events'
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2'
@@ -68,7 +69,7 @@ test('many first calls with a new token succeed, also beside calls that wait for
   expect(answers.filter(answer => !answer.startsWith('200'))).toEqual([])
 })
 
-test('above the budget the largest bodies are discarded', { tags: ['slow'] }, async () => {
+test('above the budget the largest bodies are discarded', async () => {
   const { provider, session } = await start()
   const { release } = holdFetches()
   provider.keys.add()
@@ -96,7 +97,7 @@ test('only so many calls wait for keys, and known keys count meanwhile', async (
   expect(await answerOf(begin(session, provider.token()).end('{}'))).toMatch(/^200/)
 })
 
-test('a connection that closes while its token is checked does not count', { tags: ['slow'] }, async () => {
+test('a connection that closes while its token is checked does not count', async () => {
   const { provider, session, open } = await start({ limits: { connections: 1 } })
   const { waiting, release } = holdFetches()
   const verify = vi.spyOn(Providers.prototype, 'verify')
@@ -112,7 +113,7 @@ test('a connection that closes while its token is checked does not count', { tag
   expect(await answerOf(begin(session, token).end('{}'))).toMatch(/^200/)
 })
 
-test('a token with a deeply nested header is refused for its signature', { tags: ['slow'] }, async () => {
+test('a token with a deeply nested header is refused for its signature', async () => {
   const { provider, session } = await start()
   const header = `{"alg":"ES256","nested":${'['.repeat(5_500)}${']'.repeat(5_500)}}`
   const token = provider.token().replace(/^[^.]*/, Buffer.from(header).toString('base64url'))

@@ -105,7 +105,7 @@ test('a stalled reader costs limits.readBufferBytesMax, and can continue', { tag
   await expect.poll(() => taken).toBeGreaterThan(500 * 10_000)
 })
 
-test('a read of many partitions has the same buffer as a read of one', async () => {
+test('a read of many partitions has the same buffer as a read of one', { tags: ['slow'] }, async () => {
   const partitions = 40
   await nodes[0]!.topics.create({ name: 'wide', config: { partitions }, ifNotExists: false })
   const url = `${nodes[0]!.url}/v1/topics/wide/records`

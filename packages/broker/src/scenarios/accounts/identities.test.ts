@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Who an account is: apart from those of other providers, in the audit, and beside the identities of the catalogue. */
 import { generateKeyPairSync } from 'node:crypto'
 import { createClient } from '@connectrpc/connect'
@@ -13,9 +14,7 @@ import { nodeFiles, testAuthority, tlsFlags } from '../../testing/tls-files.ts'
 
 const ORDERS = { name: 'orders', config: { partitions: 1, keys: true } }
 
-test('the same sub at two providers is two accounts, each with its own keys and permissions', {
-  tags: ['slow'],
-}, async () => {
+test('the same sub at two providers is two accounts, each with its own keys and permissions', async () => {
   await using people = await TestProvider.start()
   await using pods = await TestProvider.start()
   const permissions = [{ when: { sub: '*' }, allow: ['read:orders'] }]

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Calls that are open end with their token, or with its key, and get no record that comes later. */
 import { type DescMessage, type MessageShape, toBinary } from '@bufbuild/protobuf'
 import type { ConnectError } from '@connectrpc/connect'
@@ -117,9 +118,7 @@ test('a record that comes after the end of the token is not sent', async () => {
   await expectEnded(calls, token, 'the token expired at')
 })
 
-test('calls end when the key of their token is withdrawn, and those of other keys go on', {
-  tags: ['slow'],
-}, async () => {
+test('calls end when the key of their token is withdrawn, and those of other keys go on', async () => {
   const [token, leaked] = [provider.token(), provider.keys.current]
   provider.keys.add()
   await start(200)

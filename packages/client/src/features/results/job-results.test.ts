@@ -228,7 +228,9 @@ test('a subscription that ends with its first delivery still sends the results',
   await answer
 })
 
-test('large results leave in several messages, and no job begins while 8 MiB of them are unanswered', async () => {
+test('large results leave in several messages, and no job begins while 8 MiB of them are unanswered', {
+  tags: ['slow'],
+}, async () => {
   const { node, paid, started, run, said } = setUp()
   const append: OutgoingRecord[] = [paid.record({ value: LARGE })]
   await run(Array(12).fill(0), delivery => void delivery.ack({ append }))

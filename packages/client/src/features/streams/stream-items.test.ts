@@ -48,7 +48,7 @@ test('a codec gets packed messages as they were sent', () => {
   expect(items.map(({ value }) => value)).toEqual(['12345678901234567890', '{"a":1.0}'])
 })
 
-test('text that is cut anywhere comes whole, with offsets between characters', () => {
+test('text that is cut anywhere comes whole, with offsets between characters', { tags: ['slow'] }, () => {
   fc.assert(
     fc.property(fc.string({ unit: 'binary' }), fc.infiniteStream(fc.integer({ min: 1, max: 5 })), (whole, sizes) => {
       const data = utf8.encode(whole)

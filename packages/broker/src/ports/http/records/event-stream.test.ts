@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Event streams as EventSource uses them: start, reconnection and errors. */
 import { splitTopicId } from '@millrace/record'
 import { JOBS_LEVEL } from '@millrace/topics'
@@ -224,7 +225,7 @@ describe('errors', () => {
   })
 })
 
-test('a read that a stopping node interrupts ends with an error', { tags: ['slow'] }, async () => {
+test('a read that a stopping node interrupts ends with an error', async () => {
   for (let i = 0; i < 24; i++) await append(0, 'x'.repeat(1_000_000))
   const response = await fetch(records())
   // More than the sockets can buffer, so the node cannot have sent all of it.

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Appends to several topics, results and flows over HTTP, on three nodes. */
 import { readFileSync } from 'node:fs'
 import { keyHash, partitionOf } from '@millrace/record'

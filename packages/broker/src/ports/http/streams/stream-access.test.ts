@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Streams on a node that asks who calls. */
 import { hashToken, newToken } from '@millrace/credentials'
 import { expect, test } from 'vitest'

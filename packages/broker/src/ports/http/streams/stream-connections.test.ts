@@ -80,7 +80,7 @@ describe.each([
     await endless.closed
   })
 
-  test('refuses a body that stands still, and stores nothing of it', async () => {
+  test('refuses a body that stands still, and stores nothing of it', { tags: ['slow'] }, async () => {
     const { url, send, write } = await startHttpStreams({ settings: { readIdleMs: '100ms' } })
     await write('PUT', 'a', TEXT)
     const stalled = call('POST', url('a'))
@@ -101,7 +101,7 @@ describe.each([
     await expect.poll(status, { timeout: 10_000 }).toBe(200)
   })
 
-  test('gives everything to a reader that begins to read late', async () => {
+  test('gives everything to a reader that begins to read late', { tags: ['slow'] }, async () => {
     const { url, write } = await startHttpStreams()
     await write('PUT', 'a', TEXT)
     const reader = call('GET', url('a?offset=-1&live=sse'))

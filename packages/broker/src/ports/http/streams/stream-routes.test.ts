@@ -1,3 +1,4 @@
+// @module-tag slow
 /** What the conformance tests of the protocol do not see. */
 import { once } from 'node:events'
 import { connect } from 'node:net'

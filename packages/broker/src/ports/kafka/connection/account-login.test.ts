@@ -1,3 +1,4 @@
+// @module-tag slow
 /** How accounts log in, and what a refusal says. kafka/token-ends.test.ts has what happens later. */
 import { APIS, KafkaError } from '@millrace/kafka'
 import { Permission } from '@millrace/proto'
@@ -81,9 +82,7 @@ test('kafkajs and the log are told the cause of a refusal, without the token', a
   expect(Buffer.byteLength(line)).toBeLessThan(1_024)
 })
 
-test('while the provider is away, a token with a new key gets nothing, and no refusal', {
-  tags: ['slow'],
-}, async () => {
+test('while the provider is away, a token with a new key gets nothing, and no refusal', async () => {
   const { provider, connect, broker, lines } = await startKafkaAccounts()
   await provider.goAway()
   const value = provider.token({ may }, { key: provider.keys.add(newKey()) })

@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Who has not logged in costs next to nothing. */
 import { APIS, KafkaError } from '@millrace/kafka'
 import { Permission } from '@millrace/proto'

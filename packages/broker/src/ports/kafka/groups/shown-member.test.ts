@@ -61,7 +61,9 @@ test('such consumers count against their caller, and are forgotten when they no 
   expect([lone.reading('t', 'g'), node.bytes]).toEqual([[], 0])
 })
 
-test('every node shows the members, and commits as done, also where the coordinator leads no partition', async () => {
+test('every node shows the members, and commits as done, also where the coordinator leads no partition', {
+  tags: ['slow'],
+}, async () => {
   const nodes = await startMemoryNodes(3)
   onTestFinished(async () => void (await Promise.all(nodes.map(node => node.close()))))
   const coordinator = nodes.find(({ topics }) => topics.catalogue.leading)!

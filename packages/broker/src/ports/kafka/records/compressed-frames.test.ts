@@ -40,7 +40,9 @@ async function fetched(client: ProtocolClient, partition: number, fetchOffset = 
   return { batches, bytes: records.length, compressions: [...new Set(batches.map(({ compression }) => compression))] }
 }
 
-test('each codec comes back, about as small as it came, and zstd only to clients that know it', async () => {
+test('each codec comes back, about as small as it came, and zstd only to clients that know it', {
+  tags: ['slow'],
+}, async () => {
   const port = await startKafkaPort({ topics: { orders: { partitions: COMPRESSIONS.length } } })
   const { client } = await port.connect()
   const values = orders(3_000)
@@ -60,7 +62,7 @@ test('each codec comes back, about as small as it came, and zstd only to clients
   }
 })
 
-test('an answer ends at 16 MiB of records before their compression', async () => {
+test('an answer ends at 16 MiB of records before their compression', { tags: ['slow'] }, async () => {
   const { client } = await (await startKafkaPort({ topics: { orders: { partitions: 1 } } })).connect()
   const batch = await batchOf(['0'.repeat(1_000_000)], 'zstd')
   for (let i = 0; i < 19; i++) await produce(client, 0, batch)

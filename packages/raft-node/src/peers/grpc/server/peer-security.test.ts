@@ -1,3 +1,4 @@
+// @module-tag slow
 /** TLS between nodes on real sockets: who is connected, who is refused, and what both sides say about it. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { expect, test, vi } from 'vitest'
 import type { GroupChange } from '../state/consumer-change.ts'
 import { type ChangeEffect, ConsumerGroupState } from '../state/consumer-group-state.ts'
