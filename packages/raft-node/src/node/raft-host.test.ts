@@ -1,4 +1,5 @@
 import { afterEach, expect, test } from 'vitest'
+import { systemClock } from '../base/system-clock.ts'
 import type { GroupMessage } from '../peers/transport.ts'
 import { RecordingHandler } from '../testing/recording-handler.ts'
 import {
@@ -102,9 +103,14 @@ test('entries in a checkpoint are not applied again, and all later ones are', as
 })
 
 test('a proposal whose entry was replaced is not stored; one that may be committed is unknown', async () => {
-  const c = await cluster()
+  const stoppedAtMs = new Map<number, number>()
+  const c = await cluster({
+    clock: node => ({ ...systemClock, monotonicMs: () => stoppedAtMs.get(node) ?? systemClock.monotonicMs() }),
+  })
   await c.append('base')
   const old = await c.leader()
+  // A deposed leader gives up its proposals after two election timeouts, and the others may need longer to elect a new one.
+  stoppedAtMs.set(old, systemClock.monotonicMs())
   c.network.isolate(old)
   const lost: Proposal[] = [propose(c.handle(old), 'lost 1'), propose(c.handle(old), 'lost 2')]
   expect(lost.map(proposal => proposal.result.type)).toEqual(['accepted', 'accepted'])
@@ -117,6 +123,7 @@ test('a proposal whose entry was replaced is not stored; one that may be committ
   await until('the old leader learns', () => lost.every(proposal => proposal.ending !== undefined))
   expect(lost.map(proposal => proposal.ending?.type)).toEqual(['not_stored', 'not_stored'])
   expect(c.machine(old).events.map(event => event.type)).toEqual(['started', 'stopped'])
+  stoppedAtMs.clear()
 
   const leader = await c.leader()
   c.network.isolate(leader)
