@@ -28,7 +28,7 @@ test('a record is found, and cancelled, wherever it is', async () => {
   const stopped = Promise.withResolvers<unknown>()
   const handled: string[] = []
   const { promise: begun, resolve: begin } = Promise.withResolvers<void>()
-  const worker = jobs.consume({ group: 'g', order: 'none', name: 'w-1' }).run(
+  const worker = jobs.consume({ group: 'g', name: 'w-1' }).run(
     async ({ value }, delivery) => {
       handled.push(value)
       if (value === 'parked') await delivery.park('odd')
@@ -57,7 +57,7 @@ test('a record is found, and cancelled, wherever it is', async () => {
   await worker.stop()
   await jobs.appendMany([{ value: 'ahead' }, { value: 'after' }])
   expect(await cancel(6)).toBe(true)
-  const rest = jobs.consume({ group: 'g', order: 'none' }).run(({ value }) => handled.push(value))
+  const rest = jobs.consume({ group: 'g' }).run(({ value }) => handled.push(value))
   await expect.poll(() => handled.at(-1)).toBe('after')
   expect(handled).not.toContain('ahead')
   await rest.stop()
@@ -98,9 +98,7 @@ test('a group hands out no more in a second than it may', async () => {
   await client.groups.ensure('jobs', 'g', { ratePerSecond: 20 })
   await jobs.appendMany(Array.from({ length: 100 }, (_, i) => ({ value: String(i) })))
   const times: number[] = []
-  const worker = jobs
-    .consume({ group: 'g', order: 'none' })
-    .run(() => times.push(performance.now()), { concurrency: 50 })
+  const worker = jobs.consume({ group: 'g' }).run(() => times.push(performance.now()), { concurrency: 50 })
   await expect.poll(() => times.length, { timeout: 5_000 }).toBeGreaterThanOrEqual(12)
   await client.groups.alter('jobs', 'g', { ratePerSecond: 0 })
   // Each record after the first two had to wait for its share of a second.

@@ -2,7 +2,7 @@
 /** What a worker of a consumer group promises the program that runs it. */
 import { type Broker, startBroker } from '@millrace/broker'
 import { type Client, connect, type GroupDelivery, type GroupWorker, type Topic, text } from '@millrace/client'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 
 let broker: Broker
 let client: Client
@@ -20,15 +20,13 @@ afterEach(async () => {
 
 const partition = async () => (await client.groups.describe('jobs', 'g')).partitions[0]!
 
-/** The first warning of this process that names `word`. */
+/** Catches the warnings of this test, and resolves to the first one that contains `word`. */
 function warningOf(word: string): Promise<string> {
   return new Promise(resolve => {
-    const listen = ({ message }: Error): void => {
-      if (!message.includes(word)) return
-      process.off('warning', listen)
-      resolve(message)
-    }
-    process.on('warning', listen)
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(warning => {
+      if (String(warning).includes(word)) resolve(String(warning))
+    })
+    onTestFinished(() => warn.mockRestore())
   })
 }
 

@@ -3,7 +3,7 @@ import { toBinary } from '@bufbuild/protobuf'
 import { ConsumeRequestSchema, EndedAs, SettledAs } from '@millrace/proto'
 import { LIMITS, MillraceError, recordInputs } from '@millrace/record'
 import { firstValueFrom, map } from 'rxjs'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { bytes, type ConnectOptions, type GroupDelivery, type OutgoingRecord, text } from '../../index.ts'
 import { ScriptedNode } from '../../testing/scripted-node.ts'
 
@@ -187,6 +187,8 @@ test.for([
 })
 
 test('results for a record that is settled already are refused', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+  onTestFinished(() => warn.mockRestore())
   const { node, paid, run, said } = setUp()
   const late = Promise.withResolvers<GroupDelivery<Uint8Array>>()
   await run([5], late.resolve)
@@ -194,6 +196,7 @@ test('results for a record that is settled already are refused', async () => {
   await expect.poll(said).toEqual([[0, DONE]])
   node.end([0], AS_SAID)
   expect(await answer).toMatchObject({ code: 'INVALID_ARGUMENT', message: expect.stringContaining('settled before') })
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining('settled before'), 'MillraceWarning')
 })
 
 test('a worker that is stopped during the look-up gives back the rest, and leaves when its results are answered', async () => {

@@ -1,5 +1,5 @@
 import { MillraceError } from '@millrace/record'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import type { GroupMember } from '../member/group-member.ts'
 import { HandlerRun } from './current-handler.ts'
 import { GroupWorker } from './group-worker.ts'
@@ -14,11 +14,11 @@ test('a handler that stops its worker does not end the program when results are 
     closeTimeoutMs: 1_000,
     workers: new Set(),
   })
-  const warned = Promise.withResolvers<Error>()
-  process.once('warning', warned.resolve)
-  onTestFinished(() => void process.off('warning', warned.resolve))
+  const warned = Promise.withResolvers<string | Error>()
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(warned.resolve)
+  onTestFinished(() => warn.mockRestore())
   await new HandlerRun(worker).call(() => worker.stop(), undefined, undefined)
   await worker.finished
-  expect((await warned.promise).message).toBe(late.message)
+  expect(await warned.promise).toBe(late.message)
   await expect(worker.stop()).rejects.toBe(late)
 })
