@@ -129,3 +129,11 @@ test.for([0, 11])('at feature level %i nothing new is sent, until the cluster is
   node.featureLevel = 12
   await client.appendAll(records)
 })
+
+test('a call that succeeds at its first attempt clears the status that an earlier call has left', async () => {
+  const { client, records } = setUp([NO_LEADER, DENIED])
+  await expect(client.appendAll(records)).rejects.toMatchObject({ code: 'PERMISSION_DENIED' })
+  expect(client.status.state).toBe('reconnecting')
+  await client.appendAll(records)
+  expect(client.status.state).toBe('connected')
+})

@@ -1,4 +1,4 @@
-/** Calls that do no harm when they are made again: repeats them until they are answered, and knows which ones are open. */
+/** The idempotent calls of results and flows: retries them for `appendTimeoutMs`, and tracks them for `flush` and `close`. */
 import { checkNumber, MillraceError } from '@millrace/record'
 import { within } from '../../base/running-clock.ts'
 import type { StatusBoard } from '../../cluster/client-status.ts'
@@ -17,7 +17,8 @@ export class RepeatedCalls {
   /** With their topics. */
   readonly #open = new Map<Promise<unknown>, readonly string[]>()
   #refusal: MillraceError | undefined
-  #closed: MillraceError | undefined
+  /** An aborted signal, once the client is closed. It cancels calls that begin later. */
+  #closed: AbortSignal | undefined
 
   constructor(status: StatusBoard, appendTimeoutMs: number) {
     this.#status = status
@@ -27,13 +28,12 @@ export class RepeatedCalls {
   /** @throws MillraceError, whose outcome is that of all attempts together; APPEND_TIMEOUT after `appendTimeoutMs` */
   async make<R>(call: RepeatedCall, attempt: (attempt: Attempt) => Promise<R>): Promise<R> {
     const controller = new AbortController()
-    if (this.#closed !== undefined) controller.abort(this.#closed)
     this.#running.add(controller)
     const options: WriteOptions = {
       status: { board: this.#status, what: call.what },
       leftMs: () => this.#timeoutMs,
       timeoutError: last => this.#late(call, last),
-      signals: [call.signal],
+      signals: [call.signal, this.#closed],
       controller,
     }
     try {
@@ -79,7 +79,7 @@ export class RepeatedCalls {
 
   /** Ends all calls, each with its own outcome. */
   close(error: MillraceError): void {
-    this.#closed = error
+    this.#closed = AbortSignal.abort(error)
     for (const call of this.#running) call.abort(error)
   }
 
