@@ -16,7 +16,6 @@ export {
 export type { ClientStatus } from './cluster/client-status.ts'
 export type { ClusterDescription, ClusterNode } from './cluster/cluster-admin.ts'
 export type { Routing } from './cluster/cluster-directory.ts'
-export type { GroupSettings, GroupStart, NewGroupOptions } from './cluster/consume-options.ts'
 export type { PartitionDescription, TopicConfig, TopicDescription } from './cluster/topic-admin.ts'
 export type { FoundRecord, RecordName } from './features/groups/admin/found-record.ts'
 export type {
@@ -43,7 +42,9 @@ export type { Consumption } from './features/groups/consumer/consumption.ts'
 export type { GroupDelivery, LaterOptions, NackOptions } from './features/groups/consumer/group-delivery.ts'
 export type { GroupHandler, GroupWorker, RunOptions } from './features/groups/consumer/group-worker.ts'
 export type { ConsumeOptions, ConsumeTopicsOptions } from './features/groups/consumer/join-topic.ts'
+export type { GroupSettings, GroupStart, NewGroupOptions } from './features/groups/group-options.ts'
 export type { Report } from './features/groups/member/report-queue.ts'
+export type { Table, TableChange, TableOptions } from './features/keys/table.ts'
 export type { AppendedTo } from './features/results/append-all-request.ts'
 export type {
   Flow,
@@ -56,6 +57,13 @@ export type {
 } from './features/results/flow.ts'
 export type { CancelFlowOptions, EndedFlow, Flows, ListFlowsOptions } from './features/results/flows.ts'
 export type { AckOptions, OutgoingInput, OutgoingRecord } from './features/results/outgoing-record.ts'
+export type { Scheduled, ScheduleInput } from './features/schedules/schedule-input.ts'
+export type {
+  CancelAllInput,
+  CancelInput,
+  ScheduledRecord,
+  TopicSchedules,
+} from './features/schedules/topic-schedules.ts'
 export type { Stream } from './features/streams/stream.ts'
 export type { StreamItem } from './features/streams/stream-items.ts'
 export type { ListStreamsOptions } from './features/streams/stream-list.ts'
@@ -72,7 +80,6 @@ export type { Delivery, Processable } from './observe/delivery.ts'
 export type { WindowLimits } from './observe/delivery-window.ts'
 export type { Observation } from './observe/observation.ts'
 export { type ProcessEachOptions, processEach } from './observe/process-each.ts'
-export type { Table, TableChange, TableOptions } from './observe/table.ts'
 export type { UndecodableHandler } from './observe/undecodable.ts'
 export { type ValuesOptions, values } from './observe/values.ts'
 export type { Compression } from './producer/append-batch.ts'
@@ -81,8 +88,6 @@ export type { Appended, AppendInput, HeadersInput } from './producer/append-inpu
 export type { AppendManyOptions } from './producer/append-many.ts'
 export type { Expectation, KeyExpectation, RecordPlace } from './producer/expectation.ts'
 export { defaultPartitioner, type Partitioner } from './producer/route.ts'
-export type { Scheduled, ScheduleInput } from './producer/schedule-input.ts'
-export type { CancelAllInput, CancelInput, ScheduledRecord, TopicSchedules } from './producer/topic-schedules.ts'
 export type { ReadFrom } from './reader/read-position.ts'
 export type { ReceivedRecord } from './reader/received-record.ts'
 export type { RecordList } from './reader/record-list.ts'

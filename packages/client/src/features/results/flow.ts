@@ -1,8 +1,8 @@
 /** A flow as callers describe it and see it. */
 import { type JobCounts as WireCounts, type Flow as WireFlow, FlowState as WireState } from '@millrace/proto'
 import { checkNumber, checkOptions, LIMITS, MillraceError, validateTopicName } from '@millrace/record'
-import { checkGroup } from '../../cluster/consume-options.ts'
 import type { AppendInput } from '../../producer/append-input.ts'
+import { checkGroup } from '../groups/group-options.ts'
 
 /** A consumer group has ended so many of the records that are `partOf` the flow. */
 export interface FlowCondition {

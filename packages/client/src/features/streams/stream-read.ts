@@ -14,6 +14,7 @@ import type { ReaderContext } from '../../reader/reader-context.ts'
 import { BACKOFF } from '../../reader/until-answered.ts'
 import { isRenewal } from '../../transport/authorized-transport.ts'
 import { isFromBroker, isTransient } from '../../transport/rpc-error.ts'
+import type { StreamHandle } from './queued-changes.ts'
 import {
   described,
   type StreamCalls,
@@ -22,7 +23,6 @@ import {
   streamError,
   unansweredError,
 } from './stream-calls.ts'
-import type { StreamHandle } from './stream-change.ts'
 import { type StreamItem, StreamItems } from './stream-items.ts'
 import { BEGINNING, END, type ReadPlan } from './stream-options.ts'
 

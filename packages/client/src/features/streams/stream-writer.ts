@@ -17,8 +17,8 @@ import { withOutcome } from '../../base/with-outcome.ts'
 import { RECORD_OVERHEAD_BYTES } from '../../producer/append-batch.ts'
 import type { AppendBuffer } from '../../producer/append-buffer.ts'
 import { rpcError } from '../../transport/rpc-error.ts'
+import { type AppendChange, type StreamChange, sharedCount } from './queued-changes.ts'
 import { described, type StreamCall, type StreamCalls, type StreamName } from './stream-calls.ts'
-import { type AppendChange, type StreamChange, sharedCount } from './stream-change.ts'
 import { bodyOf } from './stream-values.ts'
 
 /** Of all writers of a client. */

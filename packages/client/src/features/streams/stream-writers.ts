@@ -5,8 +5,8 @@ import { cancelled } from '../../base/cancellation.ts'
 import { within } from '../../base/running-clock.ts'
 import { withOutcome } from '../../base/with-outcome.ts'
 import type { AppendBuffer } from '../../producer/append-buffer.ts'
+import type { StreamChange } from './queued-changes.ts'
 import type { StreamName } from './stream-calls.ts'
-import type { StreamChange } from './stream-change.ts'
 import { StreamWriter, type WriterContext } from './stream-writer.ts'
 
 export class StreamWriters {

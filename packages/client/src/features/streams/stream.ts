@@ -8,8 +8,8 @@ import type { Tracing } from '../../base/tracing.ts'
 import type { CallOptions } from '../../cluster/topic-admin.ts'
 import type { ReaderContext } from '../../reader/reader-context.ts'
 import { rpcError } from '../../transport/rpc-error.ts'
+import type { OtherChange, StreamHandle } from './queued-changes.ts'
 import { type StreamCalls, type StreamName, unansweredError } from './stream-calls.ts'
-import type { OtherChange, StreamHandle } from './stream-change.ts'
 import type { StreamItem } from './stream-items.ts'
 import {
   type CreateStreamOptions,

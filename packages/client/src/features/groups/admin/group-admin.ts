@@ -15,6 +15,7 @@ import {
   numbersOf,
 } from '@millrace/record'
 import type { ClusterDirectory } from '../../../cluster/cluster-directory.ts'
+import type { CallOptions } from '../../../cluster/topic-admin.ts'
 import {
   checkGroup,
   type GroupSettings,
@@ -24,8 +25,7 @@ import {
   type NewGroupOptions,
   startPosition,
   warnOfOtherSettings,
-} from '../../../cluster/consume-options.ts'
-import type { CallOptions } from '../../../cluster/topic-admin.ts'
+} from '../group-options.ts'
 import { type FoundRecord, followRecord, foundRecord, type RecordName, wireName } from './found-record.ts'
 import {
   type FailedRecord,

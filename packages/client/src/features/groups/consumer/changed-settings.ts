@@ -1,8 +1,8 @@
 /** Compares the options of a member with the settings of the group that it has joined. */
 import { fieldsIn, GROUP_FIELDS } from '@millrace/record'
 import type { ClusterDirectory } from '../../../cluster/cluster-directory.ts'
-import { type NewGroupOptions, warnOfOtherSettings } from '../../../cluster/consume-options.ts'
 import { GroupAdmin } from '../admin/group-admin.ts'
+import { type NewGroupOptions, warnOfOtherSettings } from '../group-options.ts'
 
 /** To be called once the group exists. */
 export async function compareSettings(

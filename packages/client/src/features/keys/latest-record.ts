@@ -1,10 +1,10 @@
 /** The newest record of a key, as a reader gets it. */
-import { toCaller } from '../base/caller-error.ts'
-import { askLatest } from '../cluster/latest-call.ts'
-import { DecodedColumns } from './read-message.ts'
-import { positionToken } from './read-position.ts'
-import type { ReaderContext } from './reader-context.ts'
-import { ReceivedRecord, type RecordOrigin } from './received-record.ts'
+import { toCaller } from '../../base/caller-error.ts'
+import { askLatest } from '../../cluster/latest-call.ts'
+import { DecodedColumns } from '../../reader/read-message.ts'
+import { positionToken } from '../../reader/read-position.ts'
+import type { ReaderContext } from '../../reader/reader-context.ts'
+import { ReceivedRecord, type RecordOrigin } from '../../reader/received-record.ts'
 
 /** @returns undefined: no partition has the key. @throws as `askLatest` */
 export async function latestRecord<T, K>(

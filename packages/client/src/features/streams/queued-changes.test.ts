@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { type StreamChange, sharedCount } from './stream-change.ts'
+import { type StreamChange, sharedCount } from './queued-changes.ts'
 import type { Framing } from './stream-values.ts'
 
 function append(framing: Framing, { closes = false, isEmpty = false, contentType = 'a/b', bytes = 1 } = {}) {

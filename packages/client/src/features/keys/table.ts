@@ -5,14 +5,14 @@
  */
 import { MillraceError } from '@millrace/record'
 import { type Observable, Subject } from 'rxjs'
-import { callSite } from '../base/caller-error.ts'
-import type { Codec } from '../base/codec.ts'
-import { keyText } from '../base/key-text.ts'
-import { askedKey } from '../producer/append-input.ts'
-import type { ReceivedRecord } from '../reader/received-record.ts'
-import { type AppendTime, compareAppends } from '../reader/time-order.ts'
-import type { TopicRead } from '../reader/topic-read.ts'
-import { isUndecodable, type UndecodableHandler } from './undecodable.ts'
+import { callSite } from '../../base/caller-error.ts'
+import type { Codec } from '../../base/codec.ts'
+import { keyText } from '../../base/key-text.ts'
+import { isUndecodable, type UndecodableHandler } from '../../observe/undecodable.ts'
+import { askedKey } from '../../producer/append-input.ts'
+import type { ReceivedRecord } from '../../reader/received-record.ts'
+import { type AppendTime, compareAppends } from '../../reader/time-order.ts'
+import type { TopicRead } from '../../reader/topic-read.ts'
 
 export interface TableOptions<T = unknown, K = string> {
   /** With more keys than this, the table fails with BUFFER_FULL. Default 100,000. */

@@ -13,12 +13,12 @@ import {
   partlyCancelled,
   schedulePartitionOf,
 } from '@millrace/record'
-import { toCaller } from '../base/caller-error.ts'
-import { untilAborted } from '../base/cancellation.ts'
-import type { Codec } from '../base/codec.ts'
-import type { ClusterDirectory } from '../cluster/cluster-directory.ts'
-import { encodeKey } from './append-input.ts'
-import type { TopicProducer } from './topic-producer.ts'
+import { toCaller } from '../../base/caller-error.ts'
+import { untilAborted } from '../../base/cancellation.ts'
+import type { Codec } from '../../base/codec.ts'
+import type { ClusterDirectory } from '../../cluster/cluster-directory.ts'
+import { encodeKey } from '../../producer/append-input.ts'
+import type { TopicProducer } from '../../producer/topic-producer.ts'
 
 export interface ScheduledRecord<K = string> extends ListedRules {
   readonly id: string

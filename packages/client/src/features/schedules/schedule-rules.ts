@@ -1,6 +1,6 @@
 /** What ends a repeated record, skips it, or limits the wait of a record that is replaced. */
 import { checkNumber, checkOptions, MillraceError, validateGroupName } from '@millrace/record'
-import type { RecordSchedule } from './route.ts'
+import type { RecordSchedule } from '../../producer/route.ts'
 
 export interface ScheduleRules {
   /** Of `cron` and `everyMs`: no time after this one counts. A date, or milliseconds since 1970. */

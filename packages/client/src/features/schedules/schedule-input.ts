@@ -1,7 +1,7 @@
 /** What a caller wants to come later. */
 import { checkNumber, checkOptions, checkRecordId, MillraceError } from '@millrace/record'
-import { type AppendInput, passedMembers } from './append-input.ts'
-import type { RecordSchedule } from './route.ts'
+import { type AppendInput, passedMembers } from '../../producer/append-input.ts'
+import type { RecordSchedule } from '../../producer/route.ts'
 import { rulesOf, type ScheduleRules } from './schedule-rules.ts'
 
 /** A record for later. It needs one of `delayMs`, `at`, `cron` and `everyMs`. */

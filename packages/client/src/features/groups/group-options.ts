@@ -10,7 +10,7 @@ import {
   otherValues,
   validateGroupName,
 } from '@millrace/record'
-import { warnOnce } from '../base/warning.ts'
+import { warnOnce } from '../../base/warning.ts'
 
 /** Where a group begins that does not exist yet. */
 export type GroupStart = 'earliest' | 'latest' | { readonly time: number | Date }
