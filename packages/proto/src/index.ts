@@ -24,6 +24,7 @@ export * from './gen/millrace/v1alpha1/streams_pb.ts'
 export * from './gen/millrace/v1alpha1/topics_pb.ts'
 export { type ListedRules, listedRules } from './listed-rules.ts'
 export { countOffsets, decodeOffsets, encodeOffsets } from './offset-runs.ts'
+export { OPEN_RECORD_STATES } from './open-record-states.ts'
 export {
   decodePartitionCommand,
   encodePartitionCommand,
@@ -33,3 +34,4 @@ export {
 } from './partition-command.ts'
 export { decodeHeaders, encodeHeaders } from './record-headers.ts'
 export { AboveLevelError, encodeStored, type StoredPart, storedLevel, storedName } from './stored-message.ts'
+export { type StreamDescription, streamDescription } from './stream-description.ts'

@@ -1,5 +1,6 @@
 /** `millrace flows`: last records that wait for their jobs. */
 import type { Client, ConsumerGroup, EndedFlow, Flow, FlowName, FlowState } from '@millrace/client'
+import { FLOW_STATES } from '@millrace/proto/plain-flow'
 import { MillraceError } from '@millrace/record'
 import { Command, Option } from 'commander'
 import { describeTopic } from '../cluster/topic-api.ts'
@@ -8,8 +9,6 @@ import { flowLines, flowListLines, type GroupsByTopic } from '../reports/flow-re
 import { CliError } from '../terminal/cli-error.ts'
 import { printable } from '../terminal/printable.ts'
 import type { Terminal } from '../terminal/terminal.ts'
-
-const STATES: readonly FlowState[] = ['unscheduled', 'waiting', 'finished', 'cancelled']
 
 interface ListFlags extends JsonFlags {
   readonly prefix?: string
@@ -27,7 +26,9 @@ export function flowsCommand(terminal: Terminal): Command {
       clusterCommand('list', 'list the flows whose last record is for this topic, in the order of their ids')
         .argument('<TOPIC>')
         .option('--prefix <TEXT>', 'only ids that begin with it')
-        .addOption(new Option('--state <STATE>', 'only flows in this state (default: all)').choices(STATES))
+        .addOption(
+          new Option('--state <STATE>', 'only flows in this state (default: all)').choices(Object.keys(FLOW_STATES)),
+        )
         .action((topic: string, flags: ListFlags) => list(terminal, topic, flags)),
     )
     .addCommand(

@@ -5,6 +5,7 @@ import {
   type GroupMember,
   type GroupPartition,
   type ListOpenRecordsResponse,
+  OPEN_RECORD_STATES,
   type OpenRecord,
   OpenRecordState,
   orderName,
@@ -12,11 +13,9 @@ import {
 } from '@millrace/proto'
 import { fieldsIn, GROUP_FIELDS, plainFields } from '@millrace/record'
 
-export const STATES: Readonly<Record<'all' | 'handedOut' | 'waiting' | 'parked', OpenRecordState>> = {
+export const STATES: Readonly<Record<'all' | keyof typeof OPEN_RECORD_STATES, OpenRecordState>> = {
   all: OpenRecordState.UNSPECIFIED,
-  handedOut: OpenRecordState.HANDED_OUT,
-  waiting: OpenRecordState.WAITING,
-  parked: OpenRecordState.PARKED,
+  ...OPEN_RECORD_STATES,
 }
 
 export function groupJson({ topic, group, order, settings }: ConsumerGroup): object {

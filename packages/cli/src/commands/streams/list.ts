@@ -1,7 +1,6 @@
 /** `millrace streams list`: prints each page as it comes, since a topic may have millions of streams. */
 
-import type { StreamDescription } from '@millrace/client'
-import { type StreamInfo, StreamService } from '@millrace/proto'
+import { type StreamInfo, StreamService, streamDescription } from '@millrace/proto'
 import { Command } from 'commander'
 import { ask } from '../../cluster/node-api.ts'
 import { addClusterOptions, clusterOf, type JsonFlags, jsonOption } from '../../options/common-options.ts'
@@ -88,17 +87,5 @@ function tableLine({ createTime, updateTime, isClosed, name }: StreamInfo): stri
 
 /** The same as `describe --json` prints. */
 function jsonLine(info: StreamInfo): string {
-  const { name, partition, contentType, offset, ttlSeconds, expireTime } = info
-  const description: StreamDescription = {
-    name,
-    partition,
-    contentType,
-    offset,
-    closed: info.isClosed,
-    ttlMs: ttlSeconds === undefined ? undefined : Number(ttlSeconds) * 1_000,
-    expireTime: expireTime === undefined ? undefined : Number(expireTime),
-    createTime: Number(info.createTime),
-    updateTime: Number(info.updateTime),
-  }
-  return `${JSON.stringify(description)}\n`
+  return `${JSON.stringify(streamDescription(info))}\n`
 }

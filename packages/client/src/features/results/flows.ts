@@ -1,5 +1,6 @@
 /** `client.flows`, and the call that schedules the last record of a flow. Any node takes these calls. */
 import type { StartFlowResponse } from '@millrace/proto'
+import { FLOW_STATES, type Flow, type FlowState } from '@millrace/proto/plain-flow'
 import {
   checkOptions,
   checkRecordId,
@@ -16,7 +17,7 @@ import type { Attempt } from '../../cluster/retry.ts'
 import type { CallOptions } from '../../cluster/topic-admin.ts'
 import { encodeInput, passedMembers } from '../../producer/append-input.ts'
 import type { AppendTarget } from '../../producer/append-many.ts'
-import { type Flow, type FlowInput, type FlowState, flowOf, WIRE_STATES, wireConditions } from './flow.ts'
+import { type FlowInput, flowOf, wireConditions } from './flow.ts'
 import type { ResultsContext } from './results-context.ts'
 
 export interface ListFlowsOptions extends CallOptions {
@@ -72,8 +73,8 @@ export class Flows {
     const { prefix = '', state } = options
     if (typeof prefix !== 'string') throw invalid(`prefix: ${String(prefix)} is no text`)
     const states = [...new Set([state ?? []].flat())].map(name => {
-      if (Object.hasOwn(WIRE_STATES, name)) return WIRE_STATES[name]
-      throw invalid(`state: ${String(name)} is none of ${Object.keys(WIRE_STATES).join(', ')}`)
+      if (Object.hasOwn(FLOW_STATES, name)) return FLOW_STATES[name]
+      throw invalid(`state: ${String(name)} is none of ${Object.keys(FLOW_STATES).join(', ')}`)
     })
     for (let afterId = '', more = state === undefined || states.length > 0; more; ) {
       const request = { topic, prefix, states, afterId, size: PAGE_FLOWS }

@@ -1,8 +1,9 @@
 /** Lists the streams of a topic, page by page. */
+
+import { type StreamDescription, streamDescription } from '@millrace/proto'
 import { checkNumber, checkOptions, MillraceError } from '@millrace/record'
 import type { ClusterDirectory } from '../../cluster/cluster-directory.ts'
 import type { CallOptions } from '../../cluster/topic-admin.ts'
-import { descriptionOf, type StreamDescription } from './stream-options.ts'
 
 export interface ListStreamsOptions extends CallOptions {
   /** Only streams whose names begin with it. */
@@ -36,7 +37,7 @@ export function listStreams(
     do {
       const request = { ...filter, cursor, size }
       const page = await directory.call(({ streams }, call) => streams.listStreams(request, call), signal)
-      for (const info of page.streams) yield descriptionOf({ info })
+      for (const info of page.streams) yield streamDescription(info)
       cursor = page.cursor
       size = Math.min(2 * size, PAGE_MAX)
     } while (cursor.length > 0)

@@ -1,5 +1,5 @@
 /** Options and results of the calls of a stream, and how they stand in messages. */
-import type { CreateStreamRequest, StreamInfo } from '@millrace/proto'
+import { type CreateStreamRequest, type StreamDescription, type StreamInfo, streamDescription } from '@millrace/proto'
 import { checkNumber, MillraceError } from '@millrace/record'
 import type { CallOptions } from '../../cluster/topic-admin.ts'
 import { placeOf, type StreamPlace } from './stream-items.ts'
@@ -41,21 +41,6 @@ export interface StreamReadOptions extends StreamObserveOptions {
 export interface StreamEnd {
   /** An offset behind the value. Values that were appended without waiting for this one may lie before it too. */
   readonly offset: string
-}
-
-export interface StreamDescription {
-  readonly name: string
-  readonly partition: number
-  readonly contentType: string
-  /** Its end. */
-  readonly offset: string
-  readonly closed: boolean
-  readonly ttlMs: number | undefined
-  /** All times are milliseconds since 1970. */
-  readonly expireTime: number | undefined
-  readonly createTime: number
-  /** Of its newest record. */
-  readonly updateTime: number
 }
 
 /** The options of a read, checked and with their defaults. */
@@ -110,16 +95,5 @@ export function wireExpiry({
 
 export function descriptionOf({ info }: { readonly info?: StreamInfo | undefined }): StreamDescription {
   if (info === undefined) throw new MillraceError('INTERNAL', 'a broker describes a stream with nothing')
-  const { name, partition, contentType, offset, ttlSeconds, expireTime } = info
-  return {
-    name,
-    partition,
-    contentType,
-    offset,
-    closed: info.isClosed,
-    ttlMs: ttlSeconds === undefined ? undefined : Number(ttlSeconds) * 1_000,
-    expireTime: expireTime === undefined ? undefined : Number(expireTime),
-    createTime: Number(info.createTime),
-    updateTime: Number(info.updateTime),
-  }
+  return streamDescription(info)
 }

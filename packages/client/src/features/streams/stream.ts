@@ -1,5 +1,5 @@
 /** A stream as callers hold it: a codec bound to a name. It owns nothing; what is under way belongs to the client. */
-import type { CreateStreamResponse } from '@millrace/proto'
+import type { CreateStreamResponse, StreamDescription } from '@millrace/proto'
 import { checkOptions, MillraceError, validateStreamName } from '@millrace/record'
 import { Observable } from 'rxjs'
 import { callSite, toCaller } from '../../base/caller-error.ts'
@@ -19,7 +19,6 @@ import {
   type ForkStreamOptions,
   type ReadPlan,
   readPlan,
-  type StreamDescription,
   type StreamEnd,
   type StreamObserveOptions,
   type StreamReadOptions,

@@ -1,8 +1,8 @@
 /** Routes below /v1/topics/{topic}/flows, and the append of a last record that waits for its jobs. */
 import { type Flow, FlowService, type FlowState } from '@millrace/proto'
+import { FLOW_STATES, plainFlow } from '@millrace/proto/plain-flow'
 import { checkNumber, encodeRecordSet, LIMITS, MillraceError, type RecordInput } from '@millrace/record'
 import type { TopicInfo } from '@millrace/topics'
-import { FLOW_STATES, flowJson } from '../flow-json.ts'
 import { sendJson } from '../http-error.ts'
 import { booleanParameter, numberParameter, parseQuery } from '../query.ts'
 import type { LastRecord } from '../records/flow-parameters.ts'
@@ -28,7 +28,7 @@ export async function startFlow(
     after: after.map(condition => ({ ...condition, done: BigInt(condition.done) })),
     recordSet: encodeRecordSet(records).bytes,
   })
-  sendJson(response, 200, flowJson(flow!))
+  sendJson(response, 200, plainFlow(flow!))
 }
 
 export async function listFlowsRoute({ call, topic, query, response }: RouteCall): Promise<void> {
@@ -36,7 +36,7 @@ export async function listFlowsRoute({ call, topic, query, response }: RouteCall
   const { prefix = '', state = 'all', after = '' } = parameters
   const size = checkNumber('pageMax', numberParameter(parameters, 'max') ?? 0, 'parameter max')
   const page = await call(flows.listFlows, { topic, prefix, states: statesOf(state), afterId: after, size })
-  sendJson(response, 200, { flows: page.flows.map(flowJson), ...(page.more && { next: page.flows.at(-1)?.id }) })
+  sendJson(response, 200, { flows: page.flows.map(plainFlow), ...(page.more && { next: page.flows.at(-1)?.id }) })
 }
 
 /** @throws MillraceError INVALID_ARGUMENT */
@@ -50,7 +50,7 @@ function statesOf(name: string): FlowState[] {
 export async function describeFlowRoute({ call, topic, id, query, response }: RouteCall): Promise<void> {
   parseQuery(query, [])
   const { flow } = await call(flows.describeFlow, { topic, id })
-  sendJson(response, 200, flowJson(found(flow, topic, id)))
+  sendJson(response, 200, plainFlow(found(flow, topic, id)))
 }
 
 /** The last record never comes. */
@@ -73,7 +73,7 @@ async function endFlow(
   if (!['', '{}'].includes(Buffer.from(body).toString().trim()))
     throw new MillraceError('INVALID_ARGUMENT', 'body: this route takes none; its options are in the query')
   const { flow, ended } = await call(flows.endFlow, { topic, id, ...how })
-  sendJson(response, 200, { ...flowJson(found(flow, topic, id)), hasEndedNow: ended })
+  sendJson(response, 200, { ...plainFlow(found(flow, topic, id)), hasEndedNow: ended })
 }
 
 /** @throws MillraceError UNKNOWN_FLOW */

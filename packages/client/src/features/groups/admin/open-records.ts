@@ -1,5 +1,6 @@
 /** Records of a consumer group that were handed out and are not done. */
 import {
+  OPEN_RECORD_STATES,
   OpenRecordState,
   type FailedRecord as WireFailure,
   type GroupMember as WireMember,
@@ -83,22 +84,16 @@ export interface OpenRecordsPage {
   readonly nodesMissing: readonly number[]
 }
 
-const STATES: Readonly<Record<OpenRecord['state'], OpenRecordState>> = {
-  handedOut: OpenRecordState.HANDED_OUT,
-  waiting: OpenRecordState.WAITING,
-  parked: OpenRecordState.PARKED,
-}
-
 /** @throws INVALID_ARGUMENT */
 export function wireState(state: OpenRecord['state'] | undefined): OpenRecordState {
   if (state === undefined) return OpenRecordState.UNSPECIFIED
-  if (Object.hasOwn(STATES, state)) return STATES[state]
-  const known = Object.keys(STATES).join(', ')
+  if (Object.hasOwn(OPEN_RECORD_STATES, state)) return OPEN_RECORD_STATES[state]
+  const known = Object.keys(OPEN_RECORD_STATES).join(', ')
   throw new MillraceError('INVALID_ARGUMENT', `state: ${JSON.stringify(state)} is none of ${known}`)
 }
 
 export function openRecord({ partition, record, state, since, member, report }: WireRecord): OpenRecord {
-  const [name] = Object.entries(STATES).find(([, value]) => value === state) ?? ['parked']
+  const [name] = Object.entries(OPEN_RECORD_STATES).find(([, value]) => value === state) ?? ['parked']
   return {
     partition,
     ...failedRecord(record!),
