@@ -7,7 +7,10 @@
  *
  * `pnpm sim --seed S [--without NAME,NAME] [--safety-ms N] [--trace]` runs one schedule and prints its result.
  * `pnpm sim --only NAME --seed S [--trace]` does the same for another simulation.
+ *
+ * `pnpm sim --only partitions --digest [--checkout FOLDER]` prints two hashes for each seed, of this checkout or another one.
  */
+import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import {
   type CoverageName,
@@ -19,6 +22,7 @@ import {
   withSealedGlobals,
 } from '../../packages/testkit/src/simulation/index.ts'
 import { scriptArguments } from '../script-arguments.ts'
+import { digests } from './digest.ts'
 import { coverageText, failureText } from './report.ts'
 import { seedPool } from './seed-pool.ts'
 import type { SeedReport } from './seed-worker.ts'
@@ -48,6 +52,8 @@ const { values } = parseArgs({
     hosted: { type: 'boolean', default: false },
     unhosted: { type: 'boolean', default: false },
     trace: { type: 'boolean', default: false },
+    digest: { type: 'boolean', default: false },
+    checkout: { type: 'string' },
   },
 })
 
@@ -207,11 +213,31 @@ async function replayOnly(name: string, seed: number): Promise<boolean> {
   return failure === undefined ? printVerdict(1, 0) : printVerdict(0, 1)
 }
 
+async function printDigests(name: string, from: number, count: number): Promise<boolean> {
+  const seeds = Array.from({ length: count }, (_, i) => from + i)
+  let failed = 0
+  for await (const digest of digests(resolve(values.checkout ?? CHECKOUT), smallSimulationOf(name), seeds)) {
+    const { seed, trace, checkpoints, failure } = digest
+    print(`${seed} ${trace} ${checkpoints}${failure === undefined ? '' : ` FAILED: ${failure.invariant}`}`)
+    if (failure !== undefined) failed++
+  }
+  return printVerdict(count - failed, failed)
+}
+
 /** With `--seconds`: more seeds than any machine runs in that time. */
 const SEEDS_IN_TIME = 100_000
 
 async function run(): Promise<boolean> {
   const { seed, seconds, only } = values
+  if (values.digest) {
+    const count = seed === undefined ? numberOf('seeds', values.seeds) : 1
+    return printDigests(
+      only ?? 'partitions',
+      seed === undefined ? numberOf('from', values.from) : numberOf('seed', seed),
+      count,
+    )
+  }
+  if (values.checkout !== undefined) throw new RangeError('--checkout needs --digest')
   if (seed !== undefined)
     return only === undefined ? replay(numberOf('seed', seed)) : replayOnly(only, numberOf('seed', seed))
   const from = numberOf('from', values.from)
