@@ -108,7 +108,7 @@ function countersOf(
     partitions.map(async ({ partition: number }) => {
       const partition = topics.partition(name, number)
       if (partition === undefined) throw new MillraceError('NO_LEADER', `${name}/${number} has no leader yet`)
-      return await topics.consumers.host(partition).workCounter(group)
+      return await partition.groups.host.workCounter(group)
     }),
   )
 }

@@ -217,10 +217,6 @@ function runAlone(
   })
 }
 
-/** Results whose partition has no room for them do not stop the clock. */
-const RESULTS_WAIT_MS = 5_000
-
-/** Stops at each time at which a record is due, so that repeated ones come as often as they would have. */
 async function advance(
   { topics, stopping }: BrokerContext,
   clock: MovableClock | undefined,
@@ -231,23 +227,7 @@ async function advance(
       'UNSUPPORTED',
       'advanceTime() moves the clock of brokers in memory only: start one without dataDir',
     )
-  let leftMs = checkNumber('time', ms, 'ms')
-  const step = (stepMs: number): void => {
-    clock.advance(stepMs)
-    for (const host of topics.consumers.hosts()) host.skip(stepMs)
-    topics.results.skip(stepMs)
-  }
-  // The wait of a record begins when its failure is committed.
-  await Promise.all(topics.consumers.hosts().map(host => host.allCommitted()))
-  await topics.results.reportAll(AbortSignal.any([stopping, AbortSignal.timeout(RESULTS_WAIT_MS)]))
-  for (;;) {
-    await topics.schedules.allReleased()
-    const stepMs = Math.max(0, topics.schedules.nextMs - clock.wallMs())
-    if (stepMs > leftMs) break
-    step(stepMs)
-    leftMs -= stepMs
-  }
-  step(leftMs)
+  await topics.advanceTime(clock, checkNumber('time', ms, 'ms'), stopping)
 }
 
 /** A node that starts has no catalogue leader yet. */

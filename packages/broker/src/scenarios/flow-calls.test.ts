@@ -15,7 +15,7 @@ import {
 } from '@millrace/proto'
 import { encodeRecordSet, type FlowName, LIMITS, MillraceError } from '@millrace/record'
 import { RESULT_LIMITS } from '@millrace/topics/partitions'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { fromConnectError } from '../base/support/connect-error.ts'
 import { FORWARDED_HEADER } from '../core/cluster/node-directory.ts'
 import { startBroker } from '../node/start-broker.ts'
@@ -67,7 +67,7 @@ function limit(limits: Partial<Record<keyof typeof RESULT_LIMITS, number>>): voi
 
 function cursorOf({ topics }: MemoryNode, name: string): number | undefined {
   const group = topics.consumers.find(topics.describe(name).id, 'g')!
-  return topics.consumers.host(topics.partition(name, 0)!).state(group.id)?.cursor
+  return topics.partition(name, 0)!.groups.host.state(group.id)?.cursor
 }
 
 test('calls that are passed on do not take the places of the transfers that they wait for', async () => {
@@ -83,14 +83,14 @@ test('calls that are passed on do not take the places of the transfers that they
 
 test('jobs are cancelled that the home of their flow has not heard of yet', async () => {
   const { nodes, call, create, append, schedule } = await start(1)
-  const { results } = nodes[0]!.topics
-  const peers = results.peers!
   await create('rows')
-  results.peers = { ...peers, reportJobs: () => Promise.reject(new MillraceError('NO_LEADER', 'not yet')) }
+  const reports = vi
+    .spyOn(nodes[0]!.topics.peers, 'reportJobs')
+    .mockRejectedValue(new MillraceError('NO_LEADER', 'not yet'))
   await append('rows', 3)
   await schedule(3n)
   await call(endFlow, { ...FLOW, cancelJobs: true })
-  results.peers = peers
+  reports.mockRestore()
   await expect.poll(() => cursorOf(nodes[0]!, 'rows'), SOON).toBe(3)
 })
 
@@ -145,8 +145,7 @@ test('last records that are replaced by larger ones need room too', async () => 
 test('no more flows begin while their last records cannot leave the outbox', async () => {
   limit({ flowBytes: 5_000, outboxBytes: 1_000 })
   const { nodes, schedule, flow } = await start(1)
-  const { results } = nodes[0]!.topics
-  results.peers = { ...results.peers!, transfer: () => Promise.reject(new MillraceError('NO_LEADER', 'down')) }
+  vi.spyOn(nodes[0]!.topics.peers, 'transfer').mockRejectedValue(new MillraceError('NO_LEADER', 'down'))
   await schedule(0n, 'a', setOf(1, undefined, 'x'.repeat(6_000)))
   await expect.poll(async () => (await flow('a'))?.state, SOON).toBe(FlowState.FINISHED)
   await expect(schedule(0n, 'b')).rejects.toMatchObject({ code: 'SCHEDULE_FULL' })

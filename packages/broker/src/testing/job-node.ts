@@ -44,7 +44,7 @@ export class JobNode {
   /** Makes all transfers fail. @returns what ends that */
   holdTransfers(): () => void {
     const refusal = new MillraceError('NO_LEADER', 'held up by the test')
-    const spy = vi.spyOn(this.#context.topics.results.peers!, 'transfer').mockRejectedValue(refusal)
+    const spy = vi.spyOn(this.#context.topics.peers, 'transfer').mockRejectedValue(refusal)
     return () => spy.mockRestore()
   }
 

@@ -12,7 +12,7 @@ import { Forwarder } from '../core/cluster/forwarder.ts'
 import { NodeDirectory } from '../core/cluster/node-directory.ts'
 import { Readiness } from '../core/cluster/readiness.ts'
 import { StopNotice } from '../core/cluster/stop-notice.ts'
-import { connectResults } from '../features/results/outbox-calls.ts'
+import { partitionPeers } from '../node/partition-peers.ts'
 import { clientPortHandler } from '../ports/server/client-port.ts'
 import { type Listener, listenHttp } from '../ports/server/http-listener.ts'
 
@@ -74,7 +74,10 @@ export async function serveTopics(
     call: nodeCalls(() => context),
   }
   let forwarder: Forwarder | undefined
-  connectResults(context, topics.results)
+  Object.assign(
+    topics.peers,
+    partitionPeers(() => context),
+  )
   const access = new AccessControl({
     isEnabled: config.auth.enabled,
     nodeId,

@@ -20,7 +20,7 @@ const replicas = () => cluster.ids.map(id => cluster.replica(id, 't', 0)!)
 
 const hostOfLeader = () => {
   const leader = cluster.leader('t', 0)!
-  return cluster.topics(leader.leaderNode).schedules.host(leader)
+  return leader.schedules
 }
 
 async function schedule(id: string): Promise<void> {

@@ -1,5 +1,5 @@
 /** Options of `openTopics` for tests: a node that stores no notes, and whose peers have room and the same feature level. */
-import { FEATURE_LEVEL } from '@millrace/record'
+import { FEATURE_LEVEL, MillraceError } from '@millrace/record'
 import { ClusterTime } from '../time/cluster-time.ts'
 import type { TopicsOptions } from '../topic-host.ts'
 
@@ -13,6 +13,20 @@ const CLOCK: TopicsOptions['clock'] = {
     const timer = setTimeout(run, delayMs)
     return { cancel: () => clearTimeout(timer) }
   },
+}
+
+const unreachable = (): Promise<never> => Promise.reject(new MillraceError('NO_LEADER', 'no other partition answers'))
+
+/** Peers that fail every call. A test may replace their methods. */
+export function noPeers(): TopicsOptions['peers'] {
+  return {
+    append: unreachable,
+    findIds: unreachable,
+    findUnfinished: unreachable,
+    openKeys: unreachable,
+    transfer: unreachable,
+    reportJobs: unreachable,
+  }
 }
 
 export function topicsOptions(own: Pick<TopicsOptions, Own> & Partial<TopicsOptions>): TopicsOptions {
@@ -30,6 +44,7 @@ export function topicsOptions(own: Pick<TopicsOptions, Own> & Partial<TopicsOpti
     ageNotes: undefined,
     groupNotes: undefined,
     timing: {},
+    peers: noPeers(),
     peerSkewsMs: async () => [],
     peerHasRoom: async () => true,
     groupMembers: async () => new Map(),

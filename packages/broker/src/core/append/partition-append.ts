@@ -209,7 +209,7 @@ export function scheduleCounted(
   done: AppendDone,
 ): Promise<void> {
   const counted = new CountedAppend(context, partition, batch.payload.length, done)
-  return context.topics.schedules.host(partition).appendInPieces(batch, counted, giveWay)
+  return partition.schedules.appendInPieces(batch, counted, giveWay)
 }
 
 export function countAppended(

@@ -2,7 +2,6 @@
 import type { TopicService } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import type { Partition, TopicInfo } from '@millrace/topics'
-import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { PartitionMethod } from '../cluster/node-call.ts'
 import { checkPartition, findTopic } from './topic-lookup.ts'
 
@@ -21,16 +20,16 @@ export const trimPartition: PartitionMethod<typeof TopicService.method.trimParti
   handle: async (context, partition, { topic: name, beforeOffset, force }) => {
     const topic = await findTopic(context, name)
     const offset = Number(beforeOffset)
-    if (!force) refuseIfNeeded(context, topic, partition, offset)
-    await context.topics.consumers.beginBefore(topic.id, partition, offset)
+    if (!force) refuseIfNeeded(topic, partition, offset)
+    await partition.groups.beginBefore(topic.id, offset)
     return { logStartOffset: BigInt(await partition.startLogAt(offset)) }
   },
   join: ([answer]) => answer!,
 }
 
-function refuseIfNeeded(context: BrokerContext, topic: TopicInfo, partition: Partition, beforeOffset: number): void {
+function refuseIfNeeded(topic: TopicInfo, partition: Partition, beforeOffset: number): void {
   if (beforeOffset <= partition.logStartOffset) return
-  const behind = context.topics.consumers.behind(topic.id, partition, Math.min(beforeOffset, partition.highWatermark))
+  const behind = partition.groups.behind(topic.id, Math.min(beforeOffset, partition.highWatermark))
   if (behind.length === 0) return
   const groups = behind.map(({ group, records }) => `${group} (${records} records)`).join(', ')
   const message = `${topic.name}/${partition.partition}: consumer groups have not done all of that: ${groups}. Remove it all the same with force`

@@ -30,7 +30,7 @@ export const commitOffsets: Handler<Calls['commitOffsets']> = async (
   { group, term, generation, positions },
 ) => {
   const commit = async (local: Partition, info: ConsumerGroupInfo, { offset, metadata }: GroupPosition) => {
-    const host = context.topics.consumers.host(local)
+    const { host } = local.groups
     if (offset === undefined) return { isInUse: !(await host.deletePosition(info)) }
     const fence = { term: Number(term), generation }
     const position = { offset: Number(offset), metadata, ...fence }
@@ -41,7 +41,7 @@ export const commitOffsets: Handler<Calls['commitOffsets']> = async (
 
 export const committedOffsets: Handler<Calls['committedOffsets']> = async (context, { group, positions }) => {
   const find = async (local: Partition, info: ConsumerGroupInfo): Promise<Position> => {
-    const position = context.topics.consumers.host(local).position(info.id)
+    const position = local.groups.host.position(info.id)
     return position === undefined ? {} : { offset: BigInt(position.offset), metadata: position.metadata }
   }
   return { positions: await inPartitions(context, group, positions, find) }

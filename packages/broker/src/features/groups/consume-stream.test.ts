@@ -103,7 +103,7 @@ test('a member hears again that records wait, if its room went to another partit
 test('a member that does not read the answers to its settlements is not listened to until it does', async () => {
   const { topics } = nodes[0]!
   const settlement = { fence: 7n, offsets: { runs: [16_384] }, outcome: SettledAs.DONE }
-  using settle = vi.spyOn(topics.consumers.host(topics.partition('jobs', 0)!), 'settle')
+  using settle = vi.spyOn(topics.partition('jobs', 0)!.groups.host, 'settle')
   say({ settlements: Array(40).fill(settlement), ping: 1n })
   await until(() => settle.mock.calls.length > 0)
   await new Promise(resolve => setTimeout(resolve, 200))

@@ -355,7 +355,7 @@ class MemberStream {
         const leaderNode = topics.leaderOf(this.#topic.name, number)
         throw notLeader(directory, { what: `${this.#topic.name}/${number}`, leaderNode, term: partition?.term ?? 0 })
       }
-      const host = this.#context.topics.consumers.host(partition)
+      const { host } = partition.groups
       const link = new PartitionLink(this, partition, host)
       const before = this.#links.get(number)
       if (before !== undefined) before.host.leave(this.#group.id, before, false)

@@ -25,7 +25,7 @@ export const seekGroup: PartitionMethod<Calls['seekGroup']> = {
   handle: async (context, partition, request) => {
     const { group } = await findGroup(context, request)
     const to = await startOffset(partition, fromWirePosition(request.to))
-    const host = context.topics.consumers.host(partition)
+    const { host } = partition.groups
     const from = host.state(group.id)?.cursor ?? startOf(group, partition)
     if (!request.dryRun) await host.seek(group, to)
     return { partitions: [{ partition: partition.partition, from: BigInt(from), to: BigInt(to) }] }
@@ -38,7 +38,7 @@ export const releaseParked: PartitionMethod<Calls['releaseParked']> = {
   split: inOneOrAll,
   handle: async (context, partition, request) => {
     const { group } = await findGroup(context, request)
-    const host = context.topics.consumers.host(partition)
+    const { host } = partition.groups
     const parked = parkedOffsets(host.state(group.id)?.listed ?? new Map())
     const wanted = new Set(request.offsets.map(Number))
     const offsets = wanted.size === 0 ? parked : parked.filter(offset => wanted.has(offset))
@@ -120,7 +120,7 @@ export const takeBack: PartitionMethod<Calls['takeBack']> = {
   split: inOneOrAll,
   handle: async (context, partition, request) => {
     const { group } = await findGroup(context, request)
-    const taken = await context.topics.consumers.host(partition).takeBack(group, {
+    const taken = await partition.groups.host.takeBack(group, {
       member: Number(request.member) || undefined,
       offsets: request.offsets.length === 0 ? undefined : new Set(request.offsets.map(Number)),
     })

@@ -78,7 +78,7 @@ async function partitionView(
   partition: Partition,
   withRecords: boolean,
 ): Promise<GroupPartition> {
-  const host = context.topics.consumers.host(partition)
+  const { host } = partition.groups
   const state = host.state(group.id)
   const { highWatermark } = partition
   const holders = holdersOf(host, group.id)

@@ -80,7 +80,7 @@ async function listHere(
     partitions.push(number)
     // One more than the page has room for says that there are more.
     if (!isFirstPage && (number < afterPartition || records.length > size)) continue
-    const host = context.topics.consumers.host(partition)
+    const { host } = partition.groups
     const state = host.state(group.id)
     if (state === undefined) continue
     const open = openRecords(state).filter(record => isWanted(record.state, wanted))

@@ -40,7 +40,7 @@ export const openKeys: PartitionMethod<typeof GroupService.method.openKeys> = {
     // An older node waits for every record of a key that is not done here.
     const last = Number.POSITIVE_INFINITY
     const question = { partition, keys, from: from ?? last, times: keys.map((_, i) => Number(times[i] ?? last)) }
-    const { first, later, isOver } = await context.topics.consumers.host(local).openKeys(group, question)
+    const { first, later, isOver } = await local.groups.host.openKeys(group, question)
     return { keys: [...first], later: [...later], over: isOver, inOrder: true }
   },
   join: ([answer]) => answer!,

@@ -14,7 +14,7 @@ export const retryNow: PartitionMethod<typeof ConsoleService.method.retryNow> = 
   },
   handle: async (context, partition, request) => {
     const { group } = await findGroup(context, request)
-    const host = context.topics.consumers.host(partition)
+    const { host } = partition.groups
     const wanted = new Set(request.offsets.map(Number))
     const offsets = [...(host.state(group.id)?.listed ?? [])]
       .filter(([offset, { dueMs }]) => dueMs !== undefined && (wanted.size === 0 || wanted.has(offset)))

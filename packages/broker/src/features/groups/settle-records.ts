@@ -39,7 +39,7 @@ export const settleRecords: PartitionMethod<typeof GroupService.method.settleRec
   },
   handle: async (context, partition, request, call) => {
     const { group } = await findGroup(context, request)
-    const host = context.topics.consumers.host(partition)
+    const { host } = partition.groups
     const settled = settleHere(host, group, request.settlements)
     // Results may have to wait for room.
     const answer = await (request.settlements.some(hasResults) ? inTime(settled, call) : settled)

@@ -23,9 +23,8 @@ interface RecordRequest {
 export const cancelRecord: PartitionMethod<Calls['cancelRecord']> = {
   split,
   handle: async (context, partition, request) => {
-    const { consumers } = context.topics
     const { group } = await findGroup(context, request)
-    const host = consumers.host(partition)
+    const { host } = partition.groups
     const offset = Number(request.offset)
     checkThere(partition, offset)
     const cursor = host.state(group.id)?.cursor ?? startOf(group, partition)
@@ -44,7 +43,7 @@ export const findRecord: PartitionMethod<Calls['findRecord']> = {
   split,
   handle: async (context, partition, request) => {
     const { group } = await findGroup(context, request)
-    const host = context.topics.consumers.host(partition)
+    const { host } = partition.groups
     const offset = Number(request.offset)
     checkThere(partition, offset)
     const state = host.state(group.id)

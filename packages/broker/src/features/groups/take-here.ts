@@ -165,7 +165,7 @@ class LocalTake {
         if (reason.code === 'GROUP_DELETED' || credit.left < recordsMax) this.#decided.abort()
       },
     }
-    return { partition, host: this.#context.topics.consumers.host(partition), channel, handOuts }
+    return { partition, host: partition.groups.host, channel, handOuts }
   }
 
   /** Resolves when nothing is under way for the group any more that could hand out records. */

@@ -1,7 +1,7 @@
 import { create } from '@bufbuild/protobuf'
 import { GroupService, TakeRecordsRequestSchema } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
-import type { MemberChannel } from '@millrace/topics'
+import type { MemberChannel, Topics } from '@millrace/topics'
 import { HandOutRecords } from '@millrace/topics/consumers'
 import { expect, test, vi } from 'vitest'
 import { startMemoryNodes } from '../../testing/memory-nodes.ts'
@@ -15,6 +15,13 @@ const { signal } = new AbortController()
 /** A call of a client. */
 const callUntil = (deadline: number) => ({ forwarded: false, signal, access, deadline }) as never
 
+/** Makes `host` serve the group `billing` in all partitions of the topic `jobs`. */
+function replaceHosts(topics: Topics, partitions: number, host: object): void {
+  vi.spyOn(topics.consumers, 'find').mockReturnValue({ id: 7, name: 'billing' } as never)
+  for (let partition = 0; partition < partitions; partition++)
+    vi.spyOn(topics.partition('jobs', partition)!.groups, 'host', 'get').mockReturnValue(host as never)
+}
+
 test('records that cannot be read are free again at once, also in the partitions that could be', async () => {
   const [node] = await startMemoryNodes(1)
   const { topics, context } = node!
@@ -24,8 +31,7 @@ test('records that cannot be read are free again at once, also in the partitions
   const join = (_group: unknown, { send }: MemberChannel): void =>
     send({ type: 'handOut', handOut: { fence: 1, member: 1, leaseMs: 1, records } })
   const host = { join, leave, committed: () => Promise.resolve() }
-  const consumers = { find: () => ({ id: 7, name: 'billing' }), host: () => host }
-  Object.defineProperty(topics, 'consumers', { value: consumers })
+  replaceHosts(topics, 2, host)
   for (const partition of [0, 1])
     vi.spyOn(topics.partition('jobs', partition)!, 'read').mockRejectedValue(new MillraceError('RANGE_DAMAGED', 'no'))
   await expect(takeRecords(context, request, callUntil(Number.POSITIVE_INFINITY))).rejects.toMatchObject({
@@ -49,8 +55,7 @@ test('what may have been handed out while a partition got another leader goes ba
     channel.end(new MillraceError('NOT_LEADER', 'another node leads'))
   }
   const host = { join, leave: vi.fn(), committed: () => Promise.resolve() }
-  const consumers = { find: () => ({ id: 7, name: 'billing' }), host: () => host }
-  Object.defineProperty(topics, 'consumers', { value: consumers })
+  replaceHosts(topics, 1, host)
   const call = vi.spyOn(context, 'call').mockResolvedValue({} as never)
   await expect(takeRecords(context, request, callUntil(Number.POSITIVE_INFINITY))).rejects.toMatchObject({
     code: 'LEADERSHIP_LOST',

@@ -25,12 +25,10 @@ export const appendAll: PartitionMethod<Method> = {
     const others = await new ResultsCheck(context).check(request.others)
     return { topic, requests: new Map([[request.partition, { ...request, topicId: BigInt(topic.id), others }]]) }
   },
-  handle: async (context, partition, request, call) => {
+  handle: async (_context, partition, request, call) => {
     const { caller, number, openFrom, retryAfterMs, others } = request
     const numbers = { number: Number(number), openFrom: Number(openFrom), retryAfterMs }
-    const decided = context.topics.results
-      .host(partition)
-      .appendAll({ caller, ...numbers, batch: batchOf(request), others })
+    const decided = partition.results.appendAll({ caller, ...numbers, batch: batchOf(request), others })
     const places = await inTime(decided, call).catch((error: unknown) => {
       throw withShortLists(error)
     })

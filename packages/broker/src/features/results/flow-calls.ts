@@ -35,16 +35,16 @@ export const startFlow: PartitionMethod<Calls['startFlow']> = {
     for (const condition of request.after) await checkCondition(context, condition)
     return toHome(context, { ...request, after: request.after.map(known) }, request.topicId)
   },
-  handle: async (context, partition, request, call) => ({
-    flow: await inTime(context.topics.results.host(partition).flows.start(request), call),
+  handle: async (_context, partition, request, call) => ({
+    flow: await inTime(partition.results.flows.start(request), call),
   }),
   join: ([answer]) => answer!,
 }
 
 export const describeFlow: PartitionMethod<Calls['describeFlow']> = {
   split: (context, request) => toHome(context, request),
-  handle: async (context, partition, { id }) => {
-    const flow = await context.topics.results.host(partition).flows.describe(id)
+  handle: async (_context, partition, { id }) => {
+    const flow = await partition.results.flows.describe(id)
     return flow === undefined ? {} : { flow }
   },
   join: ([answer]) => answer!,
@@ -59,8 +59,8 @@ export const listFlows: PartitionMethod<Calls['listFlows']> = {
     const sized = { ...request, size: request.size || PAGE_DEFAULT }
     return { topic, requests: context.topics.results.isSupported ? forPartitions(topic, sized) : new Map() }
   },
-  handle: async (context, partition, request) => ({
-    flows: await context.topics.results.host(partition).flows.list(request),
+  handle: async (_context, partition, request) => ({
+    flows: await partition.results.flows.list(request),
   }),
   join: answers => ({ flows: answers.flatMap(({ flows = [] }) => flows) }),
 }
@@ -78,8 +78,8 @@ export function asPage(run: Run<Calls['listFlows']>): Run<Calls['listFlows']> {
 
 export const endFlow: PartitionMethod<Calls['endFlow']> = {
   split: (context, request) => toHome(context, { ...request, cancels: request.cancels.map(known) }),
-  handle: async (context, partition, request, call) => {
-    const { flow, ended } = await inTime(context.topics.results.host(partition).flows.end(request), call)
+  handle: async (_context, partition, request, call) => {
+    const { flow, ended } = await inTime(partition.results.flows.end(request), call)
     return { ended, ...(flow && { flow }) }
   },
   join: ([answer]) => answer!,

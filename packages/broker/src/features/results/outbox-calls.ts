@@ -1,8 +1,14 @@
 /** What outboxes and flows ask of other partitions, and what an outbox holds. */
-import { FlowService, ResultService } from '@millrace/proto'
+import {
+  FlowService,
+  type LastTransfer,
+  type ReportJobsRequest,
+  type ReportJobsResponse,
+  ResultService,
+  type TransferRequest,
+} from '@millrace/proto'
 import { performance } from '@millrace/record/real-timers'
-import type { TopicInfo, Topics } from '@millrace/topics'
-import { countAppended } from '../../core/append/partition-append.ts'
+import type { TopicInfo } from '@millrace/topics'
 import { checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { PartitionMethod } from '../../core/cluster/node-call.ts'
@@ -11,21 +17,20 @@ import { inTime } from './in-time.ts'
 /** A leader that is frozen is given up after this time. Both calls may be repeated. */
 const ANSWER_TIMEOUT_MS = 2_000
 
-/** Lets the partitions of this node reach the leaders of others. */
-export function connectResults(context: BrokerContext, results: Topics['results']): void {
-  const limit = () => ({ deadline: performance.now() + ANSWER_TIMEOUT_MS })
-  results.peers = {
-    transfer: async request => (await context.call(ResultService.method.transfer, request, limit())).last!,
-    reportJobs: request => context.call(FlowService.method.reportJobs, request, limit()),
-  }
-  results.onAppended = (topic, { count, payload }) => countAppended(context, topic, count, payload.length)
+export async function sendTransfer(context: BrokerContext, request: TransferRequest): Promise<LastTransfer> {
+  const deadline = performance.now() + ANSWER_TIMEOUT_MS
+  return (await context.call(ResultService.method.transfer, request, { deadline })).last!
+}
+
+export function sendJobsReport(context: BrokerContext, request: ReportJobsRequest): Promise<ReportJobsResponse> {
+  return context.call(FlowService.method.reportJobs, request, { deadline: performance.now() + ANSWER_TIMEOUT_MS })
 }
 
 export const transfer: PartitionMethod<typeof ResultService.method.transfer> = {
   isBackground: true,
   split: (context, request) => toPartition(context, request, request.topicId),
-  handle: async (context, partition, request, call) => ({
-    last: await inTime(context.topics.results.host(partition).receive(request), call),
+  handle: async (_context, partition, request, call) => ({
+    last: await inTime(partition.results.receive(request), call),
   }),
   join: ([answer]) => answer!,
 }
@@ -33,8 +38,8 @@ export const transfer: PartitionMethod<typeof ResultService.method.transfer> = {
 export const reportJobs: PartitionMethod<typeof FlowService.method.reportJobs> = {
   isBackground: true,
   split: (context, request) => toPartition(context, request),
-  handle: async (context, partition, request) => ({
-    flows: context.topics.results.host(partition).flows.report(request),
+  handle: async (_context, partition, request) => ({
+    flows: partition.results.flows.report(request),
   }),
   join: ([answer]) => answer!,
 }
@@ -46,8 +51,8 @@ export const describeOutbox: PartitionMethod<typeof ResultService.method.describ
     // A node below that level would not know the call, and has no outbox.
     return { topic, requests: context.topics.results.isSupported ? forPartitions(topic, request) : new Map() }
   },
-  handle: async (context, partition, { withReceivers }) => {
-    const host = context.topics.results.host(partition)
+  handle: async (_context, partition, { withReceivers }) => {
+    const host = partition.results
     return { targets: host.describeOutbox(), receivers: withReceivers ? host.receivers() : [] }
   },
   join: answers => ({

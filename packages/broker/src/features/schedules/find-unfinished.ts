@@ -22,8 +22,8 @@ export async function askUnfinished(
 
 export const findUnfinished: PartitionMethod<typeof LogService.method.findUnfinished> = {
   split: inPartition,
-  handle: async ({ topics }, local, { group, partition, offsets }) => {
-    const unfinished = await topics.schedules.findUnfinished(local, { group, partition, offsets: offsets.map(Number) })
+  handle: async (_context, local, { group, partition, offsets }) => {
+    const unfinished = await local.schedules.findUnfinished({ group, partition, offsets: offsets.map(Number) })
     return { offsets: unfinished.map(BigInt) }
   },
   join: ([answer]) => answer!,

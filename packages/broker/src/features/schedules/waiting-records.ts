@@ -20,8 +20,8 @@ export const cancelScheduled: PartitionMethod<typeof LogService.method.cancelSch
     const partition = schedulePartitionOf(request.id, request.key ?? null, schedulePartitions(context, topic))
     return { topic, requests: new Map([[partition, request]]) }
   },
-  handle: async ({ topics }, partition, { id, key }) => {
-    return { cancelled: await topics.schedules.host(partition).cancel(recordHash(utf8.encode(id), key ?? null)) }
+  handle: async (_context, partition, { id, key }) => {
+    return { cancelled: await partition.schedules.cancel(recordHash(utf8.encode(id), key ?? null)) }
   },
   join: ([answer]) => answer!,
 }
@@ -36,8 +36,8 @@ export const cancelScheduledByPrefix: PartitionMethod<typeof LogService.method.c
     context.topics.level.assertReached(PREFIX_LEVEL, 'cancellations by a prefix')
     return inPartition(context, request)
   },
-  handle: async ({ topics }, partition, { prefix, after }) => {
-    const { cancelled, next } = await topics.schedules.host(partition).cancelByPrefix(prefix, Number(after))
+  handle: async (_context, partition, { prefix, after }) => {
+    const { cancelled, next } = await partition.schedules.cancelByPrefix(prefix, Number(after))
     return { cancelled, ...(next !== undefined && { next: BigInt(next) }) }
   },
   join: ([answer]) => answer!,
@@ -46,17 +46,17 @@ export const cancelScheduledByPrefix: PartitionMethod<typeof LogService.method.c
 /** @throws MillraceError UNKNOWN_TOPIC, UNKNOWN_PARTITION, UNSUPPORTED */
 export const listScheduled: PartitionMethod<typeof LogService.method.listScheduled> = {
   split: inPartition,
-  handle: async ({ topics }, partition, { after, size }) =>
-    listMessage(await topics.schedules.host(partition).list(Number(after), pageSize(size))),
+  handle: async (_context, partition, { after, size }) =>
+    listMessage(await partition.schedules.list(Number(after), pageSize(size))),
   join: ([answer]) => answer!,
 }
 
 /** @throws MillraceError UNKNOWN_TOPIC, UNKNOWN_PARTITION, UNSUPPORTED */
 export const listNextScheduled: PartitionMethod<typeof ConsoleService.method.listNextScheduled> = {
   split: inPartition,
-  handle: async ({ topics }, partition, { afterDue, after, size }) => {
+  handle: async (_context, partition, { afterDue, after, size }) => {
     const place = { dueMs: Number(afterDue), number: Number(after) }
-    return listMessage(await topics.schedules.host(partition).listNext(place, pageSize(size), giveWay))
+    return listMessage(await partition.schedules.listNext(place, pageSize(size), giveWay))
   },
   join: ([answer]) => answer!,
 }

@@ -1,5 +1,5 @@
 /** A node from its start to its crash: the product's time, schedules, consumer groups, results, keys and retention, wired as in a broker. */
-import type { Clock, GroupHandle, NodeEvent } from '@millrace/raft-node'
+import type { GroupHandle, NodeEvent } from '@millrace/raft-node'
 import { MillraceError } from '@millrace/record'
 import {
   type AppendBatch,
@@ -8,17 +8,13 @@ import {
   type CatalogueState,
   ClusterLevel,
   ClusterTime,
-  ConsumerGroups,
+  type HostedReplica,
   type KeyStore,
-  NodeKeys,
+  NodeFeatures,
   type PartitionMachine,
-  PartitionReplica,
+  type PartitionPeers,
   RecordAges,
-  Results,
   type ResultsHost,
-  Retention,
-  Schedules,
-  TOPIC_LIMITS,
   type TransferRequest,
   WantedReplicas,
 } from '@millrace/topics/partitions'
@@ -71,10 +67,7 @@ async function receiveAt(to: SimReplica, request: TransferRequest): ReturnType<R
 export class SimProcess {
   readonly id: number
   readonly level: ClusterLevel
-  readonly schedules: Schedules
-  readonly consumers: ConsumerGroups
-  readonly results: Results
-  readonly retention: Retention
+  readonly features: NodeFeatures
   readonly disk: SimDisk
   /** Called when it crashes. */
   readonly onCrash: Set<() => void> = new Set()
@@ -86,11 +79,8 @@ export class SimProcess {
   readonly #world: World
   readonly #catalogue: CatalogueState
   readonly #peers: Peers
-  readonly #clock: Pick<Clock, 'wallMs' | 'monotonicMs' | 'setTimer'>
   readonly #time: ClusterTime
-  readonly #ages: RecordAges
-  readonly #keys: NodeKeys
-  #replicas: readonly PartitionReplica[] = []
+  #replicas: readonly HostedReplica[] = []
 
   constructor(world: World, host: Host, peers: Peers) {
     this.id = host.id
@@ -106,53 +96,30 @@ export class SimProcess {
       setTimer: (delayMs: number, run: () => void) => this.#setTimer(delayMs, run),
       nextTurn: (run: () => void) => void this.#setTimer(0, run),
     }
-    const time = new ClusterTime(clock)
     const log = (event: NodeEvent): void => this.#log(event)
-    this.#clock = clock
-    this.#time = time
-    this.#ages = new RecordAges(clock, undefined, log)
+    this.#time = new ClusterTime(clock)
     this.disk = new SimDisk(world, host.diskMs, () => this.isUp)
-    this.#keys = new NodeKeys(this.disk.keys(host.keyStore), clock, log)
-    const common = {
+    this.features = new NodeFeatures({
       clock,
-      log,
+      time: this.#time,
+      replicaTimeMs: () => this.timeMs(),
+      ages: new RecordAges(clock, undefined, log),
       machine: { state: host.catalogue },
-      level: this.level,
-      hasSpace: () => this.hasSpace,
-      replicas: () => this.#replicas,
-    }
-    // Nothing is proposed to the catalogue here.
-    this.consumers = new ConsumerGroups({
-      ...common,
-      timeMs: () => time.wallMs(),
-      hasRoomForResults: () => this.results.hasRoom,
+      // Nothing is proposed to the catalogue here.
       proposals: undefined as never,
-    })
-    this.consumers.openKeys = (group, question) =>
-      peers.callLeader(question.partition, to => to.consumers.openKeys(group, question))
-    this.schedules = new Schedules({
-      ...common,
-      time,
-      consumers: this.consumers,
-      recordsMax: TOPIC_LIMITS.scheduledRecordsMax,
-    })
-    this.schedules.appendTo = (_, partition, batch) => peers.callLeader(partition, to => appendTo(to.replica, batch))
-    this.schedules.askUnfinished = (_, question) =>
-      peers.callLeader(question.partition, to => to.process.schedules.findUnfinished(to.replica, question))
-    this.results = new Results({ ...common, timeMs: () => time.wallMs(), consumers: this.consumers })
-    this.results.peers = {
-      transfer: async request => {
-        if (world.nowMs < this.cutOffUntilMs) await world.sleep(this.cutOffUntilMs - world.nowMs)
-        return peers.callUnreliably(request.topic, request.partition, to => receiveAt(to, request))
+      level: this.level,
+      keys: this.disk.keys(host.keyStore),
+      peers: this.#partitionPeers(),
+      replicas: () => this.#replicas,
+      hasSpace: () => this.hasSpace,
+      retention: {
+        timing: { retentionIntervalMs: world.random.between(2_000, 4_000) },
+        peerSkewsMs: async () => peers.skewsMs(host),
+        groups: () => this.#replicas.map(({ group }) => group),
       },
-      reportJobs: request =>
-        peers.callUnreliably(request.topic, request.partition, async to => ({
-          $typeName: 'millrace.v1alpha1.ReportJobsResponse',
-          flows: to.results.flows.report(request),
-        })),
-    }
-    this.retention = this.#newRetention(host)
-    this.retention.start()
+      log,
+    })
+    this.features.retention.start()
   }
 
   /** The setting of a topic, as far as this node knows. */
@@ -170,22 +137,9 @@ export class SimProcess {
     return timeMs
   }
 
-  open({ topic, number }: SimPartition, machine: PartitionMachine, handle: GroupHandle): PartitionReplica {
-    const replica = new PartitionReplica(topic, number, machine, handle, {
-      ages: this.#ages,
-      nowMs: this.#clock.monotonicMs,
-      timeMs: () => this.timeMs(),
-      level: this.level,
-      keys: this.#keys,
-      others: {
-        placesOf: topic => this.schedules.placesOfIds(topic),
-        ask: (_, question) => this.#peers.callLeader(question.partition, to => to.replica.findIds(question)),
-      },
-    })
+  open({ topic, number }: SimPartition, machine: PartitionMachine, handle: GroupHandle): HostedReplica {
+    const replica = this.features.newReplica({ topic, partition: number }, machine, handle)
     this.#replicas = [...this.#replicas, replica]
-    this.schedules.host(replica)
-    this.results.host(replica)
-    replica.indexKeys(this.hasKeys(topic))
     return replica
   }
 
@@ -195,8 +149,7 @@ export class SimProcess {
     for (const replica of this.#replicas)
       if (!plans.has(replica.group)) replica.close(new MillraceError('UNKNOWN_TOPIC', `${replica.topic} was deleted`))
     this.#replicas = this.#replicas.filter(({ group }) => plans.has(group))
-    for (const replica of this.#replicas) replica.indexKeys(this.hasKeys(replica.topic))
-    this.consumers.follow()
+    this.features.catalogueChanged()
   }
 
   crash(): void {
@@ -204,26 +157,25 @@ export class SimProcess {
     for (const run of this.onCrash) run()
   }
 
-  #newRetention(host: Host): Retention {
-    const topic = (name: string) => this.#catalogue.topic(name)?.info
-    return new Retention({
-      clock: this.#clock,
-      time: this.#time,
-      ages: this.#ages,
-      timing: { retentionIntervalMs: this.#world.random.between(2_000, 4_000) },
-      hasSpace: () => this.hasSpace,
-      peerSkewsMs: async () => this.#peers.skewsMs(host),
-      log: event => this.#log(event),
-      replicas: () => {
-        const wanted = new WantedReplicas(this.#catalogue, this.id, '')
-        return this.#replicas.map(replica => ({ plan: wanted.plans.get(replica.group)!, replica }))
+  #partitionPeers(): PartitionPeers {
+    const world = this.#world
+    const peers = this.#peers
+    return {
+      append: (_, partition, batch) => peers.callLeader(partition, to => appendTo(to.replica, batch)),
+      findIds: (_, question) => peers.callLeader(question.partition, to => to.replica.findIds(question)),
+      findUnfinished: (_, question) =>
+        peers.callLeader(question.partition, to => to.schedules.findUnfinished(question)),
+      openKeys: (group, question) => peers.callLeader(question.partition, to => to.consumers.openKeys(group, question)),
+      transfer: async request => {
+        if (world.nowMs < this.cutOffUntilMs) await world.sleep(this.cutOffUntilMs - world.nowMs)
+        return peers.callUnreliably(request.topic, request.partition, to => receiveAt(to, request))
       },
-      groups: () => this.#replicas.map(({ group }) => group),
-      configOf: plan => topic(plan.topic)?.config,
-      consumedBefore: replica => this.consumers.doneBefore(topic(replica.topic)?.id ?? 0, replica),
-      beforeRemoval: (replica, offset) => this.consumers.beginBefore(topic(replica.topic)?.id ?? 0, replica, offset),
-      beforeTrim: replica => this.schedules.host(replica).makeRoom(),
-    })
+      reportJobs: request =>
+        peers.callUnreliably(request.topic, request.partition, async to => ({
+          $typeName: 'millrace.v1alpha1.ReportJobsResponse',
+          flows: to.results.flows.report(request),
+        })),
+    }
   }
 
   #setTimer(delayMs: number, run: () => void): { cancel(): void } {

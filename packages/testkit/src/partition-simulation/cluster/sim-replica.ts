@@ -1,5 +1,5 @@
 /**
- * One replica of a partition, from the start of its node to its crash: the product's `PartitionReplica` over a real log, and
+ * One replica of a partition, from the start of its node to its crash: the product's `HostedReplica` over a real log, and
  * the `GroupHandle` that stands for raft-node.
  */
 import type { GroupLog } from '@millrace/log-store'
@@ -8,9 +8,9 @@ import type { GroupHandle, GroupObserver, GroupStatus, ProposalWaiter, ProposeRe
 import { type Frame, type FrameBody, MillraceError } from '@millrace/record'
 import type {
   ConsumerHost,
+  HostedReplica,
   MemoryStateStore,
   PartitionMachine,
-  PartitionReplica,
   ResultsHost,
   ScheduleHost,
 } from '@millrace/topics/partitions'
@@ -34,7 +34,7 @@ export class SimReplica implements GroupHandle {
   readonly partition: SimPartition
   readonly process: SimProcess
   readonly machine: PartitionMachine
-  readonly replica: PartitionReplica
+  readonly replica: HostedReplica
   /** What it has proposed in its last term as a leader. */
   readonly uncommitted: Frame[] = []
   term: number = BIRTH.term
@@ -70,15 +70,15 @@ export class SimReplica implements GroupHandle {
   }
 
   get consumers(): ConsumerHost {
-    return this.process.consumers.host(this.replica)
+    return this.replica.groups.host
   }
 
   get schedules(): ScheduleHost {
-    return this.process.schedules.host(this.replica)
+    return this.replica.schedules
   }
 
   get results(): ResultsHost {
-    return this.process.results.host(this.replica)
+    return this.replica.results
   }
 
   stamp(): Stamp {

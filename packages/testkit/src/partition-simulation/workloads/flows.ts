@@ -70,7 +70,7 @@ export class Flows implements Workload {
     await world.sleep(1 + random.int(this.#plan.spanMs))
     if (this.#cluster.hasResults) {
       const topic = random.chance(0.7) ? OTHER_TOPIC : TOPIC
-      const home = (topic === TOPIC ? partitions : others)[nodes[0]!.process.results.homeOf(topic, id)]!
+      const home = (topic === TOPIC ? partitions : others)[nodes[0]!.process.features.results.homeOf(topic, id)]!
       const flow = this.#checks.begin({ topic, id }, home)
       const jobs = random.int(7)
       this.#flows.push(flow)

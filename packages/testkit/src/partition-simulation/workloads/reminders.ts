@@ -46,7 +46,7 @@ export class Reminders implements Workload {
   }
 
   #homeOf({ id, key }: Reminder): number {
-    return schedulePartitionOf(id, key, this.#cluster.nodes[0]!.process.schedules.partitionsOf(TOPIC))
+    return schedulePartitionOf(id, key, this.#cluster.nodes[0]!.process.features.schedules.partitionsOf(TOPIC))
   }
 
   async #run(reminders: readonly Reminder[]): Promise<void> {
@@ -98,7 +98,7 @@ export class Reminders implements Workload {
         const meetsTrim = world.random.chance(0.2)
         if (meetsTrim) await to.replica.startLogAt(to.replica.highWatermark)
         const cancelled = to.schedules.cancel(hash)
-        if (meetsTrim) void to.process.retention.look()
+        if (meetsTrim) void to.process.features.retention.look()
         answered(await cancelled)
         return true
       })

@@ -50,7 +50,7 @@ export class Repeats implements Workload {
   }
 
   get #homes(): number {
-    return this.#cluster.nodes[0]!.process.schedules.partitionsOf(TOPIC)
+    return this.#cluster.nodes[0]!.process.features.schedules.partitionsOf(TOPIC)
   }
 
   /** @param pauseMs between two steps, at most */

@@ -1,0 +1,20 @@
+/** The calls that the partitions of this node make to the leaders of other partitions. */
+import type { PartitionPeers } from '@millrace/topics'
+import { appendAsNode } from '../core/append/append-as-node.ts'
+import { askIds } from '../core/append/find-ids.ts'
+import type { BrokerContext } from '../core/cluster/broker-context.ts'
+import { askOpenKeys } from '../features/groups/open-keys.ts'
+import { sendJobsReport, sendTransfer } from '../features/results/outbox-calls.ts'
+import { askUnfinished } from '../features/schedules/find-unfinished.ts'
+
+/** @param context is created after the topics, and before a partition can lead */
+export function partitionPeers(context: () => BrokerContext): PartitionPeers {
+  return {
+    append: (topic, partition, batch) => appendAsNode(context(), topic, partition, batch),
+    findIds: (topic, question) => askIds(context(), topic, question),
+    findUnfinished: (topic, question) => askUnfinished(context(), topic, question),
+    openKeys: (group, question) => askOpenKeys(context(), group, question),
+    transfer: request => sendTransfer(context(), request),
+    reportJobs: request => sendJobsReport(context(), request),
+  }
+}

@@ -1,0 +1,158 @@
+/** The consumer groups of one replica: their progress, the records that they still need, and the host that runs them. */
+import type { CatalogueMachine } from '../../../catalogue/catalogue-machine.ts'
+import type { ConsumerGroupInfo } from '../../../catalogue/consumer-group-info.ts'
+import type { PartitionReplica } from '../../partition-replica.ts'
+import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
+import { fenceTimeMs } from '../state/partition-consumers.ts'
+import { ConsumerHost, type ConsumerHostOptions } from './consumer-host.ts'
+import { firstOffset } from './first-offset.ts'
+
+/** A consumer group in one partition. */
+export interface GroupProgress {
+  readonly topic: string
+  readonly partition: number
+  readonly id: number
+  readonly group: string
+  readonly unsettled: number
+  /** No worker has come here, nothing was committed, and nobody has moved the group. */
+  readonly isUnbegun: boolean
+  /** The first record that is neither done nor parked; undefined: there is none. */
+  readonly firstOpen: number | undefined
+  readonly parked: number
+  readonly removed: number
+  /** Records that members have. */
+  readonly handedOut: number
+  /** When the first of them was handed out: time of day. */
+  readonly heldSinceMs: number | undefined
+  /** Records that failed and come again. */
+  readonly waiting: number
+  /** Records that wait for a later time, and those of their keys behind them. */
+  readonly delayed: number
+  readonly isPaused: boolean
+  readonly highWatermark: number
+  /** The state is contradicted: nothing is handed out until a seek. */
+  readonly isStopped: boolean
+  /** No new records are handed out: too many are open, or the group is stopped. */
+  readonly isHeldBack: boolean
+  /** Those that are connected. */
+  readonly members: readonly number[]
+}
+
+export class PartitionGroups {
+  readonly #replica: PartitionReplica
+  readonly #catalogue: Pick<CatalogueMachine, 'state'>
+  readonly #options: ConsumerHostOptions
+  #host: ConsumerHost | undefined
+
+  constructor(replica: PartitionReplica, catalogue: Pick<CatalogueMachine, 'state'>, options: ConsumerHostOptions) {
+    this.#replica = replica
+    this.#catalogue = catalogue
+    this.#options = options
+  }
+
+  /** The host starts at its first use, so that appends to partitions without groups do not pay for it. */
+  get host(): ConsumerHost {
+    this.#host ??= new ConsumerHost(this.#replica, this.#options)
+    return this.#host
+  }
+
+  /** Undefined until {@link host} was used. */
+  get startedHost(): ConsumerHost | undefined {
+    return this.#host
+  }
+
+  /** All groups of the topic have done the records below this offset; undefined: the topic has no groups. */
+  doneBefore(topicId: number): number | undefined {
+    const offsets = this.#ofTopic(topicId).map(group => this.#firstUnsettled(group))
+    return offsets.length === 0 ? undefined : Math.min(...offsets)
+  }
+
+  /** The groups of the topic that have not done all records below `offset`, with the number of those records. */
+  behind(topicId: number, offset: number): readonly { group: string; records: number }[] {
+    const { consumers } = this.#replica.machine
+    return this.#ofTopic(topicId).flatMap(group => {
+      const state = consumers.get(group.id)
+      const records = state?.unsettledBelow(offset) ?? Math.max(0, offset - this.#firstUnsettled(group))
+      return records === 0 ? [] : [{ group: group.name, records }]
+    })
+  }
+
+  /**
+   * Begins the unused groups of the topic that would lose records below `offset`, because only a group that has begun counts
+   * removed records. The replica must lead.
+   *
+   * @returns undefined: there are no such groups
+   * @throws MillraceError NOT_LEADER, NO_LEADER
+   */
+  beginBefore(topicId: number, offset: number): Promise<unknown> | undefined {
+    const { consumers } = this.#replica.machine
+    const unused = this.#ofTopic(topicId).filter(
+      info => consumers.get(info.id) === undefined && this.#firstUnsettled(info) < offset,
+    )
+    return unused.length === 0 ? undefined : Promise.all(unused.map(info => this.host.committed(info)))
+  }
+
+  /** Empty unless the replica leads. */
+  progress(): readonly GroupProgress[] {
+    const { topic, leading } = this.#replica
+    const topicId = leading ? this.#catalogue.state.topic(topic)?.info.id : undefined
+    return topicId === undefined ? [] : this.#ofTopic(topicId).map(info => this.#progressOf(info))
+  }
+
+  catalogueChanged(): void {
+    const { leading, machine } = this.#replica
+    if (!leading) return
+    // A partition without a group may have members whose group is about to begin.
+    const host = machine.consumers.ids().length > 0 ? this.host : this.#host
+    host?.follow()
+  }
+
+  #progressOf(info: ConsumerGroupInfo): GroupProgress {
+    const { topic, partition, highWatermark, machine } = this.#replica
+    const state = machine.consumers.get(info.id)
+    const members = this.#host?.members(info.id) ?? []
+    const firstOpen = state?.firstOpen ?? this.#firstUnsettled(info)
+    const { parked, notDue } = countListed(state, this.#options.timeMs())
+    const [firstFence] = state?.handOuts.keys() ?? []
+    const isStopped = state !== undefined && state.stoppedAt > 0
+    return {
+      topic,
+      partition,
+      id: info.id,
+      group: info.name,
+      firstOpen: firstOpen < highWatermark ? firstOpen : undefined,
+      unsettled: state?.unsettledBelow(highWatermark) ?? highWatermark - this.#firstUnsettled(info),
+      isUnbegun: machine.consumers.positionOf(info.id) === undefined,
+      parked,
+      removed: state?.removed ?? 0,
+      handedOut: state?.handedOut ?? 0,
+      heldSinceMs: firstFence === undefined ? undefined : fenceTimeMs(firstFence),
+      waiting: (state?.listed.size ?? 0) - parked,
+      delayed: notDue + (this.#host?.countBehindWaiting(info.id) ?? 0),
+      isPaused: info.isPaused,
+      highWatermark,
+      isStopped,
+      isHeldBack: isStopped || (state !== undefined && state.roomForNew <= 0),
+      members: members.flatMap(({ member, connection }) => (connection === 'open' ? [member] : [])),
+    }
+  }
+
+  #ofTopic(topicId: number): readonly ConsumerGroupInfo[] {
+    return this.#catalogue.state.consumers.ofTopic(topicId)
+  }
+
+  /** For a group that has not begun in this partition, the offset at which it will begin. */
+  #firstUnsettled(info: ConsumerGroupInfo): number {
+    const { consumers, logStartOffset } = this.#replica.machine
+    return consumers.get(info.id)?.firstUnsettled ?? Math.max(firstOffset(info, this.#replica), logStartOffset)
+  }
+}
+
+function countListed(state: ConsumerGroupState | undefined, timeMs: number): { parked: number; notDue: number } {
+  const counts = { parked: 0, notDue: 0 }
+  for (const { dueMs } of state?.listed.values() ?? []) {
+    if (dueMs === undefined) counts.parked++
+    else if (dueMs > timeMs) counts.notDue++
+  }
+  return counts
+}

@@ -1,0 +1,168 @@
+/**
+ * Assembles the features of one node and connects them to each other and to retention. The broker and the simulator both use
+ * this class, so the simulator tests the wiring that runs in production.
+ */
+import type { Clock, GroupHandle, NodeEvent } from '@millrace/raft-node'
+import type { ClusterLevel } from '../base/cluster-level.ts'
+import type { TopicInfo } from '../base/topic-config.ts'
+import { TOPIC_LIMITS } from '../base/topic-limits.ts'
+import type { CatalogueMachine } from '../catalogue/catalogue-machine.ts'
+import type { CatalogueProposals } from '../catalogue/catalogue-proposals.ts'
+import type { PartitionMachineOptions } from '../partition/core-machine.ts'
+import type { AppendBatch } from '../partition/partition.ts'
+import type { PartitionName, ReplicaFactory } from '../replicas/replica-opener.ts'
+import { Retention, type RetentionOptions } from '../retention/retention.ts'
+import type { ClusterTime } from '../time/cluster-time.ts'
+import type { RecordAges } from '../time/record-ages.ts'
+import { ConsumerGroups } from './groups/leader/consumer-groups.ts'
+import { HostedReplica } from './hosted-replica.ts'
+import type { KeyStore } from './keys/key-store.ts'
+import { NodeKeys } from './keys/node-keys.ts'
+import { PartitionMachine } from './partition-machine.ts'
+import type { PartitionPeers } from './partition-peers.ts'
+import { Results } from './results/leader/results.ts'
+import { Schedules } from './schedules/leader/schedules.ts'
+
+export interface NodeFeaturesOptions {
+  readonly clock: Pick<Clock, 'setTimer' | 'monotonicMs' | 'nextTurn'>
+  readonly time: ClusterTime
+  /** The time by which replicas expire ids and streams. Default: `time`. */
+  readonly replicaTimeMs?: () => number
+  readonly ages: RecordAges
+  /** This node's replica of the catalogue. */
+  readonly machine: Pick<CatalogueMachine, 'state'>
+  readonly proposals: CatalogueProposals
+  readonly level: ClusterLevel
+  readonly keys: KeyStore
+  readonly peers: PartitionPeers
+  /** The replicas that run on this node. */
+  readonly replicas: () => readonly HostedReplica[]
+  /** False while this node refuses appends for lack of disk space. */
+  readonly hasSpace: () => boolean
+  readonly retention: Pick<RetentionOptions, 'timing' | 'peerSkewsMs' | 'groups'>
+  /** Scheduled records that this node may hold, in all replicas. Default 1,500,000. */
+  readonly scheduledRecordsMax?: number | undefined
+  /** Called with each batch that results or `appendAll` have stored on this node. */
+  readonly onResultsStored?: ((topic: string, batch: AppendBatch) => void) | undefined
+  readonly log: (event: NodeEvent) => void
+}
+
+/** The clock of a broker in a test. */
+export interface MovableTime {
+  wallMs(): number
+  advance(ms: number): void
+}
+
+/** Results whose target partition is full do not stop `advanceTime` for longer than this. */
+const RESULTS_WAIT_MS = 5_000
+
+export class NodeFeatures implements ReplicaFactory<HostedReplica> {
+  readonly consumers: ConsumerGroups
+  readonly schedules: Schedules
+  readonly results: Results
+  /** The owner starts and stops it. */
+  readonly retention: Retention<HostedReplica>
+  readonly #keys: NodeKeys
+  readonly #options: NodeFeaturesOptions
+
+  constructor(options: NodeFeaturesOptions) {
+    const { clock, time, ages, machine, proposals, level, peers, replicas, hasSpace, log } = options
+    const shared = { clock, machine, peers, replicas, log }
+    const timeMs = (): number => time.wallMs()
+    const hasRoomForResults = (): boolean => this.results.hasRoom
+    const recordsMax = options.scheduledRecordsMax ?? TOPIC_LIMITS.scheduledRecordsMax
+    this.#options = options
+    this.#keys = new NodeKeys(options.keys, clock, log)
+    this.consumers = new ConsumerGroups({ ...shared, timeMs, proposals, hasSpace, hasRoomForResults })
+    this.schedules = new Schedules({ ...shared, time, level, hasSpace, recordsMax })
+    this.results = new Results({ ...shared, timeMs, onStored: options.onResultsStored })
+    // Retention only asks about replicas for which `configOf` has just found the topic.
+    const topicId = (replica: HostedReplica): number => this.#topicOf(replica)!.id
+    this.retention = new Retention({
+      ...options.retention,
+      clock,
+      time,
+      ages,
+      hasSpace,
+      replicas,
+      log,
+      configOf: replica => this.#topicOf(replica)?.config,
+      consumedBefore: replica => replica.groups.doneBefore(topicId(replica)),
+      beforeRemoval: (replica, offset) => replica.groups.beginBefore(topicId(replica), offset),
+      beforeTrim: replica => replica.schedules.makeRoom(),
+    })
+  }
+
+  newMachine(options: PartitionMachineOptions): PartitionMachine {
+    return new PartitionMachine(options)
+  }
+
+  newReplica({ topic, partition }: PartitionName, machine: PartitionMachine, handle: GroupHandle): HostedReplica {
+    const { clock, time, replicaTimeMs = () => time.wallMs(), ages, level, peers } = this.#options
+    const { consumers, schedules, results } = this
+    const replica = new HostedReplica(topic, partition, machine, handle, {
+      nowMs: () => clock.monotonicMs(),
+      timeMs: replicaTimeMs,
+      ages,
+      level,
+      keys: this.#keys,
+      others: {
+        placesOf: topic => schedules.placesOfIds(topic),
+        ask: (topic, question) => peers.findIds(topic, question),
+      },
+      consumers,
+      schedules,
+      results,
+    })
+    this.#indexKeys(replica)
+    return replica
+  }
+
+  dropFiles(group: number): Promise<void> {
+    return this.#keys.store.drop(group)
+  }
+
+  /** Must be called when the catalogue has changed, after the replicas of deleted topics were closed. */
+  catalogueChanged(): void {
+    const replicas = this.#options.replicas()
+    for (const replica of replicas) this.#indexKeys(replica)
+    for (const replica of replicas) replica.groups.catalogueChanged()
+  }
+
+  /**
+   * Moves the clock of a single node forward, for tests. The clock stops at each time at which a scheduled record is due, so
+   * that repeated records are released as often as in real time.
+   *
+   * @param signal ends the wait for results
+   */
+  async advanceTime(clock: MovableTime, ms: number, signal: AbortSignal): Promise<void> {
+    const { consumers, schedules, results } = this
+    const step = (stepMs: number): void => {
+      clock.advance(stepMs)
+      for (const host of consumers.hosts()) host.skip(stepMs)
+      results.skip(stepMs)
+    }
+    // The backoff of a record begins when its failure is committed.
+    await Promise.all(consumers.hosts().map(host => host.allCommitted()))
+    await results.reportAll(AbortSignal.any([signal, AbortSignal.timeout(RESULTS_WAIT_MS)]))
+    let leftMs = ms
+    for (;;) {
+      await schedules.allReleased()
+      const stepMs = Math.max(0, schedules.nextMs - clock.wallMs())
+      if (stepMs > leftMs) break
+      step(stepMs)
+      leftMs -= stepMs
+    }
+    step(leftMs)
+  }
+
+  #indexKeys(replica: HostedReplica): void {
+    replica.indexKeys(this.#topicOf(replica)?.config.keys === true)
+  }
+
+  /** Undefined if the replica's topic was deleted, even if a new topic has its name. */
+  #topicOf({ topic, partition, group }: HostedReplica): TopicInfo | undefined {
+    const info = this.#options.machine.state.topic(topic)?.info
+    return info?.partitions[partition]?.group === group ? info : undefined
+  }
+}

@@ -1,0 +1,26 @@
+/** The calls that features make from one partition to the leader of another, wherever it runs. */
+import type { LastTransfer, ReportJobsRequest, ReportJobsResponse, TransferRequest } from '@millrace/proto'
+import type { ConsumerGroupInfo } from '../catalogue/consumer-group-info.ts'
+import type { AppendBatch, Appended } from '../partition/partition.ts'
+import type { KeyAnswer, KeyQuestion } from './groups/dispatch/moved-keys.ts'
+import type { IdAnswer, IdQuestion } from './ids/identified-appends.ts'
+import type { UnfinishedQuestion } from './schedules/leader/overlaps.ts'
+
+/**
+ * The broker implements it with calls between nodes, and the simulator with faults. Only leaders call it. Each call rejects
+ * within seconds if there is no answer, and may be repeated.
+ */
+export interface PartitionPeers {
+  /** Appends scheduled records whose keys have moved to another partition. */
+  append(topic: string, partition: number, batch: AppendBatch): Promise<Appended>
+  /** Answered by `Partition.findIds`. */
+  findIds(topic: string, question: IdQuestion): Promise<IdAnswer>
+  /** Answered by `ScheduleHost.findUnfinished`. */
+  findUnfinished(topic: string, question: UnfinishedQuestion): Promise<readonly number[]>
+  /** Answered by `ConsumerHost.openKeys`. */
+  openKeys(group: ConsumerGroupInfo, question: KeyQuestion): Promise<KeyAnswer>
+  /** Answered by `ResultsHost.receive`. */
+  transfer(request: TransferRequest): Promise<LastTransfer>
+  /** Answered by `FlowLeader.report`. */
+  reportJobs(request: ReportJobsRequest): Promise<ReportJobsResponse>
+}
