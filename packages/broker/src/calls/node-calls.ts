@@ -7,16 +7,16 @@ import { CancelScheduledByPrefixRequestSchema, Permission } from '@millrace/prot
 import { performance } from '@millrace/record/real-timers'
 import type { CallRights } from '../access/call-rights.ts'
 import { usernameOf } from '../access/caller.ts'
-import { checkRequest, sizeOf } from '../access/check-request.ts'
 import { countCarriedRecords } from '../access/named-topics.ts'
 import { needOf, targetOf } from '../access/needs.ts'
+import type { Row } from '../core/calls/row.ts'
 import type { BrokerContext } from '../core/cluster/broker-context.ts'
 import type { AnswerOf, HandledCall, NodeCall, PlacedCall, RequestOf } from '../core/cluster/node-call.ts'
 import type { PeerClients } from '../core/cluster/node-directory.ts'
 import { actOf } from '../features/console/activity.ts'
 import { consoleOf } from '../features/console/console.ts'
 import { CALLS } from './call-table.ts'
-import type { Row } from './row.ts'
+import { checkRequest, sizeOf } from './check-request.ts'
 
 /** What methods need that change nothing. */
 const READS: ReadonlySet<Permission> = new Set([

@@ -22,7 +22,7 @@ import {
   TopicService,
 } from '@millrace/proto'
 import { encodeRecordSet, LIMITS } from '@millrace/record'
-import { isList, itemsMaxOf } from '../access/request-limits.ts'
+import { isList, itemsMaxOf } from '../calls/request-limits.ts'
 
 export const METHODS: readonly DescMethod[] = [
   TopicService,

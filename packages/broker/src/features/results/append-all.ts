@@ -8,9 +8,9 @@ import { requireKeys } from '../../core/catalogue/keyed-topic.ts'
 import { levelHasRisen } from '../../core/catalogue/level-rise.ts'
 import { checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import { inTime } from '../../core/cluster/in-time.ts'
 import type { PartitionMethod, Run } from '../../core/cluster/node-call.ts'
 import { assertResultsSupported, checkPlainBatch, ResultsCheck } from './check-results.ts'
-import { inTime } from './in-time.ts'
 
 type Method = typeof ResultService.method.appendAll
 

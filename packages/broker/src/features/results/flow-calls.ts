@@ -16,9 +16,9 @@ import { alsoRequire } from '../../access/named-topics.ts'
 import { levelHasRisen } from '../../core/catalogue/level-rise.ts'
 import { findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import { inTime } from '../../core/cluster/in-time.ts'
 import type { HandledCall, PartitionMethod, Run } from '../../core/cluster/node-call.ts'
 import { assertResultsSupported, checkPlainBatch } from './check-results.ts'
-import { inTime } from './in-time.ts'
 import { forPartitions } from './outbox-calls.ts'
 
 type Calls = typeof FlowService.method

@@ -11,8 +11,8 @@ import { performance } from '@millrace/record/real-timers'
 import type { TopicInfo } from '@millrace/topics'
 import { checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import { inTime } from '../../core/cluster/in-time.ts'
 import type { PartitionMethod } from '../../core/cluster/node-call.ts'
-import { inTime } from './in-time.ts'
 
 /** A leader that is frozen is given up after this time. Both calls may be repeated. */
 const ANSWER_TIMEOUT_MS = 2_000

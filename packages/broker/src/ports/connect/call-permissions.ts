@@ -3,12 +3,12 @@ import { create, type DescMethod, type Message } from '@bufbuild/protobuf'
 import { type ContextKey, createContextKey, type HandlerContext, type Interceptor } from '@connectrpc/connect'
 import { GroupService, LogService, Permission, StreamService } from '@millrace/proto'
 import type { CallAccess } from '../../access/call-access.ts'
-import { checkRequest, sizeOf } from '../../access/check-request.ts'
 import { countCarriedRecords } from '../../access/named-topics.ts'
 import { showsState } from '../../access/needs.ts'
 import { toConnectError } from '../../base/support/connect-error.ts'
 import { within } from '../../base/support/timing.ts'
 import { CALLS } from '../../calls/call-table.ts'
+import { checkRequest, sizeOf } from '../../calls/check-request.ts'
 
 /** Their callers give up a silent node. A member then loses the records that its handlers are working on. */
 const NEED_SIGNS_OF_LIFE: ReadonlySet<DescMethod> = new Set([

@@ -6,9 +6,9 @@ import {
   StreamLeaderService,
 } from '@millrace/proto'
 import { expect, test } from 'vitest'
-import { checkFields } from '../../access/check-fields.ts'
 import { HeldBytes } from '../../access/held-bytes.ts'
-import { LIST_LIMITS, listsIn, rowOf } from '../../access/request-limits.ts'
+import { checkFields } from '../../calls/check-fields.ts'
+import { LIST_LIMITS, listsIn, rowOf } from '../../calls/request-limits.ts'
 import { METHODS } from '../../testing/large-requests.ts'
 import { RequestDecoder } from './request-decoder.ts'
 

@@ -18,13 +18,13 @@ import { Code, ConnectError } from '@connectrpc/connect'
 import { MillraceError } from '@millrace/record'
 import type { Hold } from '../../access/allowance.ts'
 import type { CallRights } from '../../access/call-rights.ts'
-import { isList, itemsMaxOf, tooManyItems, tooManyValues, valuesMaxOf } from '../../access/request-limits.ts'
 import { FEW_VALUES, roomForValues, VALUE_BYTES } from '../../access/room-for-values.ts'
 import { isLarge } from '../../base/pieces/encode-in-pieces.ts'
 import { inPieces, type Steps } from '../../base/pieces/in-pieces.ts'
 import { countJsonValues, parseJsonInPieces } from '../../base/pieces/json-pieces.ts'
 import { fieldOf, ValueCounter } from '../../base/pieces/value-counter.ts'
 import { giveWay } from '../../base/support/give-way.ts'
+import { isList, itemsMaxOf, tooManyItems, tooManyValues, valuesMaxOf } from '../../calls/request-limits.ts'
 
 /** Values that are decoded at once. */
 const PIECE_VALUES = 4_096

@@ -14,12 +14,12 @@ import {
 } from '@millrace/record'
 import * as v from 'valibot'
 import type { CallRights } from '../../access/call-rights.ts'
-import { itemsMaxOf, tooManyItems } from '../../access/request-limits.ts'
 import { FEW_VALUES, roomForValues } from '../../access/room-for-values.ts'
 import { hintFor } from '../../base/config/nearest-name.ts'
 import { inPieces } from '../../base/pieces/in-pieces.ts'
 import { countJsonValues, parseJsonInPieces, quoteMembers } from '../../base/pieces/json-pieces.ts'
 import { closedSignal, type NodeRequest, type NodeResponse } from '../../base/support/node-http.ts'
+import { itemsMaxOf, tooManyItems } from '../../calls/request-limits.ts'
 import { readBody } from './request-body.ts'
 
 /** More than any body without records has, with its lists at their limits. */

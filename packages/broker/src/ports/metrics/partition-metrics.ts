@@ -3,13 +3,13 @@
  * would count it, so every node counts those that it knows of.
  */
 import type { Registry } from 'prom-client'
+import { addGauge } from '../../base/support/metric-values.ts'
 import {
   countLeaderless,
   countUnderReplicated,
   otherMembers,
   type PartitionSources,
 } from '../../core/cluster/seen-replicas.ts'
-import { addGauge } from './metric-values.ts'
 
 export function addPartitionMetrics(registry: Registry, sources: PartitionSources): void {
   const gauges: readonly (readonly [string, string, () => number])[] = [

@@ -1,8 +1,8 @@
 /** Metrics of the replicas on this node. Every page looks at each of them once, which takes a while with thousands. */
 import type { GroupStatus } from '@millrace/raft-node'
 import type { Registry } from 'prom-client'
+import { addGauge } from '../../base/support/metric-values.ts'
 import type { SeenReplica } from '../../core/cluster/seen-replicas.ts'
-import { addGauge } from './metric-values.ts'
 
 const GAUGES: readonly (readonly [string, string, (replicas: readonly SeenReplica[]) => number])[] = [
   ['millrace_leader_replicas', 'Replicas on this node that lead.', all => all.filter(({ leading }) => leading).length],

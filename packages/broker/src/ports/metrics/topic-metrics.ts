@@ -1,8 +1,8 @@
 /** Metrics of each topic. */
 import type { Topics } from '@millrace/topics'
 import type { BrokerCounters } from '../../base/support/counters.ts'
+import { type LabelledMetric, renderLabelled } from '../../base/support/labelled-metrics.ts'
 import type { SeenReplica } from '../../core/cluster/seen-replicas.ts'
-import { type LabelledMetric, renderLabelled } from './labelled-metrics.ts'
 
 interface TopicTotals {
   readonly topic: string

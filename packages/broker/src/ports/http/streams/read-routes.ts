@@ -2,7 +2,7 @@
 import { streamsOf } from '../../../features/streams/node-streams.ts'
 import type { RouteCall } from '../routes/route-table.ts'
 import { answerCatchUp } from './catch-up.ts'
-import { answerEvents, answerLongPoll } from './live-read.ts'
+import { answerEvents, answerLongPoll } from './live-routes.ts'
 import { contentHeaders, positionHeaders } from './stream-headers.ts'
 import { streamQuery } from './stream-request.ts'
 

@@ -4,9 +4,9 @@ import { ConsoleService, GroupService } from '@millrace/proto'
 import { crc32, encodeRecordSet } from '@millrace/record'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { HeldBytes } from '../../../access/held-bytes.ts'
+import { GroupMetrics } from '../../../features/groups/group-metrics.ts'
 import { commitAt, joinAlone, KafkaTeams } from '../../../testing/kafka-teams.ts'
 import { startMemoryNodes } from '../../../testing/memory-nodes.ts'
-import { GroupMetrics } from '../../metrics/group-metrics.ts'
 import { LoneConsumers } from './lone-consumers.ts'
 
 let teams: KafkaTeams

@@ -5,7 +5,7 @@ import { connect, constants } from 'node:http2'
 import { connect as connectSocket } from 'node:net'
 import { MillraceError } from '@millrace/record'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { type MemoryNode, startMemoryNodes } from '../../testing/memory-nodes.ts'
+import { type MemoryNode, startMemoryNodes } from '../../../testing/memory-nodes.ts'
 
 let nodes: readonly MemoryNode[]
 beforeEach(async () => {

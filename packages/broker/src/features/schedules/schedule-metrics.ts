@@ -1,7 +1,7 @@
 /** Metrics of scheduled records, for the partitions that this node leads, and of what partitions have forgotten. */
 import type { ScheduleProgress, Topics } from '@millrace/topics'
 import { Counter, type Registry } from 'prom-client'
-import { addCounter, addGauge } from './metric-values.ts'
+import { addCounter, addGauge } from '../../base/support/metric-values.ts'
 
 const sum = (progress: readonly ScheduleProgress[], read: (one: ScheduleProgress) => number): number =>
   progress.reduce((total, one) => total + read(one), 0)

@@ -1,6 +1,6 @@
 /** A row of the table of calls: how one unary method is run. */
 import type { DescMethodUnary } from '@bufbuild/protobuf'
-import type { RequestOf, Run } from '../core/cluster/node-call.ts'
+import type { RequestOf, Run } from '../cluster/node-call.ts'
 
 export interface Row<M extends DescMethodUnary = DescMethodUnary> {
   readonly method: M

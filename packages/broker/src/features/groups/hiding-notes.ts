@@ -4,8 +4,8 @@
  */
 import { create, type DescMethodUnary } from '@bufbuild/protobuf'
 import { type OpenRecord, Permission } from '@millrace/proto'
-import type { AnswerOf } from '../core/cluster/node-call.ts'
-import type { Row } from './row.ts'
+import type { Row } from '../../core/calls/row.ts'
+import type { AnswerOf } from '../../core/cluster/node-call.ts'
 
 /** Below it there may be nodes that do not know notes, and would pass them on to any caller. */
 const NOTES_LEVEL = 12

@@ -4,7 +4,7 @@ import { MillraceError } from '@millrace/record'
 import type { MemberChannel, Topics } from '@millrace/topics'
 import { HandOutRecords } from '@millrace/topics/consumers'
 import { expect, test, vi } from 'vitest'
-import { startMemoryNodes } from '../../testing/memory-nodes.ts'
+import { startMemoryNodes } from '../../../testing/memory-nodes.ts'
 import { takeRecords } from './take-records.ts'
 
 const access = { address: '127.0.0.1', identity: '', caller: { type: 'anyone', isNode: false }, recheck: vi.fn() }

@@ -1,10 +1,10 @@
 /** Checks a request of a service: its lists, texts and numbers, and what its caller needs. */
 import { type DescMethod, type Message, toBinary } from '@bufbuild/protobuf'
 import { LogService, Permission } from '@millrace/proto'
-import type { CallRights } from './call-rights.ts'
+import type { CallRights } from '../access/call-rights.ts'
+import { checkNamedTopics } from '../access/named-topics.ts'
+import { groupIn, needOf, showsState, streamIn, topicIn } from '../access/needs.ts'
 import { checkFields } from './check-fields.ts'
-import { checkNamedTopics } from './named-topics.ts'
-import { groupIn, needOf, showsState, streamIn, topicIn } from './needs.ts'
 
 /** @throws MillraceError, as `CallRights.require` and {@link checkFields} */
 export function checkRequest(access: CallRights, method: DescMethod, message: Message): void {

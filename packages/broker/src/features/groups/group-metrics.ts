@@ -1,8 +1,8 @@
 /** Metrics of consumer groups, for the partitions that this node leads. */
 import { wallMs } from '@millrace/record/real-timers'
 import type { Topics } from '@millrace/topics'
-import { type GroupTotals, GroupTotalsReader } from '../../features/groups/group-totals.ts'
-import { type LabelledMetric, renderLabelled } from './labelled-metrics.ts'
+import { type LabelledMetric, renderLabelled } from '../../base/support/labelled-metrics.ts'
+import { type GroupTotals, GroupTotalsReader } from './group-totals.ts'
 
 const METRICS: readonly LabelledMetric<GroupTotals>[] = [
   {

@@ -3,13 +3,13 @@ import type { DescMethodUnary, MessageInitShape } from '@bufbuild/protobuf'
 import { ERRORS, MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { Partition, TopicInfo } from '@millrace/topics'
-import { retry } from '../base/support/retry.ts'
-import { mapSomeAtOnce } from '../base/support/some-at-once.ts'
-import { within } from '../base/support/timing.ts'
-import { levelHasRisen } from '../core/catalogue/level-rise.ts'
-import { localPartition } from '../core/catalogue/topic-lookup.ts'
-import type { BrokerContext } from '../core/cluster/broker-context.ts'
-import { callLeader } from '../core/cluster/leader-call.ts'
+import { retry } from '../../base/support/retry.ts'
+import { mapSomeAtOnce } from '../../base/support/some-at-once.ts'
+import { within } from '../../base/support/timing.ts'
+import { levelHasRisen } from '../catalogue/level-rise.ts'
+import { localPartition } from '../catalogue/topic-lookup.ts'
+import type { BrokerContext } from '../cluster/broker-context.ts'
+import { callLeader } from '../cluster/leader-call.ts'
 import type {
   HandledCall,
   Handler,
@@ -17,9 +17,9 @@ import type {
   PartitionMethod,
   RequestOf,
   SharedMethod,
-} from '../core/cluster/node-call.ts'
-import { isLeaderMoved, notLeader } from '../core/cluster/not-leader.ts'
-import { servesReads } from '../core/cluster/serves-reads.ts'
+} from '../cluster/node-call.ts'
+import { isLeaderMoved, notLeader } from '../cluster/not-leader.ts'
+import { servesReads } from '../cluster/serves-reads.ts'
 import { onThisNode, type Row } from './row.ts'
 
 const RETRY_MS = 50

@@ -5,9 +5,9 @@
 import { GroupService, SettledAs, type TakenRecord } from '@millrace/proto'
 import type { ErrorCode } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
-import { toMillraceError } from '../../base/support/connect-error.ts'
-import { retry } from '../../base/support/retry.ts'
-import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import { toMillraceError } from '../../../base/support/connect-error.ts'
+import { retry } from '../../../base/support/retry.ts'
+import type { BrokerContext } from '../../../core/cluster/broker-context.ts'
 
 interface GroupNames {
   readonly topic: string

@@ -1,8 +1,8 @@
 /** Metrics of outboxes and flows, for the partitions that this node leads. */
 import type { ResultProgress, Topics } from '@millrace/topics'
 import type { Registry } from 'prom-client'
-import { type LabelledMetric, renderLabelled } from './labelled-metrics.ts'
-import { addCounter } from './metric-values.ts'
+import { type LabelledMetric, renderLabelled } from '../../base/support/labelled-metrics.ts'
+import { addCounter } from '../../base/support/metric-values.ts'
 
 const METRICS: readonly LabelledMetric<ResultProgress>[] = [
   {
