@@ -14,7 +14,6 @@ import type { BrokerContext } from '../core/cluster/broker-context.ts'
 import type { AnswerOf, HandledCall, NodeCall, PlacedCall, RequestOf } from '../core/cluster/node-call.ts'
 import type { PeerClients } from '../core/cluster/node-directory.ts'
 import { actOf } from '../features/console/activity.ts'
-import { consoleOf } from '../features/console/console.ts'
 import { CALLS } from './call-table.ts'
 import { checkRequest, sizeOf } from './check-request.ts'
 
@@ -65,7 +64,7 @@ function noteAct(context: BrokerContext, access: CallRights, method: DescMethodU
   if (isLaterPortion(request)) return
   const { topic = '', group = '', name = '', node } = targetOf(request) as Readonly<Record<string, string | undefined>>
   const subject = [topic, group].filter(Boolean).join('/') || name || (node === undefined ? '' : `node ${node}`)
-  consoleOf(context).activity.add({
+  context.features.console.activity.add({
     code: 'CALL',
     message: `${actOf(method.name, request as object)} ${subject}`.trim(),
     identity: access.identity,

@@ -18,7 +18,6 @@ import { BrokerCounters } from '../base/support/counters.ts'
 import { StartError } from '../base/support/start-error.ts'
 import { checkIntent, foundingOf, mayJoin } from '../core/storage/founding.ts'
 import { lockStorage } from '../core/storage/node-storage.ts'
-import { consoleOf } from '../features/console/console.ts'
 import { bind } from '../ports/server/http-listener.ts'
 import { joinInstead } from './init-node.ts'
 import { nodeLog, raftLog } from './node-log.ts'
@@ -107,7 +106,7 @@ async function serveFolder(config: NodeConfig, hooks: ServeHooks, log: Logger): 
     ...(signal && { signal }),
     ...(onRemoved && { onRemoved }),
   })
-  consoleOf(node.context).watch()
+  node.context.features.console.watch()
   return node
 }
 

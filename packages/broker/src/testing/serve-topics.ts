@@ -1,4 +1,5 @@
 /** Serves topics on a real client port. */
+
 import type { TopicHost } from '@millrace/topics'
 import pino from 'pino'
 import { AccessControl } from '../access/access-control.ts'
@@ -12,6 +13,7 @@ import { Forwarder } from '../core/cluster/forwarder.ts'
 import { NodeDirectory } from '../core/cluster/node-directory.ts'
 import { Readiness } from '../core/cluster/readiness.ts'
 import { StopNotice } from '../core/cluster/stop-notice.ts'
+import { createFeatureStates } from '../features/all-features.ts'
 import { partitionPeers } from '../node/partition-peers.ts'
 import { clientPortHandler } from '../ports/server/client-port.ts'
 import { type Listener, listenHttp } from '../ports/server/http-listener.ts'
@@ -72,7 +74,11 @@ export async function serveTopics(
     log,
     stopping: stop.signal,
     call: nodeCalls(() => context),
+    get features() {
+      return features
+    },
   }
+  const features = createFeatureStates(context)
   let forwarder: Forwarder | undefined
   Object.assign(
     topics.peers,

@@ -8,5 +8,13 @@ export * from './group-replay.ts'
 export { LogContinuation } from './log-continuation.ts'
 export { markText } from './mark-text.ts'
 export { cataloguePlacesOn, placesOn } from './placement.ts'
-export { movedIn, type OtherCopies, reconcilePartition } from './reconcile-partition.ts'
+export {
+  copiedState,
+  movedIn,
+  type OtherCopies,
+  type RestoreRule,
+  reconcileGroups,
+  reconcileResults,
+  reconcileSchedules,
+} from './reconcile-partition.ts'
 export { type LogExtent, STATE_FOLDER, type StateDamage, type StateReport, verifyState } from './verify-state.ts'

@@ -16,6 +16,12 @@ export interface Row<M extends DescMethodUnary = DescMethodUnary> {
   readonly aboveLimits: 'refused' | 'waits' | 'allowed'
 }
 
+/** A row of any method. The functions that build rows have checked that method and handler match. */
+export interface AnyRow extends Omit<Row, 'run' | 'limitMs'> {
+  readonly run: (...call: never) => unknown
+  readonly limitMs: (request: never) => number
+}
+
 const LIMIT_MS = 10_000
 
 /** A method with rules of its own, or one that any node answers. */

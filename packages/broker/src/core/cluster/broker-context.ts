@@ -28,6 +28,13 @@ interface BrokerSettings {
   readonly issuers: readonly string[]
 }
 
+/**
+ * The state that each feature keeps on a node. The core knows no feature, so each `features/NAME/feature.ts` adds its own field
+ * by declaration merging.
+ */
+// biome-ignore lint/suspicious/noEmptyInterface: a type alias cannot be merged
+export interface FeatureStates {}
+
 export interface BrokerContext {
   readonly nodeId: number
   readonly clusterId: string
@@ -53,6 +60,7 @@ export interface BrokerContext {
   readonly forwarder: Forwarder
   /** Calls a method as clients do, wherever it runs. */
   readonly call: NodeCall
+  readonly features: FeatureStates
   /** Undefined without `tls.cert`. */
   readonly tls: { readonly problem: string | undefined; readonly certificateEndMs: number } | undefined
   /** Those of `auth.openid`; undefined where there is none. */

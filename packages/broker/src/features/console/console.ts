@@ -55,14 +55,3 @@ export class NodeConsole {
     )
   }
 }
-
-const consoles = new WeakMap<BrokerContext, NodeConsole>()
-
-export function consoleOf(context: BrokerContext): NodeConsole {
-  let found = consoles.get(context)
-  if (found === undefined) {
-    found = new NodeConsole(context)
-    consoles.set(context, found)
-  }
-  return found
-}

@@ -3,7 +3,6 @@ import { type ConsoleService, Permission } from '@millrace/proto'
 import { wallMs } from '@millrace/record/real-timers'
 import { usernameOf } from '../../access/caller.ts'
 import type { Handler } from '../../core/cluster/node-call.ts'
-import { consoleOf } from './console.ts'
 
 const { APPEND, READ, CONSUME, MANAGE, MONITOR, ADMINISTER } = Permission
 
@@ -13,7 +12,7 @@ export const describeCaller: Handler<typeof ConsoleService.method.describeCaller
   { access },
 ) => {
   // Somebody looks: from now on there are charts.
-  consoleOf(context).watch()
+  context.features.console.watch()
   const { directory, nodeId, settings, version } = context
   const { label, traceUrl } = settings.console
   return {

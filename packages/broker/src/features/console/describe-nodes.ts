@@ -13,7 +13,6 @@ import type { SharedMethod } from '../../core/cluster/node-call.ts'
 import { nodeProblems } from '../../core/cluster/node-problems.ts'
 import { otherNodes } from '../../core/cluster/other-nodes.ts'
 import { countLeaderless, countUnderReplicated, seeReplicas } from '../../core/cluster/seen-replicas.ts'
-import { consoleOf } from './console.ts'
 import { diskFullInMs } from './disk-forecast.ts'
 import { groupsWithoutLeader, lostPartitions } from './lost-partitions.ts'
 
@@ -68,7 +67,7 @@ function rowOf(context: BrokerContext): NodeRow {
   const { diskFreeBytes, diskSizeBytes = 0 } = logStore.stats()
   row.diskFreeBytes = BigInt(Math.floor(diskFreeBytes))
   row.diskSizeBytes = BigInt(Math.floor(diskSizeBytes))
-  const fullInMs = diskFullInMs(consoleOf(context).history.get(`node/${nodeId}/free`), wallMs())
+  const fullInMs = diskFullInMs(context.features.console.history.get(`node/${nodeId}/free`), wallMs())
   if (fullInMs === undefined || !logStore.acceptsAppends) return row
   const message = `at the pace of the last hour, the disk is full in ${hours(fullInMs)}`
   row.problems.push(create(NodeProblemSchema, { code: 'DISK_FILLS', message }))

@@ -12,7 +12,6 @@ import type { SharedMethod } from '../../core/cluster/node-call.ts'
 import { otherNodes } from '../../core/cluster/other-nodes.ts'
 import { groupMessage } from '../groups/group-message.ts'
 import type { GroupTotals } from '../groups/group-totals.ts'
-import { consoleOf } from './console.ts'
 import { type Columns, cutRows, isWanted } from './row-page.ts'
 
 const COLUMNS: Columns<GroupRow> = {
@@ -29,7 +28,7 @@ const OLD_MS = 45_000
 
 export const listGroupRows: SharedMethod<typeof ConsoleService.method.listGroupRows> = {
   handle: async (context, { page, topic: only }, { access }) => {
-    const totals = await consoleOf(context).groups.read()
+    const totals = await context.features.console.groups.read()
     const topics = new Map(context.topics.list().map(topic => [topic.id, topic]))
     const groups = context.topics.consumers.list().flatMap(group => {
       const topic = topics.get(group.topicId)
@@ -39,7 +38,7 @@ export const listGroupRows: SharedMethod<typeof ConsoleService.method.listGroupR
       const row = create(GroupRowSchema, {
         group: groupMessage(topic, group),
         partitionsMissing: topic.partitions.length,
-        rate: consoleOf(context).history.recent(`group/${topic.name}/${group.name}/done`, wallMs()),
+        rate: context.features.console.history.recent(`group/${topic.name}/${group.name}/done`, wallMs()),
       })
       const known = totals.get(group.id)
       if (known !== undefined) addTotals(row, known)

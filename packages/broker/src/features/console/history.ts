@@ -26,6 +26,10 @@ export class History {
     return this.#isCut
   }
 
+  get bytes(): number {
+    return this.#series.size * SERIES_BYTES
+  }
+
   get(name: string): Series | undefined {
     return this.#series.get(name)
   }

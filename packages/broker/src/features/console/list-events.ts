@@ -4,7 +4,6 @@ import { ClusterEventSchema, type ConsoleService, ListEventsResponseSchema } fro
 import type { SharedMethod } from '../../core/cluster/node-call.ts'
 import { otherNodes } from '../../core/cluster/other-nodes.ts'
 import type { Happening } from './activity.ts'
-import { consoleOf } from './console.ts'
 
 const EVENTS_MAX = 1_000
 
@@ -12,8 +11,8 @@ export const listEvents: SharedMethod<typeof ConsoleService.method.listEvents> =
   handle: async (context, { filter }) => {
     const { nodeId: node } = context
     const wanted = filter.toLowerCase()
-    const events = consoleOf(context)
-      .activity.list.filter(happening => textOf(happening).toLowerCase().includes(wanted))
+    const events = context.features.console.activity.list
+      .filter(happening => textOf(happening).toLowerCase().includes(wanted))
       .map(({ timeMs, ...happening }) => create(ClusterEventSchema, { time: BigInt(timeMs), node, ...happening }))
     return create(ListEventsResponseSchema, { events, nodes: [node] })
   },

@@ -6,7 +6,6 @@ import { wallMs } from '@millrace/record/real-timers'
 import type { CallRights } from '../../access/call-rights.ts'
 import type { SharedMethod } from '../../core/cluster/node-call.ts'
 import { otherNodes } from '../../core/cluster/other-nodes.ts'
-import { consoleOf } from './console.ts'
 import { isMaximum } from './history.ts'
 import { LONG, SHORT } from './series.ts'
 
@@ -14,7 +13,7 @@ import { LONG, SHORT } from './series.ts'
 export const readHistory: SharedMethod<typeof ConsoleService.method.readHistory> = {
   handle: async (context, { series, from }, { access }) => {
     for (const name of series) checkSeries(name, access)
-    const { history } = consoleOf(context)
+    const { history } = context.features.console
     const nowMs = wallMs()
     // Whoever asks for all short steps asked some time ago.
     const steps = nowMs - Number(from) <= SHORT.stepMs * (SHORT.count + 2) ? SHORT : LONG

@@ -13,7 +13,6 @@ import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { SharedMethod } from '../../core/cluster/node-call.ts'
 import { otherNodes } from '../../core/cluster/other-nodes.ts'
 import type { LookedAtRecord } from '../../core/read/record-times.ts'
-import { consoleOf } from './console.ts'
 import { type Columns, cutRows, isWanted } from './row-page.ts'
 
 const COLUMNS: Columns<TopicRow> = {
@@ -51,7 +50,7 @@ function rowOf(context: BrokerContext, { id, name, config, partitions }: TopicIn
   const { topics } = context
   const row = create(TopicRowSchema, { name, config: configMessage(config) })
   row.groups = topics.consumers.countOf(id)
-  row.rate = consoleOf(context).history.recent(`topic/${name}/appended`, wallMs())
+  row.rate = context.features.console.history.recent(`topic/${name}/appended`, wallMs())
   row.partitionsMissing = partitions.length
   for (const { partition } of partitions) {
     const here = topics.partition(name, partition)
@@ -75,7 +74,7 @@ async function addNewestTimes(context: BrokerContext, infos: readonly TopicInfo[
     }
   }
   const byName = new Map(rows.map(row => [row.name, row]))
-  for (const [name, timeMs] of await consoleOf(context).newest.timesOf(newest)) {
+  for (const [name, timeMs] of await context.features.console.newest.timesOf(newest)) {
     const row = byName.get(newest.get(name)!.topic)!
     row.newestTime = latest(row.newestTime, BigInt(timeMs))
   }

@@ -86,10 +86,7 @@ export async function checkNewGroup(
   context.topics.consumers.assertSupported(settings)
 }
 
-type Creation = ReturnType<Run<Calls['createGroup']>>
-
-/** Groups that are being created for callers of this node. */
-const creations = new WeakMap<BrokerContext, Map<string, Creation>>()
+export type GroupCreation = ReturnType<Run<Calls['createGroup']>>
 
 /**
  * Asks nobody where the group is known, and once where many callers ask for the same group: workers start together.
@@ -104,8 +101,7 @@ export function createdOnce(create: Run<Calls['createGroup']>): Run<Calls['creat
     validateNewGroupName(request.group)
     if (call.forwarded) return create(context, request, call)
     const key = `${topic.id} ${request.group}`
-    const running = creations.get(context) ?? new Map<string, Creation>()
-    creations.set(context, running)
+    const running = context.features.groups.creations
     const other = running.get(key)
     // Others may wait for this as well, so it does not end with its caller.
     const creation = other ?? create(context, request, { ...call, signal: context.stopping })

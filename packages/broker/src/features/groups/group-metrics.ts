@@ -1,7 +1,8 @@
 /** Metrics of consumer groups, for the partitions that this node leads. */
+
 import { wallMs } from '@millrace/record/real-timers'
-import type { Topics } from '@millrace/topics'
 import { type LabelledMetric, renderLabelled } from '../../base/support/labelled-metrics.ts'
+import type { AddMetrics } from '../contract/broker-feature.ts'
 import { type GroupTotals, GroupTotalsReader } from './group-totals.ts'
 
 const METRICS: readonly LabelledMetric<GroupTotals>[] = [
@@ -85,15 +86,8 @@ const METRICS: readonly LabelledMetric<GroupTotals>[] = [
   },
 ]
 
-export class GroupMetrics {
-  readonly #totals: GroupTotalsReader
-
-  constructor(topics: Pick<Topics, 'consumers' | 'list' | 'partition'>) {
-    this.#totals = new GroupTotalsReader(topics)
-  }
-
-  async render(): Promise<string> {
-    const groups = await this.#totals.read()
-    return renderLabelled(METRICS, [...groups.values()], ({ topic, group }) => ({ topic, group }))
-  }
+export const addGroupMetrics: AddMetrics = (_registry, topics) => {
+  const totals = new GroupTotalsReader(topics)
+  return async () =>
+    renderLabelled(METRICS, [...(await totals.read()).values()], ({ topic, group }) => ({ topic, group }))
 }

@@ -37,8 +37,6 @@ export const appendAll: PartitionMethod<Method> = {
   join: ([answer]) => answer!,
 }
 
-/** For each node and deciding partition. */
-const callsOfNodes = new WeakMap<BrokerContext, Map<string, OpenCalls>>()
 /** Names come from requests, so the map must not grow with them. */
 const NODE_CALLERS_MAX = 4_096
 
@@ -58,8 +56,7 @@ export function withCaller(run: Run<Method>): Run<Method> {
 }
 
 function callsOf(context: BrokerContext, partition: string): OpenCalls {
-  const all = callsOfNodes.get(context) ?? new Map<string, OpenCalls>()
-  callsOfNodes.set(context, all)
+  const all = context.features.results.ownCalls
   // Calls that are open go on with the caller that they have.
   if (all.size >= NODE_CALLERS_MAX && !all.has(partition)) all.clear()
   const calls = all.get(partition) ?? new OpenCalls()

@@ -2,15 +2,15 @@ import { Registry } from 'prom-client'
 import { expect, test } from 'vitest'
 import { JobNode } from '../../testing/job-node.ts'
 import { startMemoryNodes } from '../../testing/memory-nodes.ts'
-import { addResultMetrics, renderResultMetrics } from './result-metrics.ts'
+import { addResultMetrics } from './result-metrics.ts'
 
 test('results count while they wait and when they are dropped, and flows while they wait', async () => {
   await using served = (await startMemoryNodes(1))[0]!
   const node = new JobNode(served)
   const registry = new Registry()
-  addResultMetrics(registry, served.topics)
+  const renderLabelled = addResultMetrics(registry, served.topics)
   const values = async () => {
-    const page = (await registry.metrics()) + renderResultMetrics(served.topics)
+    const page = (await registry.metrics()) + (await renderLabelled())
     return Object.fromEntries(Array.from(page.matchAll(/^millrace_(\S+) (.+)$/gm), ([, name, n]) => [name, Number(n)]))
   }
   await node.createTopics('orders', 'paid', 'reports')

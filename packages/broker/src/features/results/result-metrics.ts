@@ -1,8 +1,9 @@
 /** Metrics of outboxes and flows, for the partitions that this node leads. */
-import type { ResultProgress, Topics } from '@millrace/topics'
-import type { Registry } from 'prom-client'
+
+import type { ResultProgress } from '@millrace/topics'
 import { type LabelledMetric, renderLabelled } from '../../base/support/labelled-metrics.ts'
 import { addCounter } from '../../base/support/metric-values.ts'
+import type { AddMetrics } from '../contract/broker-feature.ts'
 
 const METRICS: readonly LabelledMetric<ResultProgress>[] = [
   {
@@ -25,13 +26,10 @@ const METRICS: readonly LabelledMetric<ResultProgress>[] = [
   },
 ]
 
-export function addResultMetrics(registry: Registry, { results }: Pick<Topics, 'results'>): void {
+export const addResultMetrics: AddMetrics = (registry, { results }) => {
   const help = 'Results that this node has dropped, since the topic that they were meant for was deleted.'
   addCounter(registry, 'millrace_outbox_dropped_records_total', help, () =>
     [...results.dropped.values()].reduce((total, records) => total + records, 0),
   )
-}
-
-export function renderResultMetrics({ results }: Pick<Topics, 'results'>): string {
-  return renderLabelled(METRICS, results.progress(), ({ topic }) => ({ topic }))
+  return () => renderLabelled(METRICS, results.progress(), ({ topic }) => ({ topic }))
 }

@@ -1,7 +1,9 @@
 /** Metrics of scheduled records, for the partitions that this node leads, and of what partitions have forgotten. */
-import type { ScheduleProgress, Topics } from '@millrace/topics'
-import { Counter, type Registry } from 'prom-client'
+
+import type { ScheduleProgress } from '@millrace/topics'
+import { Counter } from 'prom-client'
 import { addCounter, addGauge } from '../../base/support/metric-values.ts'
+import type { AddMetrics } from '../contract/broker-feature.ts'
 
 const sum = (progress: readonly ScheduleProgress[], read: (one: ScheduleProgress) => number): number =>
   progress.reduce((total, one) => total + read(one), 0)
@@ -20,13 +22,9 @@ const GAUGES: readonly (readonly [string, string, (progress: readonly SchedulePr
   ],
 ]
 
-/** @param seen what waits, as the present page sees it */
-export function addScheduleMetrics(
-  registry: Registry,
-  { schedules, contradictions }: Pick<Topics, 'schedules' | 'contradictions'>,
-  seen: () => readonly ScheduleProgress[],
-): void {
-  for (const [name, help, read] of GAUGES) addGauge(registry, name, help, () => read(seen()))
+export const addScheduleMetrics: AddMetrics = (registry, { schedules, contradictions }) => {
+  let progress: readonly ScheduleProgress[] = []
+  for (const [name, help, read] of GAUGES) addGauge(registry, name, help, () => read(progress))
   const help = 'Scheduled records that this node has appended when they were due.'
   addCounter(registry, 'millrace_scheduled_released_total', help, () =>
     [...schedules.released.values()].reduce((total, records) => total + records, 0),
@@ -41,4 +39,9 @@ export function addScheduleMetrics(
       for (const [part, entries] of contradictions) this.inc({ part }, entries)
     },
   })
+  return () => {
+    // The gauges share one pass over the replicas.
+    progress = schedules.progress()
+    return ''
+  }
 }

@@ -19,7 +19,6 @@ import { mapSomeAtOnce } from '../../base/support/some-at-once.ts'
 import { requireKeys } from '../../core/catalogue/keyed-topic.ts'
 import { findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { Run } from '../../core/cluster/node-call.ts'
-import { streamsOf } from './node-streams.ts'
 import { streamInfoMessage } from './stream-service.ts'
 import type { Streams } from './streams.ts'
 
@@ -55,7 +54,7 @@ export const listStreams: Run<typeof StreamService.method.listStreams> = async (
     { signal: call.signal, deadline: call.deadline },
   )
   const { creations, rest, left } = newestCreations(partitions, size)
-  const streams = streamsOf(context)
+  const { streams } = context.features
   const found = await mapSomeAtOnce(creations, DESCRIBED_AT_ONCE, creation => existing(streams, topic.name, creation))
   const next = create(StreamListCursorSchema, { topicId, ends: rest })
   return {

@@ -2,7 +2,6 @@ import { FEATURE_LEVEL } from '@millrace/record'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { HeldBytes } from '../../access/held-bytes.ts'
 import { type MemoryNode, startMemoryNodes } from '../../testing/memory-nodes.ts'
-import { streamsOf } from './node-streams.ts'
 import type { NewStream, StreamFollower, StreamPage } from './streams.ts'
 
 const JSON_TYPE = 'application/json'
@@ -10,7 +9,7 @@ const texts = (page: StreamPage | undefined) => page!.chunks.map(({ data }) => B
 
 /** The calls of one node for one stream. */
 async function on(node: MemoryNode, name: string, topic = 'chats') {
-  const streams = streamsOf(node.context)
+  const { streams } = node.context.features
   const ref = await streams.find(topic, name)
   const all = async (from = '-1'): Promise<string[]> => {
     const page = await streams.read(ref, from, 4)

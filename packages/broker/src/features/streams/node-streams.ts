@@ -39,15 +39,7 @@ import type {
 const NO_BYTES = new Uint8Array(0)
 const DEFAULT_TYPE = 'application/octet-stream'
 
-const ofNodes = new WeakMap<BrokerContext, Streams>()
-
-export function streamsOf(context: BrokerContext): Streams {
-  const streams = ofNodes.get(context) ?? new NodeStreams(context)
-  ofNodes.set(context, streams)
-  return streams
-}
-
-class NodeStreams implements Streams {
+export class NodeStreams implements Streams {
   readonly #context: BrokerContext
   readonly #router: StepRouter
   readonly #live: LiveReads

@@ -4,7 +4,6 @@ import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
 import { HeldBytes } from '../../access/held-bytes.ts'
 import type { PeerClients } from '../../core/cluster/node-directory.ts'
 import { type MemoryNode, startMemoryNodes } from '../../testing/memory-nodes.ts'
-import { streamsOf } from './node-streams.ts'
 import type { NewStream, StreamAppend } from './streams.ts'
 
 const contentType = 'text/plain'
@@ -13,7 +12,7 @@ let nodes: readonly MemoryNode[]
 
 /** The calls of one node for one stream. */
 async function on(nodeId: number, topic: string, name = 'chat') {
-  const streams = streamsOf(nodes[nodeId - 1]!.context)
+  const { streams } = nodes[nodeId - 1]!.context.features
   const ref = await streams.find(topic, name)
   return {
     create: (request: NewStream = {}) => streams.create(ref, { contentType, ...request }),

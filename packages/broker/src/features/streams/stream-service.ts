@@ -15,7 +15,6 @@ import { MillraceError } from '@millrace/record'
 import type { CallRights } from '../../access/call-rights.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { Handler } from '../../core/cluster/node-call.ts'
-import { streamsOf } from './node-streams.ts'
 import type { AppendedToStream, StreamAppend, StreamInfo, StreamPage, StreamRef, Streams } from './streams.ts'
 
 type Methods = typeof StreamService.method
@@ -24,7 +23,7 @@ export const createStream: Handler<Methods['createStream']> = async (context, re
   const { topic, fork, body } = request
   if (fork !== undefined) access?.requireStream(Permission.READ, topic, fork.source)
   access?.count(body.length)
-  const streams = streamsOf(context)
+  const { streams } = context.features
   const stream = await streams.find(topic, request.stream)
   const { info, isCreated } = await streams.create(stream, {
     contentType: request.contentType || undefined,
@@ -42,7 +41,7 @@ export const appendToStream: Handler<Methods['appendToStream']> = async (context
   if (id === '' && (producerEpoch > 0n || producerSequence > 0n))
     throw new MillraceError('INVALID_ARGUMENT', 'producer_id: must be set with producer_epoch and producer_sequence')
   access?.count(body.length)
-  const streams = streamsOf(context)
+  const { streams } = context.features
   const stream = await streams.find(request.topic, request.stream)
   const append: StreamAppend = {
     contentType: request.contentType || undefined,
@@ -78,13 +77,13 @@ async function ensureStream(streams: Streams, stream: StreamRef, contentType: st
 }
 
 export const deleteStream: Handler<Methods['deleteStream']> = async (context, request) => {
-  const streams = streamsOf(context)
+  const { streams } = context.features
   await streams.delete(await streams.find(request.topic, request.stream))
   return {}
 }
 
 export const describeStream: Handler<Methods['describeStream']> = async (context, request) => {
-  const streams = streamsOf(context)
+  const { streams } = context.features
   const stream = await streams.find(request.topic, request.stream)
   return { info: streamInfoMessage(stream, await streams.describe(stream)) }
 }
@@ -101,7 +100,7 @@ export async function* serveStreamRead(
   access: CallRights,
 ): AsyncGenerator<ReadStreamResponse> {
   access.countRequest()
-  const streams = streamsOf(context)
+  const { streams } = context.features
   const stream = await streams.find(request.topic, request.stream)
   const idleMs = context.settings.readIdleMs
   const follower = streams.follow(stream, request.from || '-1', { held: access.held, idleMs })

@@ -2,7 +2,6 @@ import { ConsoleService } from '@millrace/proto'
 import { FEATURE_LEVEL } from '@millrace/record'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { type MemoryNode, startMemoryNodes } from '../../testing/memory-nodes.ts'
-import { streamsOf } from './node-streams.ts'
 import type { StreamRef, Streams } from './streams.ts'
 
 let node: MemoryNode
@@ -13,7 +12,7 @@ beforeEach(async () => {
   node = (await startMemoryNodes(1))[0]!
   await vi.waitUntil(() => node.topics.featureLevel === FEATURE_LEVEL, 10_000)
   await node.topics.create({ name: 'chats', config: { partitions: 1, keys: true }, ifNotExists: false })
-  streams = streamsOf(node.context)
+  streams = node.context.features.streams
   chat = await streams.find('chats', 'chat')
   await streams.create(chat, { contentType: 'application/json', body: Buffer.from('[1,2,3]') })
 })

@@ -3,7 +3,6 @@ import type { ConsoleService } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { parseStreamOffset } from '@millrace/topics'
 import type { Handler } from '../../core/cluster/node-call.ts'
-import { streamsOf } from './node-streams.ts'
 import { streamInfoMessage } from './stream-service.ts'
 import type { StreamChunk, StreamPage, StreamRef, Streams } from './streams.ts'
 
@@ -13,7 +12,7 @@ const BEGINNING = '-1'
 
 /** @throws MillraceError as `Streams.find` and `Streams.read` */
 export const viewStream: Handler<typeof ConsoleService.method.viewStream> = async (context, request) => {
-  const streams = streamsOf(context)
+  const { streams } = context.features
   const stream = await streams.find(request.topic, request.stream)
   const info = await streams.describe(stream)
   const state = { info: streamInfoMessage(stream, info), source: info.source ?? '' }

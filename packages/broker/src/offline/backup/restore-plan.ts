@@ -6,16 +6,18 @@
  * Invariant: the plan depends only on the backup and the set of nodes, so every node derives the same plan and writes
  * the same entries. Before any node serves, all of them check that they had the same backup and nodes.
  */
+
 import { decodeGroupConfiguration, type GroupConfiguration, type ReplicaPlace } from '@millrace/raft-node'
 import {
   type CatalogueContents,
   cataloguePlacesOn,
+  copiedState,
   LogContinuation,
   type OtherCopies,
   placesOn,
-  reconcilePartition,
   type StateEntry,
 } from '@millrace/topics/offline'
+import { restoreRules } from '../../features/all-features.ts'
 import type { MovedRecord } from './group-scan.ts'
 import type { BackupGroup, BackupManifest } from './manifest.ts'
 import type { ReadBackup } from './verify-backup.ts'
@@ -66,7 +68,9 @@ export class RestorePlan {
     const places = this.#newPlaces?.get(group.group)
     if (places !== undefined) entries.configuration(onPlaces(configurationOf(group), places))
     if (group.group !== 0) {
-      reconcilePartition(entries, stored, this.#otherCopies(group))
+      const state = copiedState(stored)
+      const others = this.#otherCopies(group)
+      for (const rule of restoreRules()) rule(entries, state, others)
       return entries
     }
     // Otherwise topics that are not in the backup would exist without records.

@@ -30,6 +30,7 @@ import { lockStorage, type Storage } from '../../core/storage/node-storage.ts'
 import { OfflineLogWriter } from '../../core/storage/offline-log-writer.ts'
 import { RESTORE_GROUP } from '../../core/storage/restored.ts'
 import { beginWork, endWork } from '../../core/storage/unfinished.ts'
+import { recoverRules } from '../../features/all-features.ts'
 import { checkpointOf, examine, newestConfiguration, type Survivor } from './survivor.ts'
 
 export interface RecoverOptions {
@@ -110,6 +111,7 @@ async function makeOnlyReplica(
   const entries = new LogContinuation(group, end, term, Math.max(end.timestamp, Date.now()))
   entries.configuration(onlyReplica(before, recovered.replicaId, storage.identity.nodeId))
   if (group === 0) entries.command({ type: 'forgetNodes', nodes: [...survivor.otherNodes, ...survivor.removedNodes] })
+  else for (const rule of recoverRules()) await rule(entries, log, storage)
   const { frames } = entries
   const ballot = { term, vote: recovered.replicaId }
   await disk.write(log, { frames, ballot, commit: end.index + frames.length, clearsUncertain: true })

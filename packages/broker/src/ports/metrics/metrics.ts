@@ -2,11 +2,12 @@
  * The metrics of /metrics. Their values are read from the node's counters, the replicas and the log store at each
  * request.
  */
+
 import { monitorEventLoopDelay, performance } from 'node:perf_hooks'
 import type { LogStore } from '@millrace/log-store'
 import type { RaftNode } from '@millrace/raft-node'
 import { wallMs } from '@millrace/record/real-timers'
-import type { ScheduleProgress, Topics } from '@millrace/topics'
+import type { Topics } from '@millrace/topics'
 import { Gauge, Registry } from 'prom-client'
 import type { AccessControl } from '../../access/access-control.ts'
 import type { ProvidersView } from '../../access/openid/account.ts'
@@ -15,9 +16,7 @@ import type { BrokerCounters } from '../../base/support/counters.ts'
 import { addCounter, addGauge } from '../../base/support/metric-values.ts'
 import { VERSION } from '../../base/support/version.ts'
 import { type PartitionSources, type SeenReplica, seeReplicas } from '../../core/cluster/seen-replicas.ts'
-import { GroupMetrics } from '../../features/groups/group-metrics.ts'
-import { addResultMetrics, renderResultMetrics } from '../../features/results/result-metrics.ts'
-import { addScheduleMetrics } from '../../features/schedules/schedule-metrics.ts'
+import { FEATURES } from '../../features/all-features.ts'
 import { OLD_DISK_METRICS, OLD_LOOP_METRIC, OLD_MEMORY_METRIC, oldHelp } from './old-metrics.ts'
 import { addPartitionMetrics } from './partition-metrics.ts'
 import { addProviderMetrics } from './provider-metrics.ts'
@@ -208,10 +207,7 @@ export function createMetrics(sources: MetricSources, oldNames: boolean): Metric
   const seen = (): readonly SeenReplica[] => replicas
   addReplicaMetrics(registry, seen)
   addPartitionMetrics(registry, { ...sources, seen })
-  let scheduled: readonly ScheduleProgress[] = []
-  addScheduleMetrics(registry, topics, () => scheduled)
-  addResultMetrics(registry, topics)
-  const groups = new GroupMetrics(topics)
+  const features = FEATURES.flatMap(({ metrics }) => (metrics === 'no metrics' ? [] : [metrics(registry, topics)]))
   addProcessMetrics(registry)
   if (sources.providers !== undefined) addProviderMetrics(registry, sources.providers)
   if (tls !== undefined) {
@@ -236,11 +232,10 @@ export function createMetrics(sources: MetricSources, oldNames: boolean): Metric
   return {
     contentType: registry.contentType,
     async render() {
+      const ofFeatures = await Promise.all(features.map(async render => render()))
       replicas = seeReplicas(topics)
-      scheduled = topics.schedules.progress()
       const page = (await registry.metrics()) + sources.counters.appendSeconds.render()
-      const ofTopics = renderTopicMetrics(sources.counters, topics, replicas) + renderResultMetrics(topics)
-      return page + ofTopics + (await groups.render())
+      return page + renderTopicMetrics(sources.counters, topics, replicas) + ofFeatures.join('')
     },
     close: () => {
       loop.disable()

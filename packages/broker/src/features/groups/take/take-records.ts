@@ -45,9 +45,6 @@ export const takeRecords: Run<Calls['takeRecords']> = async (context, request, c
   return { records: [...records] }
 }
 
-/** Calls of other nodes that are being answered, by member. */
-const running = new WeakMap<BrokerContext, Map<number, AbortController>>()
-
 async function takeForNode(
   context: BrokerContext,
   asked: TakeRecordsRequest,
@@ -58,8 +55,7 @@ async function takeForNode(
   const { recordsMax, waitMs, leaseMs, info } = asked
   // Older nodes do not name the member.
   const member = Number(asked.member) || randomMember()
-  const calls = running.get(context) ?? new Map<number, AbortController>()
-  running.set(context, calls)
+  const calls = context.features.groups.forwardedTakes
   const finish = new AbortController()
   calls.set(member, finish)
   try {
@@ -71,7 +67,7 @@ async function takeForNode(
 }
 
 export const finishTake: Handler<Calls['finishTake']> = (context, { member }) => {
-  const call = running.get(context)?.get(Number(member))
+  const call = context.features.groups.forwardedTakes.get(Number(member))
   call?.abort()
   return { found: call !== undefined }
 }

@@ -7,7 +7,7 @@ import type { ConsoleFile } from '@millrace/console'
 import { Permission } from '@millrace/proto'
 import { header, type NodeRequest, type NodeResponse } from '../../../base/support/node-http.ts'
 import { RouteError } from '../http-error.ts'
-import type { RouteCall } from '../routes/route-table.ts'
+import type { RouteCall } from '../route-call.ts'
 import { frontPage } from './front-page.ts'
 
 /** Nothing but files of this node; no page may show this one in a frame. */

@@ -1,7 +1,7 @@
 /** GET /: lists the routes, with commands to copy. */
 import { schemeOf } from '../../../base/support/connection.ts'
 import { hostOf } from '../../../base/support/node-http.ts'
-import type { RouteCall } from '../routes/route-table.ts'
+import type { RouteCall } from '../route-call.ts'
 
 export function frontPage({ context, request, response }: RouteCall): void {
   const { nodeId, settings, version } = context

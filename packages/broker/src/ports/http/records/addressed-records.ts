@@ -7,7 +7,7 @@ import { inPieces } from '../../../base/pieces/in-pieces.ts'
 import { giveWay } from '../../../base/support/give-way.ts'
 import { encodeRecords } from '../../../core/append/plain-append.ts'
 import { checkPartition, findTopic } from '../../../core/catalogue/topic-lookup.ts'
-import type { RouteCall } from '../routes/route-table.ts'
+import type { RouteCall } from '../route-call.ts'
 import { type JsonRecord, recordInputOf } from './json-records.ts'
 
 /** The records of a request for one partition, in their order. */

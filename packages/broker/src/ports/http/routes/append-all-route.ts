@@ -15,7 +15,7 @@ import { parseQuery } from '../query.ts'
 import { addressedRecords, type PartitionRecords, placeRecords } from '../records/addressed-records.ts'
 import { conditionalSchema, type JsonRecord } from '../records/json-records.ts'
 import { checkEncoding } from '../request-body.ts'
-import type { RouteCall } from './route-table.ts'
+import type { RouteCall } from '../route-call.ts'
 
 const bodySchema = v.object({
   records: v.pipe(v.array(conditionalSchema, 'must be a list of records'), v.nonEmpty('there is none to append')),

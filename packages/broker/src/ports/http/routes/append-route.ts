@@ -17,8 +17,8 @@ import { FLOW_PARAMETERS, flowOfJobs, lastRecordOf } from '../records/flow-param
 import { recordsAtMost, requestRecords } from '../records/request-records.ts'
 import { ID_PARAMETERS, identified, SCHEDULE_PARAMETERS, scheduled } from '../records/scheduled-append.ts'
 import { checkEncoding, readBody } from '../request-body.ts'
+import type { RouteCall } from '../route-call.ts'
 import { startFlow } from './flow-routes.ts'
-import type { RouteCall } from './route-table.ts'
 
 const PARAMETERS = ['partition', 'key', 'expect', ...ID_PARAMETERS, ...SCHEDULE_PARAMETERS, ...FLOW_PARAMETERS]
 

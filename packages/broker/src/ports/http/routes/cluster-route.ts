@@ -4,7 +4,7 @@ import { ClusterService, DescribeClusterResponseSchema, NodeStatusResponseSchema
 import { fieldsIn, NODE_FIELDS } from '@millrace/record'
 import { sendJson } from '../http-error.ts'
 import { parseQuery } from '../query.ts'
-import type { RouteCall } from './route-table.ts'
+import type { RouteCall } from '../route-call.ts'
 
 const { describeCluster, nodeStatus } = ClusterService.method
 

@@ -7,7 +7,7 @@ import { sendJson } from '../http-error.ts'
 import { booleanParameter, numberParameter, parseQuery } from '../query.ts'
 import type { LastRecord } from '../records/flow-parameters.ts'
 import { readBody } from '../request-body.ts'
-import type { RouteCall } from './route-table.ts'
+import type { RouteCall } from '../route-call.ts'
 
 const flows = FlowService.method
 

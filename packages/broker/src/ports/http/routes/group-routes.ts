@@ -17,7 +17,7 @@ import { foundJson, groupJson, kafkaMemberJson, openRecordsJson, partitionJson, 
 import { sendJson, sendJsonText } from '../http-error.ts'
 import { membersOf, numberOf, readObject } from '../json-body.ts'
 import { numberParameter, parseQuery } from '../query.ts'
-import type { RouteCall } from './route-table.ts'
+import type { RouteCall } from '../route-call.ts'
 
 const groups = GroupService.method
 

@@ -6,7 +6,7 @@ import { checkPartition, findTopic } from '../../../core/catalogue/topic-lookup.
 import { recordOf } from '../../../core/read/remote-read.ts'
 import { sendJsonText } from '../http-error.ts'
 import { numberParameter, parseQuery, wantsControl } from '../query.ts'
-import type { RouteCall } from './route-table.ts'
+import type { RouteCall } from '../route-call.ts'
 
 export async function latestRoute({ context, topic, query, response, call }: RouteCall): Promise<void> {
   const parameters = parseQuery(query, ['key', 'partition', 'streams'])

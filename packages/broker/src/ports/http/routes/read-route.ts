@@ -23,7 +23,7 @@ import { eventQuery, type OpenPartition, openEvents } from '../records/event-sta
 import { EVENT_STREAM_HEADERS, EventStream, errorEvent, retryField, wantsEvents } from '../records/event-stream.ts'
 import { endingAt, fromNewest } from '../records/newest-records.ts'
 import { type RecordFormat, sendRecords, startPositions } from '../records/record-stream.ts'
-import type { RouteCall } from './route-table.ts'
+import type { RouteCall } from '../route-call.ts'
 
 const LINES_HEADERS: Readonly<Record<string, string>> = {
   'content-type': 'application/x-ndjson; charset=utf-8',

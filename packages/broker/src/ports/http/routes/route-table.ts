@@ -1,13 +1,9 @@
 /** The plain HTTP routes of the client port, each with what it needs of its caller. */
-import type { DescMethodUnary, MessageInitShape } from '@bufbuild/protobuf'
+
 import { Permission } from '@millrace/proto'
-import type { CallAccess } from '../../../access/call-access.ts'
-import type { NodeRequest, NodeResponse } from '../../../base/support/node-http.ts'
-import type { RoundRobin } from '../../../core/append/plain-append.ts'
-import type { BrokerContext } from '../../../core/cluster/broker-context.ts'
-import type { AnswerOf } from '../../../core/cluster/node-call.ts'
 import { consoleFile, consolePage } from '../pages/console-page.ts'
 import { frontPage } from '../pages/front-page.ts'
+import type { RouteCall } from '../route-call.ts'
 import { appendToStreamRoute, createStreamRoute, deleteStreamRoute } from '../streams/change-routes.ts'
 import { describeStreamRoute, readStreamRoute } from '../streams/read-routes.ts'
 import { STREAMS_PREFIX } from '../streams/stream-path.ts'
@@ -39,22 +35,6 @@ import { cancelScheduleRoute, cancelSchedulesRoute, listSchedulesRoute } from '.
 import { settleRoute } from './settle-route.ts'
 import { signInRoute } from './sign-in-route.ts'
 import { alterRoute, createRoute, deleteRoute, describeRoute, listRoute, trimRoute } from './topic-routes.ts'
-
-export interface RouteCall {
-  readonly context: BrokerContext
-  readonly roundRobin: RoundRobin
-  readonly access: CallAccess
-  /** From the path; '' where there is none. */
-  readonly topic: string
-  readonly group: string
-  /** Of a scheduled record or a flow; the name of a file, or of a stream. */
-  readonly id: string
-  readonly query: string
-  readonly request: NodeRequest
-  readonly response: NodeResponse
-  /** Calls a method for the sender of the request. Ends when the sender has gone. */
-  readonly call: <M extends DescMethodUnary>(method: M, request: MessageInitShape<M['input']>) => Promise<AnswerOf<M>>
-}
 
 export interface Route {
   readonly method: 'GET' | 'HEAD' | 'PUT' | 'POST' | 'PATCH' | 'DELETE' | 'OPTIONS'

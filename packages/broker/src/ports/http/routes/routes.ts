@@ -1,4 +1,5 @@
 /** Finds the plain route of a request, checks what it needs, and answers its errors. */
+
 import { Permission } from '@millrace/proto'
 import { LIMITS, MillraceError } from '@millrace/record'
 import type { CallAccess } from '../../../access/call-access.ts'
@@ -18,9 +19,10 @@ import { checkedAnswer } from '../../connect/unary-answer.ts'
 import { RouteError, sendError } from '../http-error.ts'
 import { decodeSegment, splitUrl } from '../query.ts'
 import { accepts, answerError } from '../records/event-stream.ts'
+import type { RouteCall } from '../route-call.ts'
 import { answerStreamError } from '../streams/stream-error.ts'
 import { isSubscriptionPath, parseStreamPath, STREAMS_PREFIX } from '../streams/stream-path.ts'
-import { ROUTES, type Route, type RouteCall, STREAM_METHODS, STREAM_ROUTES } from './route-table.ts'
+import { ROUTES, type Route, STREAM_METHODS, STREAM_ROUTES } from './route-table.ts'
 
 export type RouteHandler = (request: NodeRequest, response: NodeResponse, access: CallAccess) => Promise<void>
 

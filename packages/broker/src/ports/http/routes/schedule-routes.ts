@@ -12,7 +12,7 @@ import { toMillraceError } from '../../../base/support/connect-error.ts'
 import { type ListNext, mergeByTime } from '../../../features/schedules/merge-by-time.ts'
 import { sendJson } from '../http-error.ts'
 import { numberParameter, parseQuery } from '../query.ts'
-import type { RouteCall } from './route-table.ts'
+import type { RouteCall } from '../route-call.ts'
 
 const { listScheduled, cancelScheduled, cancelScheduledByPrefix } = LogService.method
 const { listNextScheduled } = ConsoleService.method

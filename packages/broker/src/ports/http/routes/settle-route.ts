@@ -8,7 +8,7 @@ import { closedObject, numberOf, readObject } from '../json-body.ts'
 import { parseQuery } from '../query.ts'
 import { addressedRecords, placeRecords } from '../records/addressed-records.ts'
 import { resultSchema } from '../records/json-records.ts'
-import type { RouteCall } from './route-table.ts'
+import type { RouteCall } from '../route-call.ts'
 
 const { settleRecords } = GroupService.method
 

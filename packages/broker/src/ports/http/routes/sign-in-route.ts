@@ -1,6 +1,6 @@
 /** GET /v1/sign-in: tells the console and `millrace login` where people sign in. They have no identity yet. */
 import { RouteError, sendJson } from '../http-error.ts'
-import type { RouteCall } from './route-table.ts'
+import type { RouteCall } from '../route-call.ts'
 
 /** @throws RouteError */
 export function signInRoute({ context, response }: RouteCall): void {

@@ -13,7 +13,7 @@ import * as v from 'valibot'
 import { sendJson } from '../http-error.ts'
 import { membersOf, readObject } from '../json-body.ts'
 import { booleanParameter, numberParameter, parseQuery } from '../query.ts'
-import type { RouteCall } from './route-table.ts'
+import type { RouteCall } from '../route-call.ts'
 
 const { createTopic, listTopics, describeTopic, alterTopic, deleteTopic, trimPartition } = TopicService.method
 

@@ -7,7 +7,6 @@ import { isJsonType } from '@millrace/topics'
 import type { Hold } from '../../../access/allowance.ts'
 import { giveWay } from '../../../base/support/give-way.ts'
 import { closedSignal, isClosed } from '../../../base/support/node-http.ts'
-import { streamsOf } from '../../../features/streams/node-streams.ts'
 import type { StreamPage, StreamRef } from '../../../features/streams/streams.ts'
 import { type AnswerEnd, beginAnswer, type StreamRead, sendBytes } from './page-answer.ts'
 import { joinMessages, pageBody } from './page-body.ts'
@@ -37,7 +36,7 @@ export async function answerCatchUp(read: StreamRead): Promise<void> {
 
 /** The head has to name the end before the pages are read. */
 async function endOf({ call, stream }: StreamRead, first: StreamPage): Promise<AnswerEnd> {
-  const info = await streamsOf(call.context).describe(stream)
+  const info = await call.context.features.streams.describe(stream)
   if (info.id !== first.id) throw replaced(stream)
   return { ...info, isUpToDate: true }
 }
@@ -90,7 +89,7 @@ class Pages {
       this.#gone ??= closedSignal(call.response)
       this.#hold = await held.waitToHold('answer', PAGE_BYTES, { signal: this.#gone })
     }
-    const page = await streamsOf(call.context).read(stream, from, PAGE_BYTES)
+    const page = await call.context.features.streams.read(stream, from, PAGE_BYTES)
     this.#hold.resize(page.chunks.reduce((sum, { data }) => sum + data.length, 0))
     call.access.recheck()
     return page

@@ -3,17 +3,16 @@ import { Permission } from '@millrace/proto'
 import { LIMITS } from '@millrace/record'
 import { schemeOf } from '../../../base/support/connection.ts'
 import { hostOf } from '../../../base/support/node-http.ts'
-import { streamsOf } from '../../../features/streams/node-streams.ts'
 import { splitUrl } from '../query.ts'
 import { checkEncoding, readBody } from '../request-body.ts'
-import type { RouteCall } from '../routes/route-table.ts'
+import type { RouteCall } from '../route-call.ts'
 import { positionHeaders } from './stream-headers.ts'
 import { appendOf, newStreamOf } from './stream-request.ts'
 
 export async function createStreamRoute(call: RouteCall): Promise<void> {
   const { context, access, topic, id: name, request, response } = call
   const settings = newStreamOf(request, topic)
-  const streams = streamsOf(context)
+  const { streams } = context.features
   const stream = await streams.find(topic, name)
   const body = await takeBody(call)
   if (settings.fork !== undefined) access.requireStream(Permission.READ, topic, settings.fork.source)
@@ -29,7 +28,7 @@ export async function createStreamRoute(call: RouteCall): Promise<void> {
 
 export async function appendToStreamRoute(call: RouteCall): Promise<void> {
   const { context, topic, id: name, request, response } = call
-  const streams = streamsOf(context)
+  const { streams } = context.features
   const stream = await streams.find(topic, name)
   const append = appendOf(request, await takeBody(call))
   const appended = await streams.append(stream, append)
@@ -47,7 +46,7 @@ export async function appendToStreamRoute(call: RouteCall): Promise<void> {
 }
 
 export async function deleteStreamRoute({ context, topic, id: name, response }: RouteCall): Promise<void> {
-  const streams = streamsOf(context)
+  const { streams } = context.features
   await streams.delete(await streams.find(topic, name))
   response.writeHead(204, { 'x-content-type-options': 'nosniff' })
   response.end()

@@ -4,10 +4,9 @@ import { performance, sleep } from '@millrace/record/real-timers'
 import { isJsonType } from '@millrace/topics'
 import { toMillraceError } from '../../../base/support/connect-error.ts'
 import { header, isClosed, writePiece } from '../../../base/support/node-http.ts'
-import { streamsOf } from '../../../features/streams/node-streams.ts'
 import type { StreamFollower, StreamPage } from '../../../features/streams/streams.ts'
 import { EVENT_STREAM_HEADERS, errorEvent, retryField } from '../records/event-stream.ts'
-import type { RouteCall } from '../routes/route-table.ts'
+import type { RouteCall } from '../route-call.ts'
 import { beginAnswer, type StreamRead, sendBytes } from './page-answer.ts'
 import { pageBody } from './page-body.ts'
 import { CLOSED_ID, PageEvents } from './page-events.ts'
@@ -87,7 +86,7 @@ export async function answerEvents(read: StreamRead): Promise<void> {
 function follow({ call, stream }: StreamRead, from: string): StreamFollower {
   const { context, access, response } = call
   const idleMs = Math.min(IDLE_FACTOR * context.settings.readIdleMs, IDLE_MS_MAX)
-  const follower = streamsOf(context).follow(stream, from, { held: access.held, idleMs })
+  const follower = context.features.streams.follow(stream, from, { held: access.held, idleMs })
   if (isClosed(response)) follower.close()
   else response.on('close', () => follower.close())
   return follower

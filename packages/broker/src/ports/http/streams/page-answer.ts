@@ -2,7 +2,7 @@
 import { parseStreamOffset } from '@millrace/topics'
 import { header, isClosed, writeAll } from '../../../base/support/node-http.ts'
 import type { StreamPage, StreamRef } from '../../../features/streams/streams.ts'
-import type { RouteCall } from '../routes/route-table.ts'
+import type { RouteCall } from '../route-call.ts'
 import { type AnswerHeaders, contentHeaders, matchesTag, positionHeaders } from './stream-headers.ts'
 import type { StreamQuery } from './stream-request.ts'
 

@@ -1,10 +1,12 @@
 /** Kafka consumers in metrics, in the console's rows and in descriptions of groups. */
+
 import { APIS } from '@millrace/kafka'
 import { ConsoleService, GroupService } from '@millrace/proto'
 import { crc32, encodeRecordSet } from '@millrace/record'
+import { Registry } from 'prom-client'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { HeldBytes } from '../../../access/held-bytes.ts'
-import { GroupMetrics } from '../../../features/groups/group-metrics.ts'
+import { addGroupMetrics } from '../../../features/groups/group-metrics.ts'
 import { commitAt, joinAlone, KafkaTeams } from '../../../testing/kafka-teams.ts'
 import { startMemoryNodes } from '../../../testing/memory-nodes.ts'
 import { LoneConsumers } from './lone-consumers.ts'
@@ -83,15 +85,15 @@ test('every node shows the members, and commits as done, also where the coordina
     const { groups } = await context.call(ConsoleService.method.listGroupRows, {})
     expect(groups).toMatchObject([{ members: 2, partitionsMissing: 0 }])
   }
-  expect(await new GroupMetrics(coordinator.topics).render()).toMatch(/^millrace_group_members\{.*\} 2$/m)
+  expect(await addGroupMetrics(new Registry(), coordinator.topics)()).toMatch(/^millrace_group_members\{.*\} 2$/m)
 
   const payload = encodeRecordSet([{ key: null, value: 'x', createTime: 5 }]).bytes
   const batch = { payload, payloadCrc: crc32(payload), count: 1, codec: 0 } as const
   for (let i = 0; i < 2; i++) await leader.cluster.appendUntilStored(topic, 0, batch)
-  expect(await new GroupMetrics(leader.topics).render()).toMatch(/^millrace_group_unbegun_records\{.*\} 2$/m)
+  expect(await addGroupMetrics(new Registry(), leader.topics)()).toMatch(/^millrace_group_unbegun_records\{.*\} 2$/m)
   const positions = [{ topic, partition: 0, offset: 1n }]
   await leader.context.call(GroupService.method.commitOffsets, { group: 'g', term: 1n, positions })
-  const metrics = await new GroupMetrics(leader.topics).render()
+  const metrics = await addGroupMetrics(new Registry(), leader.topics)()
   expect(metrics).toMatch(/^millrace_group_done_records_total\{.*\} 1$/m)
   expect(metrics).toMatch(/^millrace_group_unbegun_records\{.*\} 0$/m)
 })

@@ -1,0 +1,85 @@
+import { LogService } from '@millrace/proto'
+import { reconcileGroups, reconcileResults, reconcileSchedules } from '@millrace/topics/offline'
+import { expect, test } from 'vitest'
+import { CALLS } from '../calls/call-table.ts'
+import { CORE_LIMITS } from '../core/calls/core-limits.ts'
+import type { BrokerContext } from '../core/cluster/broker-context.ts'
+import { JobNode } from '../testing/job-node.ts'
+import { METHODS } from '../testing/large-requests.ts'
+import { startMemoryNodes } from '../testing/memory-nodes.ts'
+import { FEATURES, FEATURES_BY_NAME, restoreRules } from './all-features.ts'
+
+/** Each answer about bytes, restore and recovery, under a name such as `results.memoryBytes.outboxes`. */
+const ANSWERS = Object.entries(FEATURES_BY_NAME).flatMap(([name, { memoryBytes, logBytes, restore, recover }]) =>
+  Object.entries({ memoryBytes, logBytes, restore, recover }).flatMap(([member, answer]): [string, unknown][] =>
+    typeof answer === 'object'
+      ? Object.entries(answer).map(([kind, measure]) => [`${name}.${member}.${kind}`, measure])
+      : [[`${name}.${member}`, answer]],
+  ),
+)
+
+const namesOf = (gap: string): string[] => ANSWERS.flatMap(([name, answer]) => (answer === gap ? name : []))
+
+// Remove a line when its gap is closed. Never add one: a new feature comes with its answers.
+test('these are all the known gaps', () => {
+  expect(namesOf('not reconciled yet')).toEqual([
+    'schedules.recover',
+    'results.recover',
+    'streams.restore',
+    'streams.recover',
+    'groups.recover',
+  ])
+  expect(namesOf('not measured yet')).toEqual([
+    'keys.memoryBytes.indexes',
+    'schedules.memoryBytes.scheduledRecords',
+    'schedules.memoryBytes.recordIds',
+    'results.memoryBytes.endedFlows',
+    'results.memoryBytes.callers',
+    'results.logBytes.commands',
+    'streams.memoryBytes.leaderStates',
+    'streams.memoryBytes.liveReads',
+    'streams.logBytes.controlRecords',
+    'groups.memoryBytes.openRecords',
+    'groups.memoryBytes.members',
+    'console.memoryBytes.events',
+  ])
+})
+
+test('every unary method has a row, and no feature replaces the row of another', () => {
+  const unary = METHODS.filter(method => method.methodKind === 'unary' && method !== LogService.method.append)
+  expect(Array.from(CALLS.keys(), String).sort()).toEqual(unary.map(String).sort())
+  for (const row of FEATURES.flatMap(({ calls }) => calls)) expect(CALLS.get(row.method)).toBe(row)
+})
+
+test('no limit is declared twice', () => {
+  const all = [CORE_LIMITS, ...FEATURES.map(({ requestLimits }) => requestLimits)]
+  const fields = all.flatMap(({ lists, longTexts }) => [...Object.keys(lists), ...Object.keys(longTexts)])
+  expect(fields).toEqual([...new Set(fields)])
+})
+
+test('a restore writes the entries of features in the same order as earlier versions', () => {
+  expect(restoreRules()).toEqual([reconcileGroups, reconcileResults, reconcileSchedules])
+})
+
+function measured(context: BrokerContext): Record<string, number> {
+  const measures = ANSWERS.filter(([name, answer]) => name.includes('Bytes.') && typeof answer === 'function')
+  return Object.fromEntries(
+    measures.map(([name, measure]) => [name, (measure as (of: BrokerContext) => number)(context)]),
+  )
+}
+
+test('every measure is zero on an empty node, and grows when its feature is used', async () => {
+  await using served = (await startMemoryNodes(1))[0]!
+  const { context } = served
+  const node = new JobNode(served)
+  await node.createTopics('orders', 'paid', 'reports')
+  expect(new Set(Object.values(measured(context)))).toEqual(new Set([0]))
+
+  node.holdTransfers()
+  await node.newResult('orders', 'paid')
+  await node.call('POST', '/reports/records?id=import&after=orders/work:2', 'report')
+  await node.call('POST', '/orders/records?partOf=reports/import', 'job')
+  await node.call('POST', '/orders/records?id=reminder&delayMs=3600000', 'later')
+  context.features.console.history.add(0, [{ series: 'topic/orders/appended', value: 1 }])
+  await expect.poll(() => Object.entries(measured(context)).filter(([, bytes]) => !(bytes > 0))).toEqual([])
+})

@@ -1,0 +1,37 @@
+/** The one list of the broker's features. Calls, limits, metrics, node state, restore and recovery are assembled from it. */
+import type { RestoreRule } from '@millrace/topics/offline'
+import type { BrokerContext, FeatureStates } from '../core/cluster/broker-context.ts'
+import { CONSOLE } from './console/feature.ts'
+import type { BrokerFeature, RecoverRule } from './contract/broker-feature.ts'
+import { GROUPS } from './groups/feature.ts'
+import { KEYS } from './keys/feature.ts'
+import { RESULTS } from './results/feature.ts'
+import { SCHEDULES } from './schedules/feature.ts'
+import { STREAMS } from './streams/feature.ts'
+
+/** A feature may import those before it. The order is also that of the metrics, and determines the order of restored entries. */
+export const FEATURES_BY_NAME: { readonly [Name in keyof FeatureStates]: BrokerFeature<Name> } = {
+  keys: KEYS,
+  schedules: SCHEDULES,
+  results: RESULTS,
+  streams: STREAMS,
+  groups: GROUPS,
+  console: CONSOLE,
+}
+
+export const FEATURES: readonly BrokerFeature[] = Object.values(FEATURES_BY_NAME)
+
+export function createFeatureStates(context: BrokerContext): FeatureStates {
+  const states = Object.entries(FEATURES_BY_NAME).map(([name, feature]) => [name, feature.createState(context)])
+  return Object.fromEntries(states) as FeatureStates
+}
+
+/** The rules run from the last feature to the first. That order must not change: all replicas have to get the same entries. */
+export function restoreRules(): readonly RestoreRule[] {
+  return FEATURES.toReversed().flatMap(({ restore }) => (typeof restore === 'string' ? [] : [restore]))
+}
+
+/** The rules run in the same order as those of a restore. */
+export function recoverRules(): readonly RecoverRule[] {
+  return FEATURES.toReversed().flatMap(({ recover }) => (typeof recover === 'string' ? [] : [recover]))
+}

@@ -1,0 +1,45 @@
+/**
+ * The questions that every feature of the broker answers. No member is optional, so the compiler asks each of them. A value that
+ * ends in `yet` marks a known gap; `all-features.test.ts` lists them all.
+ */
+import type { GroupLog } from '@millrace/log-store'
+import type { Topics } from '@millrace/topics'
+import type { LogContinuation, RestoreRule } from '@millrace/topics/offline'
+import type { Registry } from 'prom-client'
+import type { RequestLimits } from '../../core/calls/core-limits.ts'
+import type { AnyRow } from '../../core/calls/row.ts'
+import type { BrokerContext, FeatureStates } from '../../core/cluster/broker-context.ts'
+import type { Storage } from '../../core/storage/node-storage.ts'
+
+export interface BrokerFeature<Name extends keyof FeatureStates = keyof FeatureStates> {
+  /** Creates `context.features[Name]` when a node starts. Must not read `context.features`, and starts no work. */
+  readonly createState: (context: BrokerContext) => FeatureStates[Name]
+  /** The unary methods of the feature, and where each one runs. */
+  readonly calls: readonly AnyRow[]
+  readonly requestLimits: RequestLimits
+  readonly metrics: AddMetrics | 'no metrics'
+  /** The memory that the feature keeps between calls. Memory that a call holds counts towards `limits.heldBytesMax`. */
+  readonly memoryBytes: Holdings
+  /** The feature's share of the logs on the node, apart from ordinary records. */
+  readonly logBytes: Holdings
+  /** Runs for each partition in `backup restore`, whose copies were taken at different moments. */
+  readonly restore: Reconciliation<RestoreRule>
+  /** Runs for each partition in `cluster recover`, whose logs may have lost their newest entries. */
+  readonly recover: Reconciliation<RecoverRule>
+}
+
+/**
+ * Registers the metrics that prom-client renders. The returned function is called once for each scrape, before the registry is
+ * read, and renders the labelled metrics.
+ */
+export type AddMetrics = (registry: Registry, topics: Topics) => () => Promise<string> | string
+
+/** Each kind of data that a feature holds, by name, with a function that returns its bytes on a node. */
+export type Holdings =
+  | Readonly<Record<string, ((context: BrokerContext) => number) | 'not measured yet'>>
+  | 'holds nothing'
+
+type Reconciliation<Rule> = Rule | 'nothing to reconcile' | 'not reconciled yet'
+
+/** Adds entries to a surviving log where it contradicts the other logs in `storage`. An interrupted recovery runs it again. */
+export type RecoverRule = (entries: LogContinuation, log: GroupLog, storage: Storage) => Promise<void>

@@ -1,0 +1,118 @@
+/** Consumer groups: their administration, their members, and the calls that take and settle records. */
+
+import { ConsoleService, GroupService } from '@millrace/proto'
+import { reconcileGroups } from '@millrace/topics/offline'
+import { PARTITION_ITEMS_MAX } from '../../core/calls/core-limits.ts'
+import { onAllNodes, onCatalogueLeader, onPartitionLeaders } from '../../core/calls/places.ts'
+import { onThisNode } from '../../core/calls/row.ts'
+import type { BrokerFeature } from '../contract/broker-feature.ts'
+import { inAllReplicas } from '../contract/replica-bytes.ts'
+import { commitOffsets, committedOffsets } from './committed-offsets.ts'
+import {
+  alterGroup,
+  checkNewGroup,
+  checkSettings,
+  createdOnce,
+  createGroup,
+  deleteGroup,
+  type GroupCreation,
+  listGroups,
+} from './group-admin.ts'
+import { addGroupMetrics } from './group-metrics.ts'
+import { releaseMatching, releaseParked, seekGroup, takeBack } from './group-moves.ts'
+import { describeGroup } from './group-view.ts'
+import { hidingNotes } from './hiding-notes.ts'
+import { listOpenRecords } from './list-open-records.ts'
+import { openKeys } from './open-keys.ts'
+import { retryNow } from './retry-now.ts'
+import { cancelRecord, findRecord } from './single-record.ts'
+import { settleRecords } from './take/settle-records.ts'
+import { finishTake, takeRecords } from './take/take-records.ts'
+
+declare module '../../core/cluster/broker-context.ts' {
+  interface FeatureStates {
+    readonly groups: {
+      /** The groups that are being created for callers of this node, by topic id and name. */
+      readonly creations: Map<string, GroupCreation>
+      /** The calls for records that this node is answering for other nodes, by member. */
+      readonly forwardedTakes: Map<number, AbortController>
+    }
+  }
+}
+
+const groups = GroupService.method
+
+/** Parked records are looked for first. */
+const RELEASE_MS = 30_000
+/** How much longer than asked a call for records may take. */
+const TAKE_MS = 10_000
+
+export const GROUPS: BrokerFeature<'groups'> = {
+  createState: () => ({ creations: new Map(), forwardedTakes: new Map() }),
+  calls: [
+    onThisNode(groups.createGroup, createdOnce(onCatalogueLeader(groups.createGroup, createGroup, checkNewGroup).run)),
+    onCatalogueLeader(groups.alterGroup, alterGroup, checkSettings),
+    onCatalogueLeader(groups.deleteGroup, deleteGroup),
+    onThisNode(groups.listGroups, listGroups),
+    hidingNotes(onAllNodes(groups.describeGroup, describeGroup), ({ partitions }) =>
+      partitions.flatMap(({ handedOutRecords }) => handedOutRecords),
+    ),
+    hidingNotes(onAllNodes(groups.listOpenRecords, listOpenRecords), ({ records }) => records),
+    onPartitionLeaders(groups.seekGroup, seekGroup),
+    onPartitionLeaders(groups.releaseParked, releaseParked),
+    onThisNode(groups.releaseMatching, releaseMatching, { limitMs: () => RELEASE_MS }),
+    onPartitionLeaders(groups.takeBack, takeBack),
+    onPartitionLeaders(groups.cancelRecord, cancelRecord),
+    hidingNotes(onPartitionLeaders(groups.findRecord, findRecord), ({ record }) => [record]),
+    onPartitionLeaders(groups.openKeys, openKeys),
+    onThisNode(groups.commitOffsets, commitOffsets),
+    onThisNode(groups.committedOffsets, committedOffsets),
+    { ...onPartitionLeaders(groups.settleRecords, settleRecords), aboveLimits: 'allowed' } as const,
+    onThisNode(groups.finishTake, finishTake),
+    onThisNode(groups.takeRecords, takeRecords, {
+      limitMs: ({ waitMs }) => waitMs + TAKE_MS,
+      waits: true,
+      aboveLimits: 'waits',
+    }),
+    onPartitionLeaders(ConsoleService.method.retryNow, retryNow),
+  ],
+  requestLimits: {
+    lists: {
+      'ConsumeRequest.joins': PARTITION_ITEMS_MAX,
+      'ConsumeRequest.settlements': 65_536,
+      'ConsumeRequest.begun': 65_536,
+      'ConsumeRequest.reports': 1_024,
+      'PartitionJoin.fences': 65_536,
+      // Two for each record that can be open in a partition, and more for wide gaps.
+      'OffsetRuns.runs': 65_536,
+      'SettleRecordsRequest.settlements': 16_384,
+      'SettledRecords.results': 'resultPartitionsMax',
+      'ReceiptSettlement.results': 'resultPartitionsMax',
+      'SeekGroupRequest.partitions': PARTITION_ITEMS_MAX,
+      // Twice the records that can be open in a partition.
+      'ReleaseParkedRequest.offsets': 32_768,
+      'TakeBackRequest.offsets': 32_768,
+      'RetryNowRequest.offsets': 32_768,
+      'OpenKeysRequest.keys': 65_536,
+      'OpenKeysRequest.times': 65_536,
+      'CommitOffsetsRequest.positions': 65_536,
+      'CommittedOffsetsRequest.positions': 100_000,
+    },
+    longTexts: {
+      'SettledRecords.error': 'cut',
+      'ReceiptSettlement.error': 'cut',
+      'ListOpenRecordsRequest.error': 'cut',
+      'ReleaseMatchingRequest.error': 'cut',
+      'MemberInfo.name': 'cut',
+      'RecordReport.note': 'cut',
+    },
+  },
+  metrics: addGroupMetrics,
+  memoryBytes: { openRecords: 'not measured yet', members: 'not measured yet' },
+  logBytes: {
+    // Partitions count the commands of schedules and results together with the entries of groups.
+    entries: inAllReplicas('otherEntries'),
+  },
+  restore: reconcileGroups,
+  recover: 'not reconciled yet',
+}

@@ -1,0 +1,64 @@
+/** Atomic appends to several partitions, the results of jobs, and flows. */
+
+import { FlowService, ResultService } from '@millrace/proto'
+import type { OpenCalls } from '@millrace/record'
+import { LIMITS } from '@millrace/record'
+import { reconcileResults } from '@millrace/topics/offline'
+import { onPartitionLeaders } from '../../core/calls/places.ts'
+import { onThisNode } from '../../core/calls/row.ts'
+import type { BrokerFeature } from '../contract/broker-feature.ts'
+import { inAllReplicas } from '../contract/replica-bytes.ts'
+import { appendAll, withCaller } from './append-all.ts'
+import { asPage, describeFlow, endFlow, listFlows, shown, startFlow, withCancels } from './flow-calls.ts'
+import { describeOutbox, reportJobs, transfer } from './outbox-calls.ts'
+import { addResultMetrics } from './result-metrics.ts'
+
+declare module '../../core/cluster/broker-context.ts' {
+  interface FeatureStates {
+    readonly results: {
+      /** The calls of `appendAll` that this node numbers for clients without a caller id, by deciding partition. */
+      readonly ownCalls: Map<string, OpenCalls>
+    }
+  }
+}
+
+const results = ResultService.method
+const flows = FlowService.method
+
+export const RESULTS: BrokerFeature<'results'> = {
+  createState: () => ({ ownCalls: new Map() }),
+  calls: [
+    onThisNode(results.appendAll, withCaller(onPartitionLeaders(results.appendAll, appendAll).run)),
+    onPartitionLeaders(results.describeOutbox, describeOutbox),
+    onPartitionLeaders(results.transfer, transfer),
+    onThisNode(flows.startFlow, shown(onPartitionLeaders(flows.startFlow, startFlow).run)),
+    onThisNode(flows.describeFlow, shown(onPartitionLeaders(flows.describeFlow, describeFlow).run)),
+    onThisNode(flows.listFlows, asPage(onPartitionLeaders(flows.listFlows, listFlows).run)),
+    onThisNode(flows.endFlow, shown(withCancels(onPartitionLeaders(flows.endFlow, endFlow).run))),
+    onPartitionLeaders(flows.reportJobs, reportJobs),
+  ],
+  requestLimits: {
+    lists: {
+      'AppendAllRequest.keyConditions': LIMITS.recordsPerSetMax,
+      'AppendAllRequest.others': 'resultPartitionsMax',
+      'StartFlowRequest.after': LIMITS.flowConditionsMax,
+      // A condition about any topic stands for several.
+      'EndFlowRequest.cancels': 4_096,
+      'ListFlowsRequest.states': 4,
+      'ReportJobsRequest.flows': 1_000,
+      'JobsReport.groups': 10_000,
+    },
+    longTexts: {},
+  },
+  metrics: addResultMetrics,
+  memoryBytes: {
+    outboxes: inAllReplicas('outbox'),
+    waitingFlows: inAllReplicas('waitingFlows'),
+    flowJobs: inAllReplicas('flowJobs'),
+    endedFlows: 'not measured yet',
+    callers: 'not measured yet',
+  },
+  logBytes: { commands: 'not measured yet' },
+  restore: reconcileResults,
+  recover: 'not reconciled yet',
+}

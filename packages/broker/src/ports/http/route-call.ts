@@ -1,0 +1,23 @@
+/** The argument of an HTTP route's handler. */
+import type { DescMethodUnary, MessageInitShape } from '@bufbuild/protobuf'
+import type { CallAccess } from '../../access/call-access.ts'
+import type { NodeRequest, NodeResponse } from '../../base/support/node-http.ts'
+import type { RoundRobin } from '../../core/append/plain-append.ts'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import type { AnswerOf } from '../../core/cluster/node-call.ts'
+
+export interface RouteCall {
+  readonly context: BrokerContext
+  readonly roundRobin: RoundRobin
+  readonly access: CallAccess
+  /** From the path; '' where there is none. */
+  readonly topic: string
+  readonly group: string
+  /** Of a scheduled record or a flow; the name of a file, or of a stream. */
+  readonly id: string
+  readonly query: string
+  readonly request: NodeRequest
+  readonly response: NodeResponse
+  /** Calls a method for the sender of the request. Ends when the sender has gone. */
+  readonly call: <M extends DescMethodUnary>(method: M, request: MessageInitShape<M['input']>) => Promise<AnswerOf<M>>
+}
