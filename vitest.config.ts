@@ -65,7 +65,7 @@ export default defineConfig({
   test: {
     sequence: { sequencer: LongFirst },
     tags: [
-      { name: 'slow', description: 'takes more than a second or two; left out of `pnpm test`' },
+      { name: 'slow', description: 'a unit test that takes a second or more; left out of `pnpm test`' },
       { name: 'secure', description: 'a file of end-to-end tests whose clusters use TLS and tokens' },
     ],
     // `pnpm coverage`: the algorithm, by its unit, paper and conformance tests.

@@ -1,4 +1,3 @@
-// @module-tag slow
 /** What can go wrong when an account signs in to the console, or while it is signed in. */
 import { text } from '@millrace/client'
 import type { ProviderSettings, TestProvider } from '@millrace/test-provider'

@@ -1,4 +1,3 @@
-// @module-tag slow
 /** Everything that somebody can do in the console, in a real browser. Each result is checked by the SDK. */
 import { globSync, readFileSync } from 'node:fs'
 import { type Client, json, type ReadFrom, type ReceivedRecord, type Topic, text } from '@millrace/client'

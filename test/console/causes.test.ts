@@ -1,4 +1,3 @@
-// @module-tag slow
 /** Whatever goes wrong, the console tells the cause within a minute. Tried on running nodes. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,3 @@
-// @module-tag slow
 /** Nodes that die while somebody uses the console. */
 import { type Client, text } from '@millrace/client'
 import type { Browser, Page } from 'playwright-core'

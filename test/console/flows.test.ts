@@ -1,4 +1,3 @@
-// @module-tag slow
 /** Flows in the console, and what an operator sees of an outbox that is stuck. */
 import { type Client, text } from '@millrace/client'
 import type { Browser } from 'playwright-core'

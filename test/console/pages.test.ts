@@ -1,4 +1,3 @@
-// @module-tag slow
 /**
  * Every page in both colour schemes and on a telephone: axe-core finds nothing, nothing scrolls sideways, and texts that are
  * meant to break a page stay texts.

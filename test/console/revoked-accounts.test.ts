@@ -1,4 +1,3 @@
-// @module-tag slow
 /** An administrator locks an account out and lets it in again, in a real browser. */
 import { TestProvider } from '@millrace/test-provider'
 import { expect, test } from 'vitest'

@@ -1,4 +1,3 @@
-// @module-tag slow
 /** A large cluster: 1,000 topics and groups, 10,000 records a second while somebody watches, and values of 1 MiB. */
 import { type Client, text } from '@millrace/client'
 import type { Browser, CDPSession, Page } from 'playwright-core'

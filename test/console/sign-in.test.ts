@@ -1,4 +1,3 @@
-// @module-tag slow
 /** The way of an account through the console, in a real browser. `accounts.test.ts` has what can go wrong. */
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'

@@ -1,4 +1,3 @@
-// @module-tag slow
 /** Streams in the console: their list, a session as a conversation, and control records in searches. */
 import { type Client, json, text } from '@millrace/client'
 import type { Browser } from 'playwright-core'

@@ -1,5 +1,7 @@
-// @module-tag slow `millrace bench` against a cluster: what it reports as stored is stored, it removes its topic, and
-// it never touches records of others.
+/**
+ * `millrace bench` against a cluster: what it reports as stored is stored, it removes its topic, and it never touches
+ * records of others.
+ */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import {
   appendOne,

@@ -1,4 +1,3 @@
-// @module-tag slow
 /** The output of `pnpm build`, run as in a published package. */
 import { execFile } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'

@@ -1,4 +1,3 @@
-// @module-tag slow
 /** Conditions on keys while leaders are killed. `pnpm chaos:keys` does the same with 500 writers, and for longer. */
 import { expect, it } from 'vitest'
 import { runCounters } from '../counters/run-counters.ts'

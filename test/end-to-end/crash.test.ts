@@ -1,4 +1,3 @@
-// @module-tag slow
 // @module-tag secure
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from 'vitest'

@@ -1,4 +1,3 @@
-// @module-tag slow
 // @module-tag secure
 /**
  * Every unary method answers on every node, whichever node leads, also while leaders move. With `OLD=CHECKOUT`, an installed

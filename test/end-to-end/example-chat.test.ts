@@ -1,4 +1,3 @@
-// @module-tag slow
 /** The chat in examples/chat, in a real browser. The tests run at the same time, since they mostly wait for the model. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,3 @@
-// @module-tag slow
 /** The microservice in examples/nest, as its README builds and starts it. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'

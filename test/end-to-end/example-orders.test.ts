@@ -1,4 +1,3 @@
-// @module-tag slow
 /** The service in examples/orders, as its README runs it. */
 import { execFile } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'

@@ -1,4 +1,3 @@
-// @module-tag slow
 /** The programs of examples/outbox with both databases, killed or stopped at chosen SQL statements. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

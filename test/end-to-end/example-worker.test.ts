@@ -1,4 +1,3 @@
-// @module-tag slow
 /** The service in examples/worker, as its README starts it. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'

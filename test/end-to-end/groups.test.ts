@@ -1,4 +1,3 @@
-// @module-tag slow
 // @module-tag secure
 /** `millrace consume` and `millrace groups` against a cluster. */
 import { writeFileSync } from 'node:fs'

@@ -1,4 +1,3 @@
-// @module-tag slow
 /** One node becomes five, and its topic grows, while jobs are appended and done. */
 import { expect, it } from 'vitest'
 import { GROWTH_RUN } from '../jobs/growing-cluster.ts'

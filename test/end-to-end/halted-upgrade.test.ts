@@ -2,7 +2,6 @@
  * A rolling upgrade. A partition that a defect of the earlier version has halted on all replicas comes back with this one,
  * and calls by key are refused until the last node is new.
  */
-// @module-tag slow
 import { connect, text } from '@millrace/client'
 import { expect, test } from 'vitest'
 import { EarlierVersion, hasCommit } from './earlier-version.ts'

@@ -1,4 +1,3 @@
-// @module-tag slow
 /** Jobs of a consumer group while workers and nodes come and go. `pnpm chaos:jobs` does the same for longer. */
 import { describe, expect, it } from 'vitest'
 import { type JobsRun, killInTurn, restartInTurn, runJobs } from '../jobs/run-jobs.ts'

@@ -1,4 +1,3 @@
-// @module-tag slow
 /** Kafka clients of three languages with a cluster of three nodes, some of which are killed. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,3 @@
-// @module-tag slow
 /** The folder `keys` of a node is derived from the log: whatever happens to it, calls by key answer as the log says. */
 import { cpSync, globSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,3 @@
-// @module-tag slow
 import { json } from '@millrace/client'
 import { expect, it } from 'vitest'
 import { startCluster } from './testkit.ts'

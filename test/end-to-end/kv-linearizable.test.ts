@@ -1,4 +1,3 @@
-// @module-tag slow
 import { sampleVariants, testSeed } from '@millrace/log-store/testing'
 import { describe, expect, it } from 'vitest'
 import { DISTURBANCES } from '../linearizability/disturbances.ts'

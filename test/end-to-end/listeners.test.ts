@@ -1,4 +1,3 @@
-// @module-tag slow
 // @module-tag secure
 import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'

@@ -1,4 +1,3 @@
-// @module-tag slow
 /** `millrace serve --nodes`: several nodes on one machine, as one service. */
 import { spawnSync } from 'node:child_process'
 import { afterEach, beforeEach, expect, it } from 'vitest'

@@ -1,4 +1,3 @@
-// @module-tag slow
 /** The commands that change the members of a cluster, run as an operator does, with a node that is killed. */
 import { rmSync } from 'node:fs'
 import { afterEach, beforeEach, expect, it } from 'vitest'

@@ -1,4 +1,3 @@
-// @module-tag slow
 /** A real Prometheus reads a cluster, and every query of the alerts and the dashboard finds something. */
 import { spawn } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'

@@ -1,4 +1,3 @@
-// @module-tag slow
 /** Follows docs/operate/production.md: its files and commands, as they are written there. */
 import { appendFileSync, copyFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,3 @@
-// @module-tag slow
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { createTopic, type HttpOptions, ONE_LINE, runMillrace, startCluster, type TestCluster } from './testkit.ts'
 

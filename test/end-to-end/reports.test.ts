@@ -1,4 +1,3 @@
-// @module-tag slow
 /** The report of a handler in a cluster: who sees its note on which node, after a change of leaders, and in the command. */
 import { text } from '@millrace/client'
 import { expect, test } from 'vitest'

@@ -1,4 +1,3 @@
-// @module-tag slow
 /** Results and a flow while workers and leaders are killed. `pnpm chaos:jobs --only results` does the same for longer. */
 import { expect, it } from 'vitest'
 import { runResults } from '../jobs/results/run-results.ts'

@@ -1,4 +1,3 @@
-// @module-tag slow
 /** An account that is revoked with the command, on three nodes. Each test goes on from the one before. */
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'

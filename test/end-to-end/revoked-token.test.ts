@@ -1,4 +1,3 @@
-// @module-tag slow
 /** A token on every node of a cluster, as soon as it is made and revoked, also on one that cannot hear of it. */
 import { expect, test } from 'vitest'
 import { ClusterUser, createTopic, runMillrace, startCluster } from './testkit.ts'

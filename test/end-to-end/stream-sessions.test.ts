@@ -1,4 +1,3 @@
-// @module-tag slow
 /** Streams while leaders are killed. `pnpm chaos:streams` does the same with 200 sessions, and for longer. */
 import { expect, it } from 'vitest'
 import { testSeed } from '../../packages/log-store/src/testing/sample.ts'

@@ -1,4 +1,3 @@
-// @module-tag slow
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { appendOne, ClusterUser, createTopic, runMillrace, startMillrace, temporaryFolder, waitFor } from './testkit.ts'

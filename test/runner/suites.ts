@@ -24,6 +24,9 @@ function filesMatching(pattern: RegExp): string[] {
 const QUICK = ['--tags-filter=!slow', ...filesMatching(/^\/\/ @module-tag slow$/m).map(file => `--exclude=${file}`)]
 const SLOW = ['--tags-filter=slow', ...filesMatching(/^\/\/ @module-tag slow$|tags: \[[^\]]*'slow'/m)]
 
+/** Runs the README's commands against three processes. They start from the sources, so the quick run needs no build. */
+const README_TEST = 'test/docs/readme-commands.test.ts'
+
 /** Test data of etcd's Raft, which is not part of this repository. */
 const CONFORMANCE = process.env.CONFORMANCE_DATA ?? '../shared/conformance/etcd-raft'
 
@@ -42,8 +45,8 @@ function exhaustive(name: string, project: string, variables: Suite['env'] = {})
 }
 
 export const SUITES: readonly Suite[] = [
-  { name: 'unit', run: 'quick', command: vitest('unit*', ...QUICK) },
-  { name: 'end-to-end', run: 'quick', command: vitest('end-to-end', ...QUICK) },
+  { name: 'unit', run: 'quick', command: vitest('unit*', ...QUICK, `--exclude=${README_TEST}`) },
+  { name: 'readme', run: 'quick', command: vitest('unit', README_TEST) },
 
   { name: 'check', run: 'slow', command: script('test/check.ts') },
   {
@@ -53,7 +56,7 @@ export const SUITES: readonly Suite[] = [
     needs: CONFORMANCE,
   },
   { name: 'unit-slow', run: 'slow', command: vitest('unit*', ...SLOW) },
-  { name: 'end-to-end-slow', run: 'slow', command: vitest('end-to-end', ...SLOW) },
+  { name: 'end-to-end', run: 'slow', command: vitest('end-to-end') },
   { name: 'simulation', run: 'slow', command: simulation(`--seeds ${COMMIT_SEEDS}`), background: true },
   {
     name: 'simulation-extra',

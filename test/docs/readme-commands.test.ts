@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { appendOne, createTopic, hasProgram, startCluster, type TestCluster, waitFor } from './testkit.ts'
+import { appendOne, createTopic, hasProgram, startCluster, type TestCluster, waitFor } from '../end-to-end/testkit.ts'
 
 const README = readFileSync(new URL('../../README.md', import.meta.url), 'utf8')
 
@@ -21,6 +21,9 @@ const ALWAYS = [
   `curl -H 'Content-Type: application/json' -d '{}' localhost:7070/millrace.v1alpha1.TopicService/ListTopics`,
 ]
 
+/** Three processes compile the sources, which takes longer than the hooks of other unit tests may. */
+const START_TIMEOUT_MS = 120_000
+
 describe('Every curl line in README succeeds against each of the three nodes while leaders are spread', () => {
   let cluster: TestCluster
   beforeAll(async () => {
@@ -29,7 +32,7 @@ describe('Every curl line in README succeeds against each of the three nodes whi
     await createTopic(cluster, 'demo')
     await cluster.spreadLeaders('demo')
     for (const partition of [0, 1, 2]) await appendOne(cluster, 'demo', 'first', partition)
-  })
+  }, START_TIMEOUT_MS)
   afterAll(() => cluster?.[Symbol.asyncDispose]())
 
   it('README shows how to append and how to read', () => {
