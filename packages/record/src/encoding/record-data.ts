@@ -144,3 +144,9 @@ function checkHeaders(headers: readonly RecordHeader[]): number {
 export function checkRecordBytes(bytes: number): void {
   if (bytes > LIMITS.recordBytesMax) throw tooLarge('record bytes', bytes, 'recordBytesMax')
 }
+
+/** The size of a record's key, value and headers. */
+export function recordBytes({ key, value, headers }: RecordData): number {
+  const headerBytes = headers.reduce((sum, header) => sum + header.name.length + header.value.length, 0)
+  return (key?.length ?? 0) + (value?.length ?? 0) + headerBytes
+}

@@ -8,9 +8,11 @@
  *
  * Invariant: `#entries` is ordered by `lastIndex`; the first entry is the next to be forgotten.
  */
+
 import type { FrameHeader } from '@millrace/record'
 import { LIMITS } from '@millrace/record'
 import { InvariantError } from '../base/invariant-error.ts'
+import { mapKeyOf } from '../base/map-key.ts'
 import { TOPIC_LIMITS } from '../base/topic-limits.ts'
 import { sequenceAfter } from './producer-sequence.ts'
 
@@ -35,7 +37,7 @@ export interface ProducerEntry {
 
 /** A producer id as a map key: 16 characters, one per byte. */
 export function producerKey(id: Uint8Array): string {
-  return Buffer.from(id.buffer, id.byteOffset, id.length).toString('latin1')
+  return mapKeyOf(id)
 }
 
 export class ProducerTable {

@@ -14,7 +14,14 @@ import {
   SubscribedSchema,
 } from '@millrace/proto'
 import { frameBatchParts, type MessageParts } from '@millrace/proto/message-parts'
-import { type Frame, framePayload, MillraceError, type RecordData, RecordSetReader } from '@millrace/record'
+import {
+  type Frame,
+  framePayload,
+  MillraceError,
+  type RecordData,
+  RecordSetReader,
+  recordBytes,
+} from '@millrace/record'
 import type { TopicInfo } from '@millrace/topics'
 import type { Allowance } from '../../access/allowance.ts'
 import { giveWay } from '../../base/support/give-way.ts'
@@ -28,7 +35,7 @@ import { countReads } from './open-reads.ts'
 import { openPartitionRead } from './partition-read.ts'
 import type { FramesEvent, IdleEvent, OpenRead, ReadOptions, RecordsEvent } from './read-event.ts'
 import { keptRequest, ReadRoom, type SentAs } from './read-room.ts'
-import { decodedBytes, recordBytes } from './record-bytes.ts'
+import { decodedBytes } from './record-bytes.ts'
 import { fromWirePosition } from './start-position.ts'
 
 /** One message of the stream. Frames are sent as stored, by reference; a message has at least one. */

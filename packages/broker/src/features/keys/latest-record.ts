@@ -4,6 +4,7 @@
  */
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import type { LatestResponseSchema, LogService } from '@millrace/proto'
+import { recordBytes } from '@millrace/record'
 import type { Partition } from '@millrace/topics'
 import { giveWay } from '../../base/support/give-way.ts'
 import { messageBytes } from '../../base/support/message-bytes.ts'
@@ -15,7 +16,6 @@ import type { LeaderWiseRead } from '../../core/cluster/node-call.ts'
 import { detached } from '../../core/read/key-read.ts'
 import { confirmLeaderships } from '../../core/read/leader-confirmation.ts'
 import { recordMessage } from '../../core/read/read-stream.ts'
-import { recordBytes } from '../../core/read/record-bytes.ts'
 
 type Answer = MessageInitShape<typeof LatestResponseSchema>
 

@@ -237,7 +237,7 @@ export class StreamLeader {
     let error: unknown
     try {
       await Promise.all([this.#log.confirm(), this.#inFlight])
-      // A follower gets a confirmation too, from its leader.
+      // The confirmation is for the replica's current term, which may not be the one of this leader.
       error = this.#refusal()
     } catch (cause) {
       error = this.#refusal() ?? cause

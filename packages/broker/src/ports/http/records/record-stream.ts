@@ -2,7 +2,7 @@
  * Sends the records of open reads, as lines of JSON or as events. Renders more records only as the client takes them.
  * An error after the headers is sent at the end of the body.
  */
-import { framePayload, MillraceError, nextOffsetAfter, RecordSetReader } from '@millrace/record'
+import { framePayload, MillraceError, nextOffsetAfter, RecordSetReader, recordBytes } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { CallAccess } from '../../../access/call-access.ts'
 import { toMillraceError } from '../../../base/support/connect-error.ts'
@@ -13,7 +13,6 @@ import { mergeEvents } from '../../../core/read/added-partitions.ts'
 import { type MergedEvent, mergeReads } from '../../../core/read/merged-read.ts'
 import type { PositionVector } from '../../../core/read/position-vector.ts'
 import type { BatchEvent, FramesEvent, OpenRead, ReadEvent, RecordsEvent } from '../../../core/read/read-event.ts'
-import { recordBytes } from '../../../core/read/record-bytes.ts'
 
 /** How records and errors are written in the body. */
 export interface RecordFormat {

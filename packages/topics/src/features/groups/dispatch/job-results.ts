@@ -69,14 +69,18 @@ export class QueuedResults {
     )
   }
 
-  /** Whether the first one has to wait for room. Drops those in front whose records were taken away. */
+  /** Whether the first results have to wait for capacity in the outbox. Call {@link dropStale} before. */
   get isBlocked(): boolean {
+    const job = this.#queue.first
+    return job !== undefined && !this.#outbox.hasRoomFor(job.results)
+  }
+
+  /** Drops the results at the head of the queue whose records have left their hand-outs. */
+  dropStale(): void {
     for (let job = this.#queue.first; job !== undefined; job = this.#queue.first) {
-      if (this.#state.handOuts.get(job.fence)?.records.has(job.offset) === true)
-        return !this.#outbox.hasRoomFor(job.results)
+      if (this.#state.handOuts.get(job.fence)?.records.has(job.offset) === true) return
       this.applied([this.#shift()])
     }
-    return false
   }
 
   /** Whether it is neither applied nor dropped yet. */
@@ -93,7 +97,9 @@ export class QueuedResults {
   /** Those for the next entry. */
   take(): readonly JobResults[] {
     const jobs: JobResults[] = []
-    for (let bytes = 0; bytes < this.#outbox.limits.entryBytes && !this.isBlocked && !this.isEmpty; ) {
+    for (let bytes = 0; bytes < this.#outbox.limits.entryBytes; ) {
+      this.dropStale()
+      if (this.isEmpty || this.isBlocked) break
       const job = this.#shift()
       bytes += resultBytes(job.results)
       jobs.push(job)

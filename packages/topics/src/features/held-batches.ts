@@ -1,0 +1,41 @@
+/** Keeps the batches of a producer in order while one of them waits for an asynchronous check. */
+import { LIMITS, MillraceError } from '@millrace/record'
+import type { AppendDone } from '../partition/partition.ts'
+
+/** A producer is named by its key; '' stands for batches without a producer, which have no order. */
+export class HeldBatches {
+  /** For each producer with a waiting batch: the functions that append its later batches again. */
+  readonly #queues = new Map<string, (() => void)[]>()
+
+  /** Whether a batch of the producer is waiting. */
+  has(producer: string): boolean {
+    return this.#queues.size > 0 && this.#queues.has(producer)
+  }
+
+  /**
+   * Holds the later batches of the producer until `over` settles.
+   *
+   * @param done fails if `over` rejects
+   * @param resume continues with the waiting batch if `over` resolves, before the later ones
+   */
+  holdUntil(producer: string, over: Promise<void>, done: AppendDone, resume?: () => void): void {
+    const queue: (() => void)[] = []
+    if (producer !== '') this.#queues.set(producer, queue)
+    const release = (first: (() => void) | undefined): void => {
+      this.#queues.delete(producer)
+      first?.()
+      for (const again of queue) again()
+    }
+    over.then(
+      () => release(resume),
+      (error: unknown) => release(() => done.failed(error)),
+    )
+  }
+
+  /** Queues a batch behind the waiting one, or refuses it with THROTTLED. Only while {@link has} is true. */
+  enqueue(producer: string, done: AppendDone, again: () => void): void {
+    const queue = this.#queues.get(producer)!
+    if (queue.length < LIMITS.producerRememberedBatches) queue.push(again)
+    else done.failed(new MillraceError('THROTTLED', `${queue.length} batches of the producer wait, the limit`))
+  }
+}

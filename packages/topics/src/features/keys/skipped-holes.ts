@@ -1,0 +1,46 @@
+/** Decides which damaged ranges of the log the index by key may skip, and remembers the ones that it has skipped. */
+import type { GroupLog, Hole } from '@millrace/log-store'
+import { isGivenUp } from '@millrace/raft-node'
+import type { CoreMachine } from '../../partition/core-machine.ts'
+
+interface DamagedLog {
+  readonly log: GroupLog
+  readonly machine: Pick<CoreMachine, 'forgottenAt'>
+  readonly logStartOffset: () => number
+}
+
+/** One instance belongs to one index. */
+export class SkippedHoles {
+  readonly #partition: DamagedLog
+  readonly #skipped: Hole[] = []
+  /** The last entry of a hole whose loss no operator has accepted. It keeps retries from searching the log again. */
+  #awaited = 0
+
+  constructor(partition: DamagedLog) {
+    this.#partition = partition
+  }
+
+  /** Whether a skipped hole has been repaired, so that the index lacks records of the log. */
+  get isAnyRepaired(): boolean {
+    const { log } = this.#partition
+    return this.#skipped.some(
+      ({ last }) => last.index > log.base.index && !log.holes.some(hole => hole.last.index === last.index),
+    )
+  }
+
+  /** Unreadable records count as absent only if an operator has accepted their loss or has removed them. */
+  async maySkip(hole: Hole, fromOffset: number): Promise<boolean> {
+    const { log, machine, logStartOffset } = this.#partition
+    const { before, last } = hole
+    if (!(before.nextOffset <= fromOffset && fromOffset < last.nextOffset)) return false
+    if (last.nextOffset <= logStartOffset()) return true
+    if (last.index === this.#awaited) return false
+    const isLost = await isGivenUp(log, hole, machine.forgottenAt)
+    if (!isLost) this.#awaited = last.index
+    return isLost
+  }
+
+  add(hole: Hole): void {
+    this.#skipped.push(hole)
+  }
+}
