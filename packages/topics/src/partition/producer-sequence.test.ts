@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { batch, idempotent, PartitionFixture } from '../testing/partition-fixture.ts'
 import { isKafkaProducer, kafkaProducerId } from './producer-sequence.ts'
@@ -22,7 +23,7 @@ test('producers of Kafka count records, may begin anywhere, and go on after 2^31
     idempotent('f', 3, 0, KAFKA),
   )
   at.group.commit()
-  await Promise.resolve()
+  await nextTurn()
   expect(again.toSorted()).toEqual(['5+1', '=0+3', 'PRODUCER_SEQUENCE_GAP'])
 })
 
@@ -36,6 +37,6 @@ test('a later epoch begins at 0 and shuts out the earlier one', async () => {
     idempotent('d', 5, 2, KAFKA),
   )
   at.group.commit()
-  await Promise.resolve()
+  await nextTurn()
   expect(answers.toSorted()).toEqual(['0+2', '2+1', 'PRODUCER_FENCED', 'PRODUCER_SEQUENCE_GAP'])
 })

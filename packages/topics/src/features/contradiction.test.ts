@@ -11,13 +11,13 @@ import {
 import { beforeEach, describe, expect, test, vi } from 'vitest'
 import type { Contradiction } from '../base/contradiction.ts'
 import { MemoryStateStore } from '../checkpoints/memory-state-store.ts'
-import { encodeConsumersEntry } from '../features/groups/state/consumer-entry-codec.ts'
-import { ConsumerGroupState } from '../features/groups/state/consumer-group-state.ts'
-import { PartitionMachine } from '../features/partition-machine.ts'
-import { KnownIds } from '../features/schedules/state/known-ids.ts'
-import { recordHash } from '../features/schedules/state/record-hash.ts'
 import { FakeGroup } from '../testing/fake-group.ts'
 import { newMachine, PRODUCER_A } from '../testing/partition-fixture.ts'
+import { encodeConsumersEntry } from './groups/state/consumer-entry-codec.ts'
+import { ConsumerGroupState } from './groups/state/consumer-group-state.ts'
+import { PartitionMachine } from './partition-machine.ts'
+import { KnownIds } from './schedules/state/known-ids.ts'
+import { recordHash } from './schedules/state/record-hash.ts'
 
 const utf8 = new TextEncoder()
 

@@ -5,12 +5,12 @@ import { BIRTH_INDEX } from '@millrace/raft-node'
 import { FEATURE_LEVEL, type Frame, type FrameBody, FrameKind } from '@millrace/record'
 import { expect, test } from 'vitest'
 import { MemoryStateStore } from '../checkpoints/memory-state-store.ts'
-import { encodeConsumersEntry } from '../features/groups/state/consumer-entry-codec.ts'
-import { PartitionMachine } from '../features/partition-machine.ts'
+import { encodeLogStart } from '../partition/log-start.ts'
 import { FakeGroup } from '../testing/fake-group.ts'
 import { newMachine } from '../testing/partition-fixture.ts'
 import { cancelled, scheduled } from '../testing/scheduled.ts'
-import { encodeLogStart } from './log-start.ts'
+import { encodeConsumersEntry } from './groups/state/consumer-entry-codec.ts'
+import { PartitionMachine } from './partition-machine.ts'
 
 const GROUP = 5
 const MIB = 1_048_576
