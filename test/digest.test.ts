@@ -1,4 +1,4 @@
-/** @module-tag slow */
+// @module-tag slow
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
