@@ -5,6 +5,7 @@ import { json } from '@millrace/client'
 import { Consumer, MessagesStreamModes, stringDeserializers } from '@platformatic/kafka'
 import { Kafka, logLevel } from 'kafkajs'
 import { describe, expect, it, vi } from 'vitest'
+import '../runner/kafkajs-timer.ts'
 import { appendLines, firstDifference, readLines } from '../kafka/kcat.ts'
 import { hasProgram, startCluster, temporaryFolder } from './testkit.ts'
 

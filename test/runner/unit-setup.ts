@@ -1,6 +1,7 @@
 /** Runs before each file of unit tests. */
 import fc from 'fast-check'
 import { testSeed } from '../../packages/log-store/src/testing/sample.ts'
+import './kafkajs-timer.ts'
 
 // By default, fast-check derives its seed from the time of day.
 fc.configureGlobal({ seed: testSeed() })
