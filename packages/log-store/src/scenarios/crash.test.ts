@@ -19,7 +19,6 @@ describe.each(WORKLOAD_NAMES)('after a stop at every operation: %s', workload =>
 })
 
 test(`tries at least ${STATES_MIN} crash states`, { tags: ['slow'] }, () => {
-  process.stdout.write(`${states} crash states visited, 0 violations\n`)
   expect(states).toBeGreaterThanOrEqual(STATES_MIN)
 })
 

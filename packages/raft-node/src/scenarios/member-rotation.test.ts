@@ -95,7 +95,6 @@ test('5 → 3 → 5 in virtual time: nothing is lost or duplicated, and no gap i
   await check(c, load, nodes)
   expect(load.acknowledged).toBeGreaterThan(250)
   expect(load.gapMs).toBeLessThan(TIMING_DEFAULTS.electionTimeoutMinMs / 2)
-  process.stderr.write(`longest gap ${load.gapMs} ms of virtual time, ${load.acknowledged} entries\n`)
   await c.stop()
   clock.stop()
   await passing
@@ -133,7 +132,6 @@ test('5 → 3 → 5 over sockets and files, with the addresses of new nodes only
   const load = new Load(c)
   const nodes = await rotate(c, load)
   await check(c, load, nodes)
-  process.stderr.write(`longest gap ${Math.round(load.gapMs)} ms, ${load.acknowledged} entries\n`)
   // Nodes that came later speak to each other: one of them can lead.
   c.handle(await c.leader()).transferLeadership(7)
   await until('a new node leads', () => c.leaderOf() === 7)
