@@ -2,7 +2,7 @@
 /** Connections and members of accounts, whose tokens end while they are in use. The tests move the node's clock. */
 import { APIS, encodeBatch, KafkaError } from '@millrace/kafka'
 import type { ProtocolClient } from '@millrace/kafka/testing'
-import { Kafka, logLevel } from 'kafkajs'
+import { type ConsumerConfig, Kafka, logLevel } from 'kafkajs'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { logIn, startKafkaAccounts } from '../../testing/kafka-accounts.ts'
 import type { KafkaCaller } from '../../testing/kafka-port.ts'
@@ -254,7 +254,7 @@ test('a group with positions in a closed topic stays closed while its member is 
  * @param reauthenticationThreshold kafkajs times a session by a clock that does not move here. So it logs in before each
  *   request if this is the whole lifetime, and never again if it is 0
  */
-async function runKafkajs(reauthenticationThreshold: number) {
+async function runKafkajs(reauthenticationThreshold: number, group: Pick<ConsumerConfig, 'rebalanceTimeout'> = {}) {
   const { broker, token, pass, lines } = await start()
   const retry = { retries: 20, initialRetryTime: 10, maxRetryTime: 100 }
   const sasl = { mechanism: 'oauthbearer', oauthBearerProvider: async () => ({ value: token() }) } as const
@@ -266,7 +266,7 @@ async function runKafkajs(reauthenticationThreshold: number) {
     retry,
   })
   const producer = kafka.producer({ retry })
-  const consumer = kafka.consumer({ groupId: 'billing', heartbeatInterval: 20, maxWaitTimeInMs: 50, retry })
+  const consumer = kafka.consumer({ groupId: 'billing', heartbeatInterval: 20, maxWaitTimeInMs: 50, retry, ...group })
   onTestFinished(async () => void (await Promise.all([producer.disconnect(), consumer.disconnect()])))
   const [seen, sent]: [string[], string[]] = [[], []]
   let joins = 0
@@ -290,8 +290,9 @@ test('kafkajs logs in again: nothing is lost or doubled, and its group does not 
 })
 
 test('a client that does not log in again connects again, and every record is stored once and read', async () => {
-  const { seen, sent, closed } = await runKafkajs(0)
-  // A consumer of kafkajs restarts when it has lost its only broker, and reads again what it had not committed.
+  // A consumer of kafkajs restarts when it has lost its only broker, and reads again what it had not committed. It cannot
+  // leave the group on a connection whose token has ended, so the next join waits for its former self until this timeout.
+  const { seen, sent, closed } = await runKafkajs(0, { rebalanceTimeout: 500 })
   expect([...new Set(seen)]).toEqual(sent)
   expect(closed.join()).toContain('the token expired')
 })
