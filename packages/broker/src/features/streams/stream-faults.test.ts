@@ -31,7 +31,8 @@ async function createTopic(name: string): Promise<void> {
 }
 
 beforeAll(async () => {
-  nodes = await startMemoryNodes(4, { appendTimeoutMs: 3_000 })
+  // No test here expects a timeout, and none may need a fast machine to avoid one.
+  nodes = await startMemoryNodes(4, { appendTimeoutMs: 100_000 })
   await vi.waitFor(() => expect(nodes[0]!.topics.featureLevel).toBe(FEATURE_LEVEL), 10_000)
   await createTopic('chats')
 })
@@ -45,7 +46,6 @@ afterAll(async () => {
 
 test('a live reader goes on when the replica of its node knows the leader and gets no records', {
   tags: ['slow'],
-  timeout: 30_000,
 }, async () => {
   const writer = await on(1, 'chats', 'full')
   await writer.create()
@@ -100,12 +100,13 @@ test('a long content type of a close does not end the call that carries the step
 
 test('many forks with long lists of sources are passed on in messages that the leader accepts', {
   tags: ['slow'],
-  timeout: 30_000,
 }, async () => {
   const nameOf = (i: number) => `deep/${i}`.padEnd(LIMITS.streamNameBytesMax, '-')
   await (await on(1, 'chats', nameOf(0))).create()
   for (let i = 1; i <= 60; i++) await (await on(1, 'chats', nameOf(i))).create({ fork: { source: nameOf(i - 1) } })
   const forks = await Promise.all(Array.from({ length: 256 }, (_, i) => on(3, 'chats', `wide/${i}`)))
+  // The first step opens the call to the leader. A message that the leader refuses would make node 3 open another one.
+  await (await on(3, 'chats', 'before the forks')).create()
   const calls = vi.spyOn(nodes[2]!.context.directory, 'clients')
   await Promise.all(forks.map(fork => fork.create({ fork: { source: nameOf(60) } })))
   expect(calls.mock.calls.length).toBe(0)
