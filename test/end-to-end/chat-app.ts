@@ -1,7 +1,7 @@
 /** The server of examples/chat in a process of its own, and the tabs of a browser that use it. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { BrowserContext, Locator, Page } from 'playwright-core'
 import { freePorts, temporaryFolder, waitFor } from './testkit.ts'
@@ -9,6 +9,7 @@ import { freePorts, temporaryFolder, waitFor } from './testkit.ts'
 export const EXAMPLE: string = join(import.meta.dirname, '../../examples/chat')
 
 const START: string = JSON.parse(readFileSync(join(EXAMPLE, 'package.json'), 'utf8')).scripts.start
+const LOAD_GATE = `--import=${new URL('chat-model-gate.ts', import.meta.url)}`
 
 export class ChatApp implements AsyncDisposable {
   readonly url: string
@@ -17,11 +18,12 @@ export class ChatApp implements AsyncDisposable {
   stderr = ''
   readonly #env: NodeJS.ProcessEnv
   readonly #folder = temporaryFolder('chat')
+  readonly #gate = join(this.#folder.path, 'model-gate')
   #child: ChildProcess | undefined
 
   private constructor(port: number, variables: NodeJS.ProcessEnv) {
     this.url = `http://127.0.0.1:${port}`
-    this.#env = { PATH: process.env.PATH, ...variables, PORT: String(port) }
+    this.#env = { PATH: process.env.PATH, ...variables, PORT: String(port), MODEL_GATE: this.#gate }
   }
 
   static async start(variables: NodeJS.ProcessEnv = {}): Promise<ChatApp> {
@@ -37,7 +39,7 @@ export class ChatApp implements AsyncDisposable {
   /** Runs the script `start` in a temporary folder, which gets the data. */
   async start(): Promise<void> {
     const args = START.split(' ').map(word => (word.endsWith('.ts') ? join(EXAMPLE, word) : word))
-    const child = spawn(process.execPath, args.slice(1), { cwd: this.#folder.path, env: this.#env })
+    const child = spawn(process.execPath, [LOAD_GATE, ...args.slice(1)], { cwd: this.#folder.path, env: this.#env })
     const before = this.stdout.length
     this.#child = child
     child.stdout.setEncoding('utf8').on('data', (text: string) => {
@@ -49,6 +51,12 @@ export class ChatApp implements AsyncDisposable {
     const hasStarted = (): boolean => this.stdout.includes(this.url, before)
     await waitFor(() => hasStarted() || child.exitCode !== null, { what: 'the chat to start', timeoutMs: 60_000 })
     if (!hasStarted()) throw new Error(`the chat has not started: ${this.stderr}`)
+  }
+
+  /** Keeps answers from ending until the result is disposed of. */
+  holdAnswers(): Disposable {
+    writeFileSync(this.#gate, '')
+    return { [Symbol.dispose]: () => rmSync(this.#gate) }
   }
 
   async crash(): Promise<void> {

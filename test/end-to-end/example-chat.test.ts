@@ -48,11 +48,14 @@ describe.runIf(hasChromium).concurrent('the chat (needs Chromium)', () => {
     const second = await ChatTab.open(context, first.page.url())
     const markup = whole('Is <b>this</b> <img src=x> bold? 🙂')
 
-    await first.ask(markup.question)
-    await first.begun(0)
-    await first.page.reload()
-    await first.begun(0)
-    expect(await first.isAnswering(0)).toBe(true)
+    {
+      using _held = app.holdAnswers()
+      await first.ask(markup.question)
+      await first.begun(0)
+      await first.page.reload()
+      await first.begun(0)
+      expect(await first.isAnswering(0)).toBe(true)
+    }
     for (const tab of [first, second]) expect(await tab.ended(0)).toEqual(markup)
 
     await first.ask(ENDLESS)
@@ -113,10 +116,13 @@ describe.runIf(hasChromium).concurrent('the chat (needs Chromium)', () => {
     for (const [turn, choose] of victims.entries()) {
       const victim = cluster.nodes[(await choose()) - 1]!
       const expected = whole(`What if node ${victim.node} dies?`, earlier)
-      await first.ask(expected.question)
-      await first.begun(turn)
-      await victim.crash()
-      expect(await first.isAnswering(turn)).toBe(true)
+      {
+        using _held = app.holdAnswers()
+        await first.ask(expected.question)
+        await first.begun(turn)
+        await victim.crash()
+        expect(await first.isAnswering(turn)).toBe(true)
+      }
       for (const tab of tabs) expect(await tab.ended(turn)).toEqual(expected)
       earlier.push(expected.question, expected.answer)
       await victim.start()
