@@ -4,7 +4,7 @@ import type { ProviderSettings, TestProvider } from '@millrace/test-provider'
 import type { Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import type { TestCluster } from '../end-to-end/testkit.ts'
-import { hasChromium, type Visit, visit } from './browser.ts'
+import { hasChromium, liveViewStarted, type Visit, visit } from './browser.ts'
 import { look, VIEWS } from './look.ts'
 import { clickSignIn, isSignedIn, startWithProvider, tokenOf, type WithProvider } from './with-provider.ts'
 
@@ -170,7 +170,7 @@ describe.runIf(hasChromium)('accounts in the console (needs Chromium)', () => {
     const orders = client.topic('orders', { value: text })
     await page.clock.install()
     await signIn('#/topics/orders?live=yes')
-    await page.getByText('came since you look').waitFor()
+    await liveViewStarted(page)
     await orders.append({ value: 'before the sleep' })
     await page.getByText('before the sleep').waitFor()
     // The last token before the sleep is a short one, so that it also ends by the node's clock.

@@ -4,7 +4,7 @@ import { type Client, json, type ReadFrom, type ReceivedRecord, type Topic, text
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { startCluster, type TestCluster } from '../end-to-end/testkit.ts'
-import { hasChromium, startBrowser, type Visit, visit } from './browser.ts'
+import { hasChromium, liveViewStarted, startBrowser, type Visit, visit } from './browser.ts'
 import { appendOrders, packOrders } from './sample-data.ts'
 
 async function recordsOf<T>(topic: Topic<T>, from: ReadFrom): Promise<ReceivedRecord<T, string>[]> {
@@ -130,10 +130,11 @@ describe.runIf(hasChromium).each([
       method: 'POST',
       body: JSON.stringify({ release: nack }),
     })
-    await page.route('**/DescribeCaller', route => route.abort(), { times: 1 })
+    await page.route('**/DescribeCaller', route => route.abort())
     await seen.open('#/groups/orders/packing')
     await page.getByText('This page keeps asking').waitFor()
     expect(await page.getByText('It may have happened').count()).toBe(0)
+    await page.unrouteAll({ behavior: 'wait' })
     const waiting = page.getByRole('row', { name: /in 24 h/ })
     await waiting.getByRole('button', { name: /^Retry now/ }).click()
     await waiting.waitFor({ state: 'detached' })
@@ -272,13 +273,8 @@ describe.runIf(hasChromium).each([
   })
 
   test('records appear as they come', async () => {
-    // The first answer decides which records are new, and the page does not wait for it.
-    const begun = page.waitForResponse(
-      response => response.url().endsWith('/SearchRecords') && response.request().postDataJSON().live === true,
-    )
     await seen.open('#/topics/orders?live=yes')
-    await begun
-    await page.getByText('came since you look').waitFor()
+    await liveViewStarted(page)
     await client.topic('orders', { value: text }).append({ key: 'live', value: 'only now' })
     await page.getByText('only now').first().waitFor()
   })
@@ -330,7 +326,8 @@ describe.runIf(hasChromium).each([
     await isClosed()
     expect((await client.topics.describe('mails')).config).toMatchObject({ partitions: 2, retention: 'consumed' })
 
-    await mails.schedule({ id: 'report', value: {}, cron: '0 3 * * *' })
+    // The schedule must not append a record during the test, whatever the time of day.
+    await mails.schedule({ id: 'report', value: {}, cron: `0 ${(new Date().getUTCHours() + 12) % 24} * * *` })
     for (const id of ['tip/1', 'tip/2']) await mails.schedule({ id, value: {}, everyMs: 3_600_000, times: 4 })
     await page.getByRole('link', { name: /^Later/ }).click()
     await page.getByRole('row', { name: /tip\/2.*4 of 4 times left/ }).waitFor()

@@ -65,3 +65,11 @@ export async function visit(browser: Browser, cluster: TestCluster, options: Vis
     [Symbol.asyncDispose]: () => context.close(),
   }
 }
+
+/** Waits until a live view shows new records. Its first answer decides which are new, and its text appears before that. */
+export async function liveViewStarted(page: Page): Promise<void> {
+  await page.getByText('came since you look').waitFor()
+  await page.waitForResponse(
+    response => response.ok() && response.url().endsWith('/SearchRecords') && response.request().postDataJSON().live,
+  )
+}

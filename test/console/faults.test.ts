@@ -3,7 +3,7 @@ import { type Client, text } from '@millrace/client'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { startCluster, type TestCluster } from '../end-to-end/testkit.ts'
-import { hasChromium, startBrowser, type Visit, visit } from './browser.ts'
+import { hasChromium, liveViewStarted, startBrowser, type Visit, visit } from './browser.ts'
 
 const RECORDS = 300_000
 
@@ -33,17 +33,26 @@ describe.runIf(hasChromium)('a node dies (needs Chromium)', () => {
 
   test('during a search: everything is looked at all the same', async () => {
     await cluster.spreadLeaders('orders')
+    // The search gets one answer before the crash, so it cannot end first.
+    const crashed = Promise.withResolvers<void>()
+    let calls = 0
+    await page.route('**/SearchRecords', async route => {
+      if (++calls > 1) await crashed.promise
+      await route.continue()
+    })
     await seen.open('#/topics/orders?text=nobody has this')
     await page.getByText(/^in .* of 300,000 records/).waitFor()
     await cluster.nodes[2]!.crash()
+    crashed.resolve()
     await page.getByText('of 300,000 records.').waitFor()
+    await page.unrouteAll({ behavior: 'wait' })
     await cluster.nodes[2]!.restart()
   })
 
   test('during a live view: it goes on', async () => {
     const leaders = await cluster.leaders('orders')
     await seen.open('#/topics/orders?live=yes')
-    await page.getByText('came since you look').waitFor()
+    await liveViewStarted(page)
     await cluster.nodes[1]!.crash()
     const partition = leaders.indexOf(2)
     await client.topic('orders', { value: text }).append({ partition, value: 'after the failure' })
@@ -76,8 +85,9 @@ describe.runIf(hasChromium)('a node dies (needs Chromium)', () => {
           // What a leader did not answer is still there, and somebody asks once more.
           const all = page.getByLabel('All with: no route')
           if (parked > 0 && (await all.count()) > 0) {
-            await all.check()
-            await page.getByRole('button', { name: /^Retry [\d,]+$/ }).click()
+            // The list may vanish at any moment. The poll then has to go on, and not wait for the list.
+            await all.check({ timeout: 2_000 })
+            await page.getByRole('button', { name: /^Retry [\d,]+$/ }).click({ timeout: 2_000 })
           }
           return parked
         },

@@ -5,7 +5,7 @@ import { request } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { text } from '@millrace/client'
 import { expect, test } from 'vitest'
-import { hasChromium, visit } from './browser.ts'
+import { hasChromium, liveViewStarted, visit } from './browser.ts'
 import { clickSignIn, startWithProvider } from './with-provider.ts'
 
 /** Serves a node below `/queue`. */
@@ -47,7 +47,7 @@ test.runIf(hasChromium)('an account signs in behind a proxy, stays, and signs ou
   expect(entries.filter(({ url }) => url.includes('code='))).toEqual([])
 
   const orders = client.topic('orders', { value: text })
-  await page.getByText('came since you look').waitFor()
+  await liveViewStarted(page)
   await orders.append({ value: 'with the first token' })
   await page.getByText('with the first token').waitFor()
   const before = provider.requests.token
