@@ -23,6 +23,10 @@ interface AppendJson {
   readonly stored: { readonly acknowledged: number; readonly stored: number }
 }
 
+interface ReadJson {
+  readonly passes: readonly { readonly records: number; readonly bytes: number; readonly whole: boolean }[]
+}
+
 describe('millrace bench', () => {
   let cluster: TestCluster
   beforeAll(async () => {
@@ -34,6 +38,16 @@ describe('millrace bench', () => {
     return runMillrace(['bench', ...args], { env: cluster.env })
   }
 
+  /** A measurement counts what ends within its duration, so the duration doubles until it is enough for this machine. */
+  async function measure<T>(args: readonly string[], isEnough: (result: T) => boolean): Promise<T> {
+    for (let durationMs = 500; ; durationMs *= 2) {
+      const run = await bench(...args, '--duration', `${durationMs}ms`, '--json')
+      expect(run, run.stderr).toMatchObject({ exitCode: 0, stderr: '' })
+      const result = JSON.parse(run.stdout) as T
+      if (isEnough(result) || durationMs >= 8_000) return result
+    }
+  }
+
   async function topics(): Promise<string[]> {
     const { stdout } = await runMillrace(['topics', 'list', '--json'], { env: cluster.env })
     return (JSON.parse(stdout) as { name: string }[]).map(({ name }) => name)
@@ -41,10 +55,8 @@ describe('millrace bench', () => {
 
   it('appends, reads everything back, and removes its topic', async () => {
     const before = await topics()
-    const args = ['--record-bytes', '100', '--partitions', '3', '--duration', '1s', '--warm-up', '200ms', '--check']
-    const run = await bench('append', ...args, '--json')
-    expect(run, run.stderr).toMatchObject({ exitCode: 0, stderr: '' })
-    const result = JSON.parse(run.stdout) as AppendJson
+    const args = ['append', '--record-bytes', '100', '--partitions', '3', '--warm-up', '200ms', '--check']
+    const result = await measure<AppendJson>(args, ({ records }) => records > 0)
     expect(result).toMatchObject({
       workload: 'append',
       partitions: 3,
@@ -85,10 +97,10 @@ describe('millrace bench', () => {
     expect(kept, kept.stderr).toMatchObject({ exitCode: 0 })
     expect(kept.stderr).toContain('millrace topics delete kept')
     const stored = (await readAll(cluster, 'kept')).length
-    const read = await bench('read', '--topic', 'kept', '--duration', '300ms', '--warm-up', '0s', '--json')
-    expect(read, read.stderr).toMatchObject({ exitCode: 0, stderr: '' })
-    const { passes } = JSON.parse(read.stdout) as { passes: { records: number; bytes: number; whole: boolean }[] }
-    expect(JSON.parse(read.stdout)).toMatchObject({ workload: 'read', topic: 'kept', foreign: 0 })
+    const hasWholePass = ({ passes }: ReadJson): boolean => passes.some(({ whole }) => whole)
+    const read = await measure(['read', '--topic', 'kept', '--warm-up', '0s'], hasWholePass)
+    const { passes } = read
+    expect(read).toMatchObject({ workload: 'read', topic: 'kept', foreign: 0 })
     for (const pass of passes.filter(({ whole }) => whole))
       expect(pass).toMatchObject({ records: stored, bytes: stored * 1024 })
     expect(passes.filter(({ whole }) => whole).length).toBeGreaterThan(0)

@@ -71,7 +71,7 @@ it('they are founded, restarted and stopped together', async () => {
   service.process.kill('SIGTERM')
   expect(await service.ended).toMatchObject({ exitCode: 0 })
   expect(nodes.filter(isAlive)).toEqual([])
-}, 120_000)
+})
 
 it('wrong settings are said in a line', async () => {
   const peer = settings.findIndex(setting => setting.startsWith('listen.peer'))

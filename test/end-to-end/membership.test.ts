@@ -56,4 +56,4 @@ it('a killed node that lost its data folder is replaced, and the command shows t
   const tooFew = await millrace('cluster', 'remove-node', '1')
   expect(tooFew).toMatchObject({ exitCode: 2, stderr: expect.stringMatching(ONE_LINE) as string })
   expect(tooFew.stderr).toContain('topic kept has 3 replicas')
-}, 60_000)
+})
