@@ -49,15 +49,43 @@ function unitTests(name: string, files: { include: string[]; exclude?: string[] 
   } satisfies TestProjectInlineConfiguration
 }
 
-/** End-to-end tests that take a minute or more, though most of their files are short. */
-const LONG = /end-to-end\/(production|install|jobs|growing-cluster|kv-linearizable)\.test\.ts$/
+/**
+ * Long files, in the order in which they start; see `node_modules/.cache/test-times` after a run. The first two end-to-end
+ * files occupy two workers for minutes, so the heavy clusters after them run one at a time on the third.
+ */
+const LONG = [
+  'docs/snippets',
+  'streams/conformance',
+  'log-store/src/scenarios/crash',
+  'scenarios/permission-table',
+  'scenarios/any-number',
+  'contracts/results-cluster',
+  'contracts/streams-cluster',
+  'contracts/ending-tokens',
+  'contracts/halted-partition',
 
-/** Begins with the long ones, so that all workers end at about the same time. */
+  'end-to-end/production',
+  'end-to-end/install',
+  'console/scale',
+  'end-to-end/growing-cluster',
+  'end-to-end/jobs',
+  'console/causes',
+  'end-to-end/kv-linearizable',
+  'console/pages',
+  'end-to-end/crash',
+  'end-to-end/results-under-kills',
+  'end-to-end/rolling-restart',
+  'end-to-end/counters',
+  'console/actions',
+  'end-to-end/stream-sessions',
+]
+
+/** Begins with the long files, so that all workers end at about the same time. Vitest takes the others by their size. */
 class LongFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const sorted = await super.sort(files)
-    const isLong = ({ moduleId }: TestSpecification): boolean => LONG.test(moduleId)
-    return [...sorted.filter(isLong), ...sorted.filter(file => !isLong(file))]
+    const long = LONG.flatMap(name => sorted.filter(({ moduleId }) => moduleId.endsWith(`/${name}.test.ts`)))
+    return [...new Set([...long, ...sorted])]
   }
 }
 
@@ -87,7 +115,7 @@ export default defineConfig({
           globalSetup: 'test/end-to-end/build.ts',
           setupFiles: 'test/end-to-end/mode.ts',
           // Each test starts processes of its own, which wait for elections and disks half of the time.
-          maxWorkers: 2,
+          maxWorkers: 3,
           // Not beside the other projects.
           sequence: { groupOrder: 1 },
           testTimeout: 180_000,

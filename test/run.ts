@@ -1,9 +1,9 @@
 /**
  * `pnpm test [--slow | --night | SUITE…]`: runs the quick, the slow, the nightly or the named suites. It prints one line for
  * each suite and the output of those that fail, and ends with `N passed, N failed`. Tests that this machine cannot run are
- * listed as not run.
+ * listed as not run. The time that each file took is written to `node_modules/.cache/test-times/SUITE.txt`.
  */
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -11,6 +11,8 @@ import { Progress } from './runner/progress.ts'
 import { type Outcome, runSuite, type Suite } from './runner/run-suite.ts'
 import { SUITES } from './runner/suites.ts'
 import { scriptArguments } from './script-arguments.ts'
+
+const TIMES_FOLDER = 'node_modules/.cache/test-times'
 
 /** @throws TypeError for an unknown option or suite */
 function chosenSuites(): readonly Suite[] {
@@ -21,6 +23,13 @@ function chosenSuites(): readonly Suite[] {
   if (unknown.length > 0) throw new TypeError(`no suite ${unknown.join(', ')}; there are: ${names.join(', ')}`)
   const chosen = SUITES.filter(({ name, run }) => positionals.includes(name) || (run !== 'quick' && values[run]))
   return chosen.length > 0 ? chosen : SUITES.filter(({ run }) => run === 'quick')
+}
+
+function saveDurations({ name }: Suite, { durations }: Outcome): void {
+  if (durations.length === 0) return
+  mkdirSync(TIMES_FOLDER, { recursive: true })
+  const lines = durations.map(({ file, ms }) => `${(ms / 1000).toFixed(1).padStart(6)} s  ${file}\n`)
+  writeFileSync(join(TIMES_FOLDER, `${name}.txt`), lines.join(''))
 }
 
 async function runInOrder(suites: readonly Suite[], progress: Progress): Promise<Outcome[]> {
@@ -37,6 +46,7 @@ async function runInOrder(suites: readonly Suite[], progress: Progress): Promise
     progress.print(`${suite.name}: ${counts} in ${seconds} s`)
     if (suite.repeat !== undefined) progress.print(`  repeat: ${suite.repeat}`)
     for (const name of notRun) progress.print(`  not run: ${name}`)
+    saveDurations(suite, outcome)
     outcomes.push(outcome)
   }
   return outcomes

@@ -6,15 +6,20 @@ function suiteOf(lines: readonly string[], exitCode: number): Suite {
   return { name: 'sample', run: 'quick', command: [process.execPath, '-e', program] }
 }
 
-test('reads counts, failures, progress and tests that did not run', async () => {
+test('reads counts, failures, progress, durations and tests that did not run', async () => {
   const lines = ['not run: b (no curl)', 'FAILED c: wrong', '2 passed, 1 failed']
   const progress: string[] = []
-  const outcome = await runSuite(suiteOf(['progress: 1 of 2 files', ...lines], 1), detail => progress.push(detail))
+  const printed = ['progress: 1 of 2 files', 'duration: 90 ms a.test.ts', 'duration: 1500 ms b.test.ts', ...lines]
+  const outcome = await runSuite(suiteOf(printed, 1), detail => progress.push(detail))
   expect(outcome).toEqual({
     passed: 2,
     failed: 1,
     notRun: ['b (no curl)'],
     failures: ['FAILED c: wrong'],
+    durations: [
+      { file: 'b.test.ts', ms: 1_500 },
+      { file: 'a.test.ts', ms: 90 },
+    ],
     output: lines.join('\n'),
   })
   expect(progress).toEqual(['1 of 2 files'])

@@ -2,6 +2,7 @@
  * Runs one suite in a process of its own. All suites report in lines of text:
  *
  *     progress: 12 of 40 files     optional, while it runs
+ *     duration: 1500 ms FILE       optional, for each file
  *     not run: NAME                a test that this machine cannot run
  *     FAILED NAME: REASON          any line with this word is repeated at the end of the run
  *     39 passed, 1 failed
@@ -27,22 +28,32 @@ export interface Suite {
   readonly repeat?: string
 }
 
+export interface FileDuration {
+  readonly file: string
+  readonly ms: number
+}
+
 export interface Outcome {
   readonly passed: number
   readonly failed: number
   readonly notRun: readonly string[]
   /** One line for each failure that the suite has named. */
   readonly failures: readonly string[]
-  /** Standard output and standard error, without lines of progress. */
+  /** The time that each file took, longest first. */
+  readonly durations: readonly FileDuration[]
+  /** Standard output and standard error, without lines of progress and durations. */
   readonly output: string
 }
 
 const FAILURE_LENGTH_MAX = 400
+const DURATION_LINE = /^duration: (\d+) ms (.+)/
 
 /** A suite that ends without counts, or with an error although it counts no failure, has one failure. */
 export async function runSuite(suite: Suite, onProgress: (detail: string) => void): Promise<Outcome> {
-  if (suite.needs !== undefined && !existsSync(suite.needs))
-    return { passed: 0, failed: 0, notRun: [`${suite.name}: ${suite.needs} is missing`], failures: [], output: '' }
+  if (suite.needs !== undefined && !existsSync(suite.needs)) {
+    const notRun = [`${suite.name}: ${suite.needs} is missing`]
+    return { passed: 0, failed: 0, notRun, failures: [], durations: [], output: '' }
+  }
   const { lines, error } = await execute(suite, onProgress)
   const counts = lines.map(line => /^(\d+) passed, (\d+) failed$/.exec(line)).findLast(match => match !== null)
   const failed = Number(counts?.[2] ?? 0)
@@ -54,8 +65,14 @@ export async function runSuite(suite: Suite, onProgress: (detail: string) => voi
     failed: failed || failures.length,
     notRun: lines.flatMap(line => /^not run: (.*)/.exec(line)?.[1] ?? []),
     failures: failures.map(line => line.slice(0, FAILURE_LENGTH_MAX)),
-    output: lines.join('\n'),
+    durations: lines.flatMap(durationOf).sort((a, b) => b.ms - a.ms),
+    output: lines.filter(line => !DURATION_LINE.test(line)).join('\n'),
   }
+}
+
+function durationOf(line: string): FileDuration[] {
+  const match = DURATION_LINE.exec(line)
+  return match === null ? [] : [{ file: match[2]!, ms: Number(match[1]) }]
 }
 
 function execute(

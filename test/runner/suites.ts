@@ -48,7 +48,6 @@ export const SUITES: readonly Suite[] = [
   { name: 'unit', run: 'quick', command: vitest('unit*', ...QUICK, `--exclude=${README_TEST}`) },
   { name: 'readme', run: 'quick', command: vitest('unit', README_TEST) },
 
-  { name: 'check', run: 'slow', command: script('test/check.ts') },
   {
     name: 'conformance',
     run: 'slow',
@@ -57,6 +56,7 @@ export const SUITES: readonly Suite[] = [
   },
   { name: 'unit-slow', run: 'slow', command: vitest('unit*', ...SLOW) },
   { name: 'end-to-end', run: 'slow', command: vitest('end-to-end') },
+  { name: 'check', run: 'slow', command: script('test/check.ts'), background: true },
   { name: 'simulation', run: 'slow', command: simulation(`--seeds ${COMMIT_SEEDS}`), background: true },
   {
     name: 'simulation-extra',

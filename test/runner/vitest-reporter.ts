@@ -14,7 +14,9 @@ export default class SuiteReporter implements Reporter {
     this.#files = files.length
   }
 
-  onTestModuleEnd(): void {
+  onTestModuleEnd(file: TestModule): void {
+    const { collectDuration, duration } = file.diagnostic()
+    print(`duration: ${Math.round(collectDuration + duration)} ms ${file.relativeModuleId}`)
     print(`progress: ${++this.#filesDone} of ${this.#files} files`)
   }
 
