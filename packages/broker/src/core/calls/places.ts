@@ -9,7 +9,6 @@ import { within } from '../../base/support/timing.ts'
 import { levelHasRisen } from '../catalogue/level-rise.ts'
 import { localPartition } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
-import { callLeader } from '../cluster/leader-call.ts'
 import type {
   HandledCall,
   Handler,
@@ -20,6 +19,7 @@ import type {
 } from '../cluster/node-call.ts'
 import { isLeaderMoved, notLeader } from '../cluster/not-leader.ts'
 import { servesReads } from '../cluster/serves-reads.ts'
+import { callLeader } from './leader-call.ts'
 import { onThisNode, type Row } from './row.ts'
 
 const RETRY_MS = 50

@@ -9,9 +9,9 @@ import {
 } from '@millrace/proto'
 import { performance } from '@millrace/record/real-timers'
 import type { TopicInfo } from '@millrace/topics'
+import { inTime } from '../../core/calls/in-time.ts'
 import { checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
-import { inTime } from '../../core/cluster/in-time.ts'
 import type { PartitionMethod } from '../../core/cluster/node-call.ts'
 
 /** A leader that is frozen is given up after this time. Both calls may be repeated. */

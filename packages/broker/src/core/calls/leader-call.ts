@@ -1,8 +1,8 @@
 /** Forwards a call to the leader of a partition, also from a node without a replica, which does not know the leader. */
 import { MillraceError } from '@millrace/record'
 import type { Partition, TopicInfo } from '@millrace/topics'
-import type { BrokerContext } from './broker-context.ts'
-import { notLeader } from './not-leader.ts'
+import type { BrokerContext } from '../cluster/broker-context.ts'
+import { notLeader } from '../cluster/not-leader.ts'
 
 type Context = Pick<BrokerContext, 'topics' | 'directory' | 'nodeId' | 'stopping' | 'isConnected'>
 

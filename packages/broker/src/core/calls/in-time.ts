@@ -1,6 +1,6 @@
 import { MillraceError } from '@millrace/record'
 import { clearTimeout, performance, setTimeout } from '@millrace/record/real-timers'
-import type { HandledCall } from './node-call.ts'
+import type { HandledCall } from '../cluster/node-call.ts'
 
 /** The answer has to reach a node that has passed the call on before its own time is over. */
 const ANSWER_MS = 100

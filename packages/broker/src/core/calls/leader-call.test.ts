@@ -1,8 +1,8 @@
 import { MillraceError } from '@millrace/record'
 import type { TopicInfo } from '@millrace/topics'
 import { expect, test, vi } from 'vitest'
+import { NodeDirectory } from '../cluster/node-directory.ts'
 import { callLeader } from './leader-call.ts'
-import { NodeDirectory } from './node-directory.ts'
 
 const replicas = [1, 2, 3].map(node => ({ node, replica: node }))
 const topic = { name: 'orders', partitions: [{ partition: 0, group: 1, replicas }] } as unknown as TopicInfo
