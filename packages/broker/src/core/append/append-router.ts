@@ -10,9 +10,9 @@ import { MillraceError } from '@millrace/record'
 import { clearTimeout, performance, setTimeout, TIMER_MS_MAX } from '@millrace/record/real-timers'
 import type { AppendBatch, Appended, Partition, TopicInfo } from '@millrace/topics'
 import { retry } from '../../base/support/retry.ts'
-import { callLeader } from '../calls/leader-call.ts'
+import { atLeader } from '../calls/leader-call.ts'
 import { requireKeys } from '../catalogue/keyed-topic.ts'
-import { checkPartition, localPartition } from '../catalogue/topic-lookup.ts'
+import { checkPartition } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { isLeaderMoved } from '../cluster/not-leader.ts'
 import { appendedOf } from './appended-message.ts'
@@ -82,12 +82,14 @@ async function attempts(
   const { forwarded, signal, deadline } = call
   // Before the batch is passed on, too: an older leader would store it without its conditions.
   if (batch.conditions !== undefined) await requireKeys(context, topic)
-  const attempt = async (): Promise<Appended> => {
-    const local = await localPartition(context, topic, partition)
-    if (local?.leading) return appendLocally(context, local, batch, call)
-    const remote = { topic, partition, local, forwarded }
-    return callLeader(context, remote, leader => appendRemotely(context, leader, topic, partition, batch, call))
-  }
+  const attempt = (): Promise<Appended> =>
+    atLeader(context, {
+      topic,
+      partition,
+      forwarded,
+      here: local => appendLocally(context, local, batch, call),
+      there: leader => appendRemotely(context, leader, topic, partition, batch, call),
+    })
   const isOver = (delayMs: number): boolean =>
     signal.aborted || stopping.aborted || performance.now() + delayMs >= deadline
   const mayRetry = (error: unknown, delayMs: number): boolean => isLeaderMoved(error) && !forwarded && !isOver(delayMs)

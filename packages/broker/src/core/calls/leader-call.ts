@@ -1,19 +1,69 @@
-/** Forwards a call to the leader of a partition, also from a node without a replica, which does not know the leader. */
-import { MillraceError } from '@millrace/record'
-import type { Partition, TopicInfo } from '@millrace/topics'
+/**
+ * Runs a call on the leader of a partition: on this node, or by forwarding it. That also works from a node without a replica,
+ * which does not know the leader. This module makes one attempt; each caller has its own rule for retries.
+ */
+import { ERRORS, MillraceError } from '@millrace/record'
+import type { Partition, PartitionInfo, TopicInfo } from '@millrace/topics'
+import { isPlacedHere, localPartition } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { notLeader } from '../cluster/not-leader.ts'
+import { servesReads } from '../cluster/serves-reads.ts'
 
 type Context = Pick<BrokerContext, 'topics' | 'directory' | 'nodeId' | 'stopping' | 'isConnected'>
 
-/** A partition that this node does not lead. */
-export interface RemotePartition {
+/** The node that was asked last for each partition, unless it could not answer. */
+export type LastAsked = WeakMap<PartitionInfo, number>
+
+export interface LeaderCall<T> {
   readonly topic: TopicInfo
   readonly partition: number
-  /** This node's replica, if it has one. */
-  readonly local: Partition | undefined
   /** Another node forwarded the call, so it must not be forwarded again. */
   readonly forwarded: boolean
+  /** Whether a replica that has halted answers, too. Default: false. */
+  readonly isRead?: boolean
+  /** Whether a replica that is moving away counts as absent, because it soon learns of no leader. Default: false. */
+  readonly skipsLeavingReplica?: boolean
+  /** Lets a node without a replica go straight to the node that answered last. Default: it asks the replicas in turn. */
+  readonly lastAsked?: LastAsked
+  /** Answers the call from this node's replica. */
+  readonly here: (local: Partition) => Promise<T>
+  /** Forwards the call. Runs again for another node if the first one does not lead. */
+  readonly there: (node: number) => Promise<T>
+}
+
+/** @throws MillraceError as `localPartition` and {@link callLeader}; what `here` and `there` throw */
+export async function atLeader<T>(context: Context, call: LeaderCall<T>): Promise<T> {
+  const { topic, partition, forwarded, isRead, skipsLeavingReplica, lastAsked, here, there } = call
+  const replica = await localPartition(context, topic, partition)
+  if (replica !== undefined && (isRead ? servesReads(replica) : replica.leading)) return here(replica)
+  const isSkipped = skipsLeavingReplica && replica !== undefined && !isPlacedHere(context, replica)
+  const remote = { topic, partition, local: isSkipped ? undefined : replica, forwarded }
+  if (remote.local !== undefined || lastAsked === undefined) return callLeader(context, remote, there)
+  return callLastAsked(context, remote, lastAsked, there)
+}
+
+/** A partition that this node does not lead. */
+interface RemotePartition extends Pick<LeaderCall<unknown>, 'topic' | 'partition' | 'forwarded'> {
+  /** This node's replica, if it has one. */
+  readonly local: Partition | undefined
+}
+
+function callLastAsked<T>(
+  context: Context,
+  remote: RemotePartition,
+  lastAsked: LastAsked,
+  call: (node: number) => Promise<T>,
+): Promise<T> {
+  const info = remote.topic.partitions[remote.partition]!
+  const callAndRemember = (node: number): Promise<T> => {
+    lastAsked.set(info, node)
+    return call(node).catch((error: unknown) => {
+      if (error instanceof MillraceError && ERRORS[error.code].otherNodeMayHelp) lastAsked.delete(info)
+      throw error
+    })
+  }
+  const last = lastAsked.get(info)
+  return last === undefined ? callLeader(context, remote, callAndRemember) : callAndRemember(last)
 }
 
 /**

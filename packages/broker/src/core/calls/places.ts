@@ -19,7 +19,7 @@ import type {
 } from '../cluster/node-call.ts'
 import { isLeaderMoved, notLeader } from '../cluster/not-leader.ts'
 import { servesReads } from '../cluster/serves-reads.ts'
-import { callLeader } from './leader-call.ts'
+import { atLeader } from './leader-call.ts'
 import { onThisNode, type Row } from './row.ts'
 
 const RETRY_MS = 50
@@ -64,18 +64,21 @@ const PARTITIONS_AT_ONCE = 16
 /** Something in partitions, each on the node that leads it. Fails with the first partition that fails. */
 export function onPartitionLeaders<M extends DescMethodUnary>(
   method: M,
-  { split, handle, join, isRead, isBackground = false }: PartitionMethod<M>,
+  { split, handle, join, isRead = false, isBackground = false }: PartitionMethod<M>,
 ): Row<M> {
   return onThisNode(method, async (context, request, call) => {
     const { topic, requests } = await split(context, request)
     const answers = await mapSomeAtOnce([...requests], PARTITIONS_AT_ONCE, ([partition, own]) =>
-      whileLeaderMoves(context, call, async () => {
-        const local = await localPartition(context, topic, partition)
-        if (local !== undefined && (isRead ? servesReads(local) : local.leading))
-          return handle(context, local, own, call)
-        const remote = { topic, partition, local, forwarded: call.forwarded }
-        return callLeader(context, remote, leader => call.pass(leader, own, { isBackground }))
-      }),
+      whileLeaderMoves(context, call, () =>
+        atLeader(context, {
+          topic,
+          partition,
+          forwarded: call.forwarded,
+          isRead,
+          here: local => handle(context, local, own, call),
+          there: leader => call.pass(leader, own, { isBackground }),
+        }),
+      ),
     )
     return join(answers)
   })
@@ -98,12 +101,16 @@ export function onLeadingNodes<M extends DescMethodUnary>(
       return locals.every(isServed) ? handle(context, locals, requestFor(some)) : undefined
     }
     const askOne = (partition: number): Promise<Answer> =>
-      whileLeaderMoves(context, call, async () => {
-        const local = await localPartition(context, topic, partition)
-        if (isServed(local)) return handle(context, [local], requestFor([partition]))
-        const remote = { topic, partition, local, forwarded: call.forwarded }
-        return callLeader(context, remote, leader => call.pass(leader, requestFor([partition])))
-      })
+      whileLeaderMoves(context, call, () =>
+        atLeader<Answer>(context, {
+          topic,
+          partition,
+          forwarded: call.forwarded,
+          isRead: true,
+          here: local => handle(context, [local], requestFor([partition])),
+          there: leader => call.pass(leader, requestFor([partition])),
+        }),
+      )
     const askAgain = (error: unknown): undefined => {
       const isOver = call.forwarded || call.signal.aborted || performance.now() > call.deadline - ANSWER_MS
       if (isOver || !(error instanceof MillraceError && ERRORS[error.code].otherNodeMayHelp)) throw error

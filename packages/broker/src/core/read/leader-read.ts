@@ -6,10 +6,9 @@ import { ERRORS, MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { TopicInfo } from '@millrace/topics'
 import { retry } from '../../base/support/retry.ts'
-import { callLeader } from '../calls/leader-call.ts'
+import { atLeader } from '../calls/leader-call.ts'
 import { isPlacedHere, localPartition } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
-import { servesReads } from '../cluster/serves-reads.ts'
 import { openPartitionRead } from './partition-read.ts'
 import { cutAt, type OpenRead, type ReadEvent, type ReadOptions } from './read-event.ts'
 import { openRemoteRead, type RemoteReadOptions } from './remote-read.ts'
@@ -90,17 +89,20 @@ function openWithRetries(
 ): Promise<OpenRead> {
   const { signal } = options
   const deadline = performance.now() + RETRY_LIMIT_MS
-  const attempt = async (): Promise<OpenRead> => {
-    const replica = await localPartition(context, topic, partition)
-    if (replica !== undefined && servesReads(replica)) return openPartitionRead(context, replica, options)
-    // A replica that is moving away soon learns of no leader, so it does not count.
-    const local = replica !== undefined && isPlacedHere(context, replica) ? replica : undefined
-    return callLeader(context, { topic, partition, local, forwarded: false }, async node => {
-      const clients = context.directory.clients(node)
-      context.counters.forwards++
-      return openRemoteRead(clients, topic, partition, options)
+  const attempt = (): Promise<OpenRead> =>
+    atLeader(context, {
+      topic,
+      partition,
+      forwarded: false,
+      isRead: true,
+      skipsLeavingReplica: true,
+      here: local => openPartitionRead(context, local, options),
+      there: async node => {
+        const clients = context.directory.clients(node)
+        context.counters.forwards++
+        return openRemoteRead(clients, topic, partition, options)
+      },
     })
-  }
   const mayRetry = (error: unknown): boolean => isTransient(error) && !signal.aborted && performance.now() <= deadline
   return retry(attempt, { firstMs: RETRY_MIN_MS, maxMs: RETRY_MAX_MS, signal, mayRetry })
 }

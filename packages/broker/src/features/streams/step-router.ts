@@ -4,10 +4,10 @@
  */
 import { ERRORS, type ErrorCode, MillraceError } from '@millrace/record'
 import { clearInterval, performance, setInterval, sleep } from '@millrace/record/real-timers'
-import { checkStep, isRepeatable, type PartitionInfo, type StepAnswer, type StreamStep } from '@millrace/topics'
+import { checkStep, isRepeatable, type StepAnswer, type StreamStep } from '@millrace/topics'
 import { toMillraceError } from '../../base/support/connect-error.ts'
-import { callLeader } from '../../core/calls/leader-call.ts'
-import { knownTopic, localPartition } from '../../core/catalogue/topic-lookup.ts'
+import { atLeader, type LastAsked } from '../../core/calls/leader-call.ts'
+import { knownTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import { runLocally } from './local-steps.ts'
 import { StepLink } from './step-link.ts'
@@ -42,8 +42,7 @@ interface Attempt {
 export class StepRouter {
   readonly #context: BrokerContext
   readonly #links = new Map<number, StepLink>()
-  /** Of partitions without a replica here, which would tell who leads: the node that was asked last, unless it could not answer. */
-  readonly #lastAsked = new WeakMap<PartitionInfo, number>()
+  readonly #lastAsked: LastAsked = new WeakMap()
   readonly #attempts = new Set<Attempt>()
   #timer: NodeJS.Timeout | undefined
   #stopsAtMs = Number.POSITIVE_INFINITY
@@ -81,32 +80,23 @@ export class StepRouter {
     throw answerFor(step, stopped, uncertain)
   }
 
-  async #attempt(stream: StreamRef, step: StreamStep, deadline: number): Promise<StepAnswer> {
+  #attempt(stream: StreamRef, step: StreamStep, deadline: number): Promise<StepAnswer> {
     const context = this.#context
-    const { topic, partition } = stream
-    const local = await localPartition(context, topic, partition)
-    if (local?.leading) {
-      return this.#watched(stream, context.nodeId, deadline, (resolve, reject) => {
-        runLocally(context, local, stream.name, step).then(resolve, reject)
-      })
-    }
-    const pass = (node: number): Promise<StepAnswer> =>
-      this.#watched(stream, node, deadline, (resolve, reject) => {
-        context.counters.forwards++
-        return this.#linkTo(node).pass({ stream, step, resolve, reject })
-      })
-    const remote = { topic, partition, local, forwarded: false }
-    if (local !== undefined) return callLeader(context, remote, pass)
-    const place = topic.partitions[partition]!
-    const passAndNote = (node: number): Promise<StepAnswer> => {
-      this.#lastAsked.set(place, node)
-      return pass(node).catch((error: unknown) => {
-        if (error instanceof MillraceError && ERRORS[error.code].otherNodeMayHelp) this.#lastAsked.delete(place)
-        throw error
-      })
-    }
-    const last = this.#lastAsked.get(place)
-    return last === undefined ? callLeader(context, remote, passAndNote) : passAndNote(last)
+    return atLeader(context, {
+      topic: stream.topic,
+      partition: stream.partition,
+      forwarded: false,
+      lastAsked: this.#lastAsked,
+      here: local =>
+        this.#watched(stream, context.nodeId, deadline, (resolve, reject) => {
+          runLocally(context, local, stream.name, step).then(resolve, reject)
+        }),
+      there: node =>
+        this.#watched(stream, node, deadline, (resolve, reject) => {
+          context.counters.forwards++
+          return this.#linkTo(node).pass({ stream, step, resolve, reject })
+        }),
+    })
   }
 
   /** @param start may return what takes the step back */
