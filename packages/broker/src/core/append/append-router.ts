@@ -7,9 +7,10 @@
 import { create } from '@bufbuild/protobuf'
 import { AppendRequestSchema, ExpectationSchema, ProducerPositionSchema } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
-import { clearTimeout, performance, setTimeout, TIMER_MS_MAX } from '@millrace/record/real-timers'
+import { performance, TIMER_MS_MAX } from '@millrace/record/real-timers'
 import type { AppendBatch, Appended, Partition, TopicInfo } from '@millrace/topics'
 import { retry } from '../../base/support/retry.ts'
+import { type Cutoff, inTime } from '../calls/in-time.ts'
 import { atLeader } from '../calls/leader-call.ts'
 import { requireKeys } from '../catalogue/keyed-topic.ts'
 import { checkPartition } from '../catalogue/topic-lookup.ts'
@@ -47,28 +48,19 @@ export function appendToLeader(
 ): Promise<Appended> {
   checkPartition(topic, partition)
   checkSupported(context, batch)
-  return answeredBeforeStop(context, attempts(context, topic, partition, batch, call))
+  return inTime(attempts(context, topic, partition, batch, call), [stopCutoff(context)])
 }
 
 /** How long an append in flight may take once the node stops. The connection is closed later. */
 const STOPPING_MS = 300
 
 /** Makes sure that the caller gets an answer before a stopping node closes its connection: `unknown` if necessary. */
-async function answeredBeforeStop<T>({ stopping, nodeId }: BrokerContext, result: Promise<T>): Promise<T> {
-  const { promise, reject } = Promise.withResolvers<never>()
-  let timer: NodeJS.Timeout | undefined
-  const stop = () => {
-    const why = `node ${nodeId} stopped before it knew whether the append is committed`
-    timer = setTimeout(() => reject(new MillraceError('SHUTTING_DOWN', why, { outcome: 'unknown' })), STOPPING_MS)
+function stopCutoff({ stopping, nodeId }: BrokerContext): Cutoff {
+  const error = (): MillraceError => {
+    const message = `node ${nodeId} stopped before it knew whether the append is committed`
+    return new MillraceError('SHUTTING_DOWN', message, { outcome: 'unknown' })
   }
-  if (stopping.aborted) stop()
-  else stopping.addEventListener('abort', stop, { once: true })
-  try {
-    return await Promise.race([result, promise])
-  } finally {
-    clearTimeout(timer)
-    stopping.removeEventListener('abort', stop)
-  }
+  return { signal: stopping, graceMs: STOPPING_MS, error }
 }
 
 async function attempts(
@@ -107,28 +99,16 @@ function appendLocally(
   batch: AppendBatch,
   { deadline, signal }: AppendCall,
 ): Promise<Appended> {
-  return new Promise((resolve, reject) => {
-    const failed = (error: unknown) => {
-      settle()
-      reject(error)
-    }
-    const cancelled = () => failed(new MillraceError('CANCELLED', 'the caller gave up while the append was in flight'))
-    const settle = () => {
-      clearTimeout(timer)
-      signal.removeEventListener('abort', cancelled)
-    }
-    const timer = setTimeout(
-      () => failed(new MillraceError('APPEND_TIMEOUT', `no commit within the time limit on node ${context.nodeId}`)),
-      Math.max(1, deadline - performance.now()),
-    )
-    signal.addEventListener('abort', cancelled, { once: true })
-    const stored = (place: Appended) => {
-      settle()
-      resolve(place)
-    }
+  const late = () => new MillraceError('APPEND_TIMEOUT', `no commit within the time limit on node ${context.nodeId}`)
+  const gone = () => new MillraceError('CANCELLED', 'the caller gave up while the append was in flight')
+  const cutoffs: Cutoff[] = [{ deadline, error: late }]
+  // An append that begins after its signal has fired still reports its result.
+  if (!signal.aborted) cutoffs.push({ signal, error: gone })
+  const appended = new Promise<Appended>((stored, failed) => {
     if (batch.isCommand === true) scheduleCounted(context, partition, batch, { stored, failed }).catch(failed)
     else appendCounted(context, partition, batch, { stored, failed })
   })
+  return inTime(appended, cutoffs)
 }
 
 /** How much earlier the other node times out, so that its answer arrives before this node's time limit. */

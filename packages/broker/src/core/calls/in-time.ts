@@ -1,31 +1,58 @@
+/** Waits for work until a cutoff. The work itself goes on, so the errors of cutoffs have the outcome `unknown`. */
 import { MillraceError } from '@millrace/record'
 import { clearTimeout, performance, setTimeout } from '@millrace/record/real-timers'
 import type { HandledCall } from '../cluster/node-call.ts'
 
+/** Ends a wait with `error`: at a deadline in terms of `performance.now()`, or `graceMs` after a signal has fired. */
+export type Cutoff = { readonly error: () => MillraceError } & (
+  | { readonly deadline: number }
+  | { readonly signal: AbortSignal; readonly graceMs?: number }
+)
+
+/** Settles as `work` does, unless a cutoff comes first. Leaves no timer and no listener behind. */
+export async function inTime<T>(work: Promise<T>, cutoffs: readonly Cutoff[]): Promise<T> {
+  const { promise, reject } = Promise.withResolvers<never>()
+  const disarms = cutoffs.map(cutoff => arm(cutoff, () => reject(cutoff.error())))
+  try {
+    return await Promise.race([work, promise])
+  } finally {
+    for (const disarm of disarms) disarm()
+  }
+}
+
+/** @returns a function that disarms the cutoff */
+function arm(cutoff: Cutoff, fire: () => void): () => void {
+  let timer: NodeJS.Timeout | undefined
+  if ('deadline' in cutoff) {
+    timer = setTimeout(fire, Math.max(1, cutoff.deadline - performance.now()))
+    return () => clearTimeout(timer)
+  }
+  const { signal, graceMs } = cutoff
+  const aborted = (): void => {
+    if (graceMs === undefined) fire()
+    else timer = setTimeout(fire, graceMs)
+  }
+  if (signal.aborted) aborted()
+  else signal.addEventListener('abort', aborted, { once: true })
+  return () => {
+    clearTimeout(timer)
+    signal.removeEventListener('abort', aborted)
+  }
+}
+
 /** The answer has to reach a node that has passed the call on before its own time is over. */
 const ANSWER_MS = 100
 
-/**
- * Stops waiting for a change when the time of its call is over, or its caller has gone. The change goes on.
- *
- * @throws MillraceError APPEND_TIMEOUT, CANCELLED, with the outcome `unknown`
- */
-export async function inTime<T>(
-  change: Promise<T>,
-  { deadline, signal }: Pick<HandledCall, 'deadline' | 'signal'>,
-): Promise<T> {
-  const { promise, reject } = Promise.withResolvers<never>()
-  const late = (): void =>
-    reject(new MillraceError('APPEND_TIMEOUT', 'no answer within the time limit: the call may still count'))
-  const gone = (): void =>
-    reject(new MillraceError('CANCELLED', 'the call has ended, and may still count', { outcome: 'unknown' }))
-  const timer = setTimeout(late, Math.max(1, deadline - performance.now() - ANSWER_MS))
-  if (signal.aborted) gone()
-  else signal.addEventListener('abort', gone, { once: true })
-  try {
-    return await Promise.race([change, promise])
-  } finally {
-    clearTimeout(timer)
-    signal.removeEventListener('abort', gone)
-  }
+/** The cutoffs of a call that changes something: APPEND_TIMEOUT when its time is over, CANCELLED when its caller has gone. */
+export function cutoffsOf({ deadline, signal }: Pick<HandledCall, 'deadline' | 'signal'>): readonly Cutoff[] {
+  return [
+    {
+      deadline: deadline - ANSWER_MS,
+      error: () => new MillraceError('APPEND_TIMEOUT', 'no answer within the time limit: the call may still count'),
+    },
+    {
+      signal,
+      error: () => new MillraceError('CANCELLED', 'the call has ended, and may still count', { outcome: 'unknown' }),
+    },
+  ]
 }

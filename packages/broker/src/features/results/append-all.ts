@@ -4,7 +4,7 @@ import { LIMITS, MillraceError, OpenCalls } from '@millrace/record'
 import type { AppendBatch } from '@millrace/topics'
 import { appendedMessage } from '../../core/append/appended-message.ts'
 import { withShortLists } from '../../core/append/key-conditions.ts'
-import { inTime } from '../../core/calls/in-time.ts'
+import { cutoffsOf, inTime } from '../../core/calls/in-time.ts'
 import { requireKeys } from '../../core/catalogue/keyed-topic.ts'
 import { levelHasRisen } from '../../core/catalogue/level-rise.ts'
 import { checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
@@ -29,7 +29,7 @@ export const appendAll: PartitionMethod<Method> = {
     const { caller, number, openFrom, retryAfterMs, others } = request
     const numbers = { number: Number(number), openFrom: Number(openFrom), retryAfterMs }
     const decided = partition.results.appendAll({ caller, ...numbers, batch: batchOf(request), others })
-    const places = await inTime(decided, call).catch((error: unknown) => {
+    const places = await inTime(decided, cutoffsOf(call)).catch((error: unknown) => {
       throw withShortLists(error)
     })
     return { appended: [request, ...others].map((part, i) => appendedMessage(part.partition, places[i]!)) }

@@ -13,7 +13,7 @@ import { checkRecordId, MillraceError, validateGroupName } from '@millrace/recor
 import { compareIds, type TopicInfo } from '@millrace/topics'
 import type { CallRights } from '../../access/call-rights.ts'
 import { alsoRequire } from '../../access/named-topics.ts'
-import { inTime } from '../../core/calls/in-time.ts'
+import { cutoffsOf, inTime } from '../../core/calls/in-time.ts'
 import { levelHasRisen } from '../../core/catalogue/level-rise.ts'
 import { findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
@@ -36,7 +36,7 @@ export const startFlow: PartitionMethod<Calls['startFlow']> = {
     return toHome(context, { ...request, after: request.after.map(known) }, request.topicId)
   },
   handle: async (_context, partition, request, call) => ({
-    flow: await inTime(partition.results.flows.start(request), call),
+    flow: await inTime(partition.results.flows.start(request), cutoffsOf(call)),
   }),
   join: ([answer]) => answer!,
 }
@@ -79,7 +79,7 @@ export function asPage(run: Run<Calls['listFlows']>): Run<Calls['listFlows']> {
 export const endFlow: PartitionMethod<Calls['endFlow']> = {
   split: (context, request) => toHome(context, { ...request, cancels: request.cancels.map(known) }),
   handle: async (_context, partition, request, call) => {
-    const { flow, ended } = await inTime(partition.results.flows.end(request), call)
+    const { flow, ended } = await inTime(partition.results.flows.end(request), cutoffsOf(call))
     return { ended, ...(flow && { flow }) }
   },
   join: ([answer]) => answer!,

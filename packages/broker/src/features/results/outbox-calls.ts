@@ -9,7 +9,7 @@ import {
 } from '@millrace/proto'
 import { performance } from '@millrace/record/real-timers'
 import type { TopicInfo } from '@millrace/topics'
-import { inTime } from '../../core/calls/in-time.ts'
+import { cutoffsOf, inTime } from '../../core/calls/in-time.ts'
 import { checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { PartitionMethod } from '../../core/cluster/node-call.ts'
@@ -30,7 +30,7 @@ export const transfer: PartitionMethod<typeof ResultService.method.transfer> = {
   isBackground: true,
   split: (context, request) => toPartition(context, request, request.topicId),
   handle: async (_context, partition, request, call) => ({
-    last: await inTime(partition.results.receive(request), call),
+    last: await inTime(partition.results.receive(request), cutoffsOf(call)),
   }),
   join: ([answer]) => answer!,
 }

@@ -5,7 +5,7 @@ import type { ConsumerHost } from '@millrace/topics'
 import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
 import { inPieces, isStepEnd, mapped } from '../../../base/pieces/in-pieces.ts'
 import { giveWay } from '../../../base/support/give-way.ts'
-import { inTime } from '../../../core/calls/in-time.ts'
+import { cutoffsOf, inTime } from '../../../core/calls/in-time.ts'
 import { checkPartition } from '../../../core/catalogue/topic-lookup.ts'
 import type { PartitionMethod } from '../../../core/cluster/node-call.ts'
 import { ResultsCheck } from '../../results/check-results.ts'
@@ -42,7 +42,7 @@ export const settleRecords: PartitionMethod<typeof GroupService.method.settleRec
     const { host } = partition.groups
     const settled = settleHere(host, group, request.settlements)
     // Results may have to wait for room.
-    const answer = await (request.settlements.some(hasResults) ? inTime(settled, call) : settled)
+    const answer = await (request.settlements.some(hasResults) ? inTime(settled, cutoffsOf(call)) : settled)
     for (const [at, { receipt, report }] of request.settlements.entries()) {
       if (report === undefined) continue
       keepReport(host, group.id, parseReceipt(receipt), report)
