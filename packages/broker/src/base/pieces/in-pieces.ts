@@ -1,5 +1,6 @@
 /** Runs long work that is written as a generator: it yields wherever other calls may get their turn. */
 import { MillraceError } from '@millrace/record'
+import { resultInPieces } from '@millrace/topics'
 import { giveWay } from '../support/give-way.ts'
 
 export type Steps<T> = Generator<undefined, T, undefined>
@@ -10,14 +11,12 @@ export type Steps<T> = Generator<undefined, T, undefined>
  * @param signal fires when nobody needs the result any more
  * @throws MillraceError CANCELLED
  */
-export async function inPieces<T>(steps: Steps<T>, signal?: AbortSignal): Promise<T> {
-  for (;;) {
-    const step = steps.next()
-    if (step.done) return step.value
-    const turn = giveWay()
-    if (turn !== undefined) await turn
-    if (signal?.aborted) throw new MillraceError('CANCELLED', 'the call was cancelled', { outcome: 'not_stored' })
+export function inPieces<T>(steps: Steps<T>, signal?: AbortSignal): Promise<T> {
+  if (signal === undefined) return resultInPieces(steps, giveWay)
+  const checkSignal = (): undefined => {
+    if (signal.aborted) throw new MillraceError('CANCELLED', 'the call was cancelled', { outcome: 'not_stored' })
   }
+  return resultInPieces(steps, () => giveWay()?.then(checkSignal) ?? checkSignal())
 }
 
 /** Items of a list between two pauses, where each takes microseconds. */

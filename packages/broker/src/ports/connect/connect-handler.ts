@@ -98,7 +98,7 @@ export function connectHandler(context: BrokerContext, roundRobin: RoundRobin): 
     handler(large.forConnect(call, MESSAGE_BYTES_MAX))
       .then(withErrorDetail)
       .then(answer => large.forClient(answer))
-      .then(answer => universalResponseToNodeResponse(inPieces(answer, access, body), response))
+      .then(answer => universalResponseToNodeResponse(withSplitBody(answer, access, body), response))
       .catch((reason: unknown) => {
         const code = ConnectError.from(reason).code
         if (code === Code.Aborted || code === Code.Canceled) return
@@ -119,7 +119,7 @@ async function* forConnect(body: IncomingBody): AsyncGenerator<Uint8Array> {
 }
 
 /** Splits the body, since a connection holds whatever its streams were given and could not send. */
-function inPieces(
+function withSplitBody(
   answer: UniversalServerResponse,
   { holds }: CallAccess,
   request: IncomingBody,
