@@ -2,12 +2,13 @@
  * Reads the records of one key in a partition of this node. While there are none, a live read costs only its place in the
  * index. Its position still follows the high watermark, so that the log start does not overtake it.
  */
-import { MillraceError, type RecordData } from '@millrace/record'
-import type { KeyRecord, Partition } from '@millrace/topics'
+import { MillraceError } from '@millrace/record'
+import type { Partition } from '@millrace/topics'
 import type { Hold } from '../../access/allowance.ts'
 import { giveWay } from '../../base/support/give-way.ts'
 import { KeyWatch } from './key-watch.ts'
 import { cutAt, type ReadEvent, type ReadOptions, type RecordsEvent } from './read-event.ts'
+import { copyOf } from './record-copy.ts'
 
 /** Of the records of one event. They are opened and encoded in one turn. */
 const BATCH_BYTES_MAX = 131_072
@@ -126,17 +127,7 @@ async function readRecords(
     const message = `read of a key in ${partition.topic}/${partition.partition} at ${offset} made no progress`
     throw new MillraceError('INTERNAL', message)
   }
-  return { type: 'records', records: records.map(record => detached(record, key)), nextOffset, highWatermark }
-}
-
-/** A copy. Otherwise a reader that stalls would keep the whole batch of each record in memory, which nothing counts. */
-export function detached({ offset, timestamp, data }: KeyRecord, key: Uint8Array): KeyRecord {
-  const { value, headers } = data
-  const copy: RecordData = {
-    ...data,
-    key,
-    value: value === null ? null : Buffer.from(value),
-    headers: headers.map(header => ({ ...header, value: Buffer.from(header.value) })),
-  }
-  return { offset, timestamp, data: copy }
+  // A reader that stalls must not keep the batches of its records in memory.
+  const copies = records.map(({ offset, timestamp, data }) => ({ offset, timestamp, data: copyOf(data, key) }))
+  return { type: 'records', records: copies, nextOffset, highWatermark }
 }

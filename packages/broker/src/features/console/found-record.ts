@@ -3,6 +3,7 @@ import { create } from '@bufbuild/protobuf'
 import { type FoundRecord, FoundRecordSchema } from '@millrace/proto'
 import type { RecordData } from '@millrace/record'
 import { recordMessage } from '../../core/read/read-stream.ts'
+import { copyOf } from '../../core/read/record-copy.ts'
 
 /** Bytes that are shown before the first match. */
 const BEFORE_MATCH = 100
@@ -36,17 +37,6 @@ export function foundRecord(
     valueFrom: from,
     isInStream,
   })
-}
-
-/** A record that shares no bytes with its batch. */
-export function copyOf(data: RecordData): RecordData {
-  const { key, value, headers } = data
-  return {
-    ...data,
-    key: key && new Uint8Array(key),
-    value: value && new Uint8Array(value),
-    headers: headers.map(header => ({ ...header, value: new Uint8Array(header.value) })),
-  }
 }
 
 /** The same place, or that of the character in UTF-8 which it is in the middle of. */

@@ -2,8 +2,9 @@
  * The records of one key, the newest first. The index reads forwards only, so this reads windows of offsets from the end on:
  * they grow while they hold few records of the key, and one that holds too many is given up for a later part of it.
  */
+import { recordBytes } from '@millrace/record'
 import type { KeyRecord, Partition } from '@millrace/topics'
-import { copyOf } from './found-record.ts'
+import { copyOf } from '../../core/read/record-copy.ts'
 
 /** Records of a window. It may have as many as were read before it, so a short search wastes little. */
 const WINDOW_RECORDS_MIN = 16
@@ -72,9 +73,8 @@ async function readWindow(
     const read = await partition.readKey(key, offset, Math.min(Math.max(bytes, 1), READ_BYTES_MAX))
     for (const record of read.records) {
       if (record.offset >= end) return { records, isWhole: true }
-      const { value, headers } = record.data
       records.push({ ...record, data: copyOf(record.data) })
-      bytes += headers.reduce((sum, header) => sum + header.value.length, key.length + (value?.length ?? 0))
+      bytes += recordBytes(record.data)
       const isTooLarge = records.length > 1 && bytes > WINDOW_BYTES_MAX
       if (isTooLarge || isTooMany(records.length)) return { records, isWhole: false }
     }

@@ -13,9 +13,9 @@ import { checkKey, requireKeys } from '../../core/catalogue/keyed-topic.ts'
 import { checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { LeaderWiseRead } from '../../core/cluster/node-call.ts'
-import { detached } from '../../core/read/key-read.ts'
 import { confirmLeaderships } from '../../core/read/leader-confirmation.ts'
 import { recordMessage } from '../../core/read/read-stream.ts'
+import { copyOf } from '../../core/read/record-copy.ts'
 
 type Answer = MessageInitShape<typeof LatestResponseSchema>
 
@@ -70,7 +70,8 @@ async function newestOf(
     if (found === undefined) return {}
     counters.recordsRead++
     counters.bytesRead += recordBytes(found.data)
-    const { data, offset, timestamp } = detached(found, key)
+    const { offset, timestamp } = found
+    const data = copyOf(found.data, key)
     return { partition: partition.partition, record: recordMessage(data, offset, timestamp) }
   })
   return newest(answers)

@@ -8,6 +8,7 @@ import { MillraceError } from '@millrace/record'
 import { performance, wallMs } from '@millrace/record/real-timers'
 import { parseStreamOffset, type ReadStart, type StreamState, streamOffset, unknownStream } from '@millrace/topics'
 import type { Hold } from '../../access/allowance.ts'
+import { chunkBytes } from './chunk-bytes.ts'
 import type { FeedListener, HeardRecord, StreamFeed } from './stream-feed.ts'
 import { chunkOf, type FoundChunks, pageOf } from './stream-pages.ts'
 import type { FollowOptions, StreamChunk, StreamFollower, StreamPage } from './streams.ts'
@@ -199,7 +200,7 @@ export class LiveRead implements StreamFollower, FeedListener {
   }
 
   #deliver(page: StreamPage): StreamPage {
-    const bytes = page.chunks.reduce((sum, { data }) => sum + data.length, 0)
+    const bytes = chunkBytes(page.chunks)
     if (bytes > 0) this.#hold = this.#options.held.count('answer', bytes)
     this.#options.count(page.chunks.length, bytes)
     this.#offset = page.offset

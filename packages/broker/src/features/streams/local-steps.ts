@@ -9,6 +9,7 @@ import { requireKeys } from '../../core/catalogue/keyed-topic.ts'
 import { findTopic, localPartition } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import { notLeader } from '../../core/cluster/not-leader.ts'
+import { chunkBytes } from './chunk-bytes.ts'
 import { Outbox } from './outbox.ts'
 import { type AnswerInit, answerMessage, stepOf } from './step-messages.ts'
 
@@ -51,7 +52,7 @@ export async function* runSteps(
     open++
     try {
       const found = await runStep(context, message)
-      outbox.add(answerMessage(number, found), found.chunks?.reduce((sum, { data }) => sum + data.length, 0) ?? 0)
+      outbox.add(answerMessage(number, found), chunkBytes(found.chunks ?? []))
     } catch (cause) {
       const error = toMillraceError(cause)
       if (error.code === 'INTERNAL') context.log.error({ err: cause }, 'a step of a stream failed')

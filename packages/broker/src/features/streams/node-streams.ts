@@ -19,6 +19,7 @@ import {
 import { requireKeys } from '../../core/catalogue/keyed-topic.ts'
 import { catchUp, findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import { chunkBytes, NO_BYTES } from './chunk-bytes.ts'
 import { LiveReads } from './live-reads.ts'
 import { partitionOfStream } from './local-steps.ts'
 import { StepRouter } from './step-router.ts'
@@ -36,7 +37,6 @@ import type {
   Streams,
 } from './streams.ts'
 
-const NO_BYTES = new Uint8Array(0)
 const DEFAULT_TYPE = 'application/octet-stream'
 
 export class NodeStreams implements Streams {
@@ -133,10 +133,7 @@ export class NodeStreams implements Streams {
 
   async read(stream: StreamRef, from: string, bytesMax: number): Promise<StreamPage> {
     const page = pageOf(await this.#findChunks(stream, parseStreamOffset(from), bytesMax))
-    this.#count(
-      page.chunks.length,
-      page.chunks.reduce((sum, { data }) => sum + data.length, 0),
-    )
+    this.#count(page.chunks.length, chunkBytes(page.chunks))
     return page
   }
 

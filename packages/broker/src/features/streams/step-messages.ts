@@ -11,6 +11,7 @@ import {
   forkMessage,
   forkOf,
   noteOf,
+  optionalBigInt,
   optionalNumber,
   originMessage,
   originOf,
@@ -154,8 +155,4 @@ function viewOf(message: AnswerMessage): StreamView | undefined {
 function startText(start: ReadStart): string {
   if (typeof start !== 'string') return streamOffset(start, start.offset)
   return start === 'now' ? 'now' : '-1'
-}
-
-function optionalBigInt(value: number | undefined): bigint | undefined {
-  return value === undefined ? undefined : BigInt(value)
 }

@@ -15,11 +15,11 @@ import {
   type StreamOrigin,
   type StreamPlace,
 } from '@millrace/topics'
+import { NO_BYTES } from './chunk-bytes.ts'
 import type { StepRouter } from './step-router.ts'
 import { findChunks, partsOf, placeIn, siblingOf } from './stream-pages.ts'
 import type { ForkPoint, NewStream, StreamRef } from './streams.ts'
 
-const NO_BYTES = new Uint8Array(0)
 const PAGE_BYTES = 1_048_576
 
 export function askedOrigin({ source, offset = '', subOffset = 0 }: ForkPoint): Omit<StreamOrigin, 'parts'> {

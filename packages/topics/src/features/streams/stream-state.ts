@@ -186,3 +186,7 @@ export function forkOf({ name, id, previous }: StreamForkMessage): StreamFork {
 export function optionalNumber(value: bigint | undefined): number | undefined {
   return value === undefined ? undefined : Number(value)
 }
+
+export function optionalBigInt(value: number | undefined): bigint | undefined {
+  return value === undefined ? undefined : BigInt(value)
+}

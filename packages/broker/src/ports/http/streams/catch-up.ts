@@ -7,6 +7,7 @@ import { isJsonType } from '@millrace/topics'
 import type { Hold } from '../../../access/allowance.ts'
 import { giveWay } from '../../../base/support/give-way.ts'
 import { closedSignal, isClosed } from '../../../base/support/node-http.ts'
+import { chunkBytes } from '../../../features/streams/chunk-bytes.ts'
 import type { StreamPage, StreamRef } from '../../../features/streams/streams.ts'
 import { type AnswerEnd, beginAnswer, type StreamRead, sendBytes } from './page-answer.ts'
 import { joinMessages, pageBody } from './page-body.ts'
@@ -90,7 +91,7 @@ class Pages {
       this.#hold = await held.waitToHold('answer', PAGE_BYTES, { signal: this.#gone })
     }
     const page = await call.context.features.streams.read(stream, from, PAGE_BYTES)
-    this.#hold.resize(page.chunks.reduce((sum, { data }) => sum + data.length, 0))
+    this.#hold.resize(chunkBytes(page.chunks))
     call.access.recheck()
     return page
   }

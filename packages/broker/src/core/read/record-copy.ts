@@ -1,0 +1,17 @@
+/** Copies of records. A view would keep the whole batch of its record in memory, which nothing counts. */
+import type { RecordData } from '@millrace/record'
+
+/**
+ * Returns a record that shares no bytes with its batch.
+ *
+ * @param key the record's key, if the caller already has a copy of it
+ */
+export function copyOf(data: RecordData, key: Uint8Array | null = data.key && Buffer.from(data.key)): RecordData {
+  const { value, headers } = data
+  return {
+    ...data,
+    key,
+    value: value && Buffer.from(value),
+    headers: headers.map(header => ({ ...header, value: Buffer.from(header.value) })),
+  }
+}
