@@ -68,7 +68,6 @@ export async function serveTopics(
       appendTimeoutMs: config.appendTimeoutMs,
       readIdleMs: config.readIdleMs,
       diskReserveBytes: config.storage.diskReserveBytes,
-      issuers: config.auth.openid.map(({ issuer }) => issuer),
     },
     counters,
     log,

@@ -24,8 +24,6 @@ interface BrokerSettings {
   readonly readIdleMs: number
   /** Free space below which appends are refused. */
   readonly diskReserveBytes: number
-  /** Of the providers in `auth.openid`. */
-  readonly issuers: readonly string[]
 }
 
 /**

@@ -21,7 +21,8 @@ async function leaderAndFollower(level: number = FEATURE_LEVEL): Promise<readonl
   await expect.poll(() => nodes.map(({ topics }) => topics.featureLevel)).toEqual([level, level])
   const [leader, follower] = nodes as [MemoryNode, MemoryNode]
   expect(leader.topics.catalogue.leading).toBe(true)
-  Object.assign(follower.context.settings, { issuers: [STAFF, PODS] })
+  const providers = { states: () => [{ issuer: STAFF }, { issuer: PODS }], seen: () => [] }
+  Object.assign(follower.context, { providers })
   return [leader, follower]
 }
 

@@ -43,8 +43,12 @@ export const listIdentities: Handler<Calls['listIdentities']> = async context =>
     revokedAccounts: identities
       .revokedAccounts()
       .map(({ name, revokeTimeMs }) => ({ name, revokeTime: BigInt(revokeTimeMs), ...hintFor(name) })),
-    issuers: [...context.settings.issuers],
+    issuers: issuersOf(context),
   }
+}
+
+function issuersOf({ providers }: BrokerContext): string[] {
+  return providers?.states().map(({ issuer }) => issuer) ?? []
 }
 
 export const revokeIdentity: Handler<Calls['revokeIdentity']> = async ({ topics }, { name }) => {
@@ -64,7 +68,9 @@ export function checkRevocation(context: BrokerContext, { name }: RevokeIdentity
 }
 
 /** A revocation with a mistyped issuer would succeed, and lock nobody out. */
-function checkIssuer({ nodeId, settings: { issuers } }: BrokerContext, issuer: string): void {
+function checkIssuer(context: BrokerContext, issuer: string): void {
+  const { nodeId } = context
+  const issuers = issuersOf(context)
   if (issuers.includes(issuer)) return
   const problem =
     issuers.length === 0

@@ -95,6 +95,7 @@ function anyTimes(...defaults: readonly bigint[]): KnownSetting {
   return fixed(LONG, String(LONG_MAX), holds, 'records are accepted whatever their times are')
 }
 
+const ANY_TIMES = anyTimes()
 const NOT_THROTTLED = fixed(LIST, '', replicas => replicas.length === 0, 'replication is not throttled')
 
 const SETTINGS: Readonly<Record<string, KnownSetting>> = {
@@ -125,14 +126,14 @@ const SETTINGS: Readonly<Record<string, KnownSetting>> = {
     type => type === 'CreateTime',
     'records keep the times of producers',
   ),
-  'message.timestamp.before.max.ms': anyTimes(),
+  'message.timestamp.before.max.ms': ANY_TIMES,
   'message.timestamp.after.max.ms': anyTimes(AHEAD_MS_DEFAULT),
   'unclean.leader.election.enable': fixed(BOOLEAN, 'false', is => !is, 'a leader has all acknowledged records'),
   'remote.storage.enable': fixed(BOOLEAN, 'false', is => !is, 'records are stored on the nodes only'),
   'leader.replication.throttled.replicas': NOT_THROTTLED,
   'follower.replication.throttled.replicas': NOT_THROTTLED,
   // Kafka 4 has dropped it.
-  'message.timestamp.difference.max.ms': setting(LONG, (ms, topic) => anyTimes().judge(String(ms), topic)),
+  'message.timestamp.difference.max.ms': setting(LONG, (ms, topic) => ANY_TIMES.judge(String(ms), topic)),
   ...withoutEffect(INT, ['segment.bytes', 'segment.index.bytes', 'index.interval.bytes']),
   ...withoutEffect(LONG, ['segment.ms', 'segment.jitter.ms', 'file.delete.delay.ms', 'flush.messages', 'flush.ms']),
   ...withoutEffect(BOOLEAN, ['preallocate', 'message.downconversion.enable']),
