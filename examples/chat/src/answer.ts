@@ -1,5 +1,5 @@
 /**
- * An answer is a stream of the AI SDK's chunks. It is over when the stream is closed, whoever closes it: its writer, a server
+ * An answer is a stream of the AI SDK's chunks. It is over when the stream is closed by its writer, a server
  * that was asked to stop it, or a server that finds the writer dead.
  */
 import { type ModelMessage, streamText, toUIMessageStream, type UIMessageChunk } from 'ai'

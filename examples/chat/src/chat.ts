@@ -26,7 +26,7 @@ export async function ask(chat: Chat, question: string): Promise<void> {
   const history = await historyOf(chat)
   const id = randomUUID()
   const answer = answerOf(chat.name, id)
-  // In this order, whoever sees the question finds its answer.
+  // In this order, a reader that sees the question also finds its answer.
   await answer.create()
   await chat.append({ id, question })
   writeAnswer(answer, [...history, { role: 'user', content: question }]).catch((error: unknown) =>

@@ -11,7 +11,7 @@ export const SMALL_BYTES_MAX = 16_384
  */
 export type Stage = 'request' | 'decoded' | 'unpacked' | 'answer' | 'kept'
 
-/** Bytes that count until they are released. Whoever gets one must release it on every path. */
+/** Bytes that count until they are released. The owner of a hold must release it on every path. */
 export interface Hold {
   /** Sets the size, once it is known. Does not ask for room, and does nothing after `release`. */
   resize(bytes: number): void

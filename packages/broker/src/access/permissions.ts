@@ -38,7 +38,7 @@ export function isGranted(grants: readonly GrantInfo[], need: Permission, target
     case Permission.MANAGE:
       return grants.some(({ permission, topics }) => wirePermission(permission) === need && covers(topics, target))
     case Permission.KNOW_TOPIC:
-      // Whoever has a permission for one group may know the topic, and none of the other groups.
+      // A caller with a permission for one group may know the topic, and none of the other groups.
       // A permission for streams shows nothing of the topic, whose offsets and groups tell what others do.
       return grants.some(
         ({ permission, topics }) =>

@@ -57,7 +57,7 @@ test.each<readonly [string, (handle: Handler) => Server, Client]>([
       response.end('{}')
     }),
   ).toBe(1)
-  // Whoever asks later is told at once.
+  // A signal that is requested later has already fired.
   let gone: NodeResponse | undefined
   await run(false, response => {
     gone = response

@@ -1,6 +1,6 @@
 /**
- * The replicas with which a node starts, and which of them have not been level with their leader since. Whoever replaces
- * nodes one by one must not go on before that. But a replica that makes no progress is given up after a while: its
+ * The replicas with which a node starts, and which of them have not been level with their leader since. A rolling
+ * restart must not go on before that. But a replica that makes no progress is given up after a while: its
  * partition may have lost its majority, and the node serves all others. One whose partition has halted is given up at once.
  */
 import type { Topics } from '@millrace/topics'

@@ -15,7 +15,7 @@ export const readHistory: SharedMethod<typeof ConsoleService.method.readHistory>
     for (const name of series) checkSeries(name, access)
     const { history } = context.features.console
     const nowMs = wallMs()
-    // Whoever asks for all short steps asked some time ago.
+    // A request for all short steps is a little older by the time it arrives.
     const steps = nowMs - Number(from) <= SHORT.stepMs * (SHORT.count + 2) ? SHORT : LONG
     const firstMs = Math.max(Number(from), nowMs - steps.stepMs * steps.count)
     return create(ReadHistoryResponseSchema, {

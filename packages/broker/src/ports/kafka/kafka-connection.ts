@@ -284,7 +284,7 @@ export class KafkaConnection {
   }
 }
 
-/** Whoever may not use the cluster gets no answer that would fit its request. */
+/** A client that may not use the cluster gets no answer that would fit its request. */
 function isRefusal(error: unknown): error is MillraceError {
   return error instanceof MillraceError && error.code !== 'INTERNAL'
 }

@@ -116,7 +116,7 @@ class LocalTake {
       await this.#finish()
       return this.#handedOut === 0 ? await this.#records() : await this.#recordsWithRoom()
     } finally {
-      // Whoever gets nothing does not come back.
+      // A caller that gets no records does not come back.
       for (const place of this.#open.values()) this.#leave(place, true)
     }
   }

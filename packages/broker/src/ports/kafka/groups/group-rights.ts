@@ -2,7 +2,7 @@
  * Who may see and use a group. Permissions are for the groups of a topic, and a Kafka group has only a name. So it needs the
  * permission for the topics that its members name, and for those in which it has positions.
  *
- * Whoever may consume a topic can make a group of any name there, with the SDK. That must neither shut out the team that uses
+ * Any consumer of a topic can create a group of any name there, with the SDK. That must neither shut out the team that uses
  * the name for other topics, nor open its group. Therefore a position counts only in a topic that a member may consume, and
  * without members in the topic where the group was made first.
  */

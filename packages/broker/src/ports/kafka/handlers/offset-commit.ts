@@ -88,7 +88,7 @@ async function prepare(
     if (closed !== undefined) access.require(Permission.CONSUME, closed, group)
     const { id: topicId } = await findTopic(context, topic)
     const { consumers } = context.topics
-    // Whoever coordinates groups can make them. Their names are those of Kafka.
+    // The coordinator of a group may create it, under the name that it has in Kafka.
     if (consumers.find(topicId, group) === undefined)
       await consumers.create({ topicId, name: group, order: 'key', start: [], ...GROUP_DEFAULTS })
     return undefined
