@@ -34,7 +34,7 @@ export interface BrokerFeature<Name extends keyof FeatureStates = keyof FeatureS
  */
 export type AddMetrics = (registry: Registry, topics: Topics) => () => Promise<string> | string
 
-/** Each kind of data that a feature holds, by name, with a function that returns its bytes on a node. */
+/** Each kind of data that a feature holds, by name, with a function that returns its bytes on a node. See `logFeatureBytes`. */
 export type Holdings =
   | Readonly<Record<string, ((context: BrokerContext) => number) | 'not measured yet'>>
   | 'holds nothing'
