@@ -14,7 +14,7 @@ export function counterKey(counter: number): string {
   return `counter-${counter}`
 }
 
-/** The first argument of a process of writers, as JSON. */
+/** The settings of a process of writers. */
 export interface WriterSetup {
   /** Number of its first writer. The others follow. */
   readonly first: number

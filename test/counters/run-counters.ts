@@ -1,15 +1,16 @@
 /** Lets writers raise counters in a cluster of three real processes, while the leaders are killed and started again. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Client, json, type Topic } from '@millrace/client'
-import { startCluster, type TestCluster, waitFor } from '../../packages/testkit/src/index.ts'
-import { machineMs } from '../jobs/jobs.ts'
+import { machineMs } from '../../packages/testkit/src/chaos/in-worker.ts'
+import { type FaultsEnd, LeaderFaults } from '../../packages/testkit/src/chaos/index.ts'
+import { startCluster, waitFor } from '../../packages/testkit/src/index.ts'
 import { type CountersVerdict, checkCounters } from './check-counters.ts'
 import { type Counter, counterKey, type Read, type StoredCounter, TOPIC } from './counters.ts'
 import { type WriterCounts, Writers } from './writers.ts'
 
 export interface CountersRun extends WriterCounts {
-  /** When the kills end: after a time, which begins when the writers are warm, or after a number of them. */
-  readonly until: { readonly seconds: number } | { readonly kills: number }
+  /** The time begins when the writers are warm. */
+  readonly until: FaultsEnd
   /** How long all nodes run at least before each kill. */
   readonly calmMs: number
 }
@@ -25,19 +26,22 @@ export async function runCounters(run: CountersRun): Promise<CountersVerdict> {
   await using client = cluster.connect({ appendTimeoutMs: TIMEOUT_MS, connectTimeoutMs: TIMEOUT_MS })
   await client.topics.create(TOPIC, { partitions: PARTITIONS, retentionMs: 0, keys: true })
   await cluster.leaders(TOPIC)
-  using writers = new Writers(run, cluster.programEnv)
+  await using writers = new Writers(run, cluster)
   await writers.warmUp()
 
-  const { until } = run
-  const startMs = machineMs()
-  let kills = 0
-  for (; 'kills' in until ? kills < until.kills : machineMs() - startMs < until.seconds * 1_000; kills++) {
-    const partition = kills % PARTITIONS
+  const faults = new LeaderFaults(cluster)
+  await faults.repeat(run.until, async round => {
+    const partition = round % PARTITIONS
     await Promise.all([sleep(run.calmMs), appendOthers(client, partition)])
-    await killLeader(cluster, partition, writers)
-  }
+    await faults.kill({ topic: TOPIC, partition }, async node => {
+      // The node comes back only when the other two have continued without it.
+      await writers.progress(PARTITIONS)
+      await node.restart()
+      await writers.progress(PARTITIONS)
+    })
+  })
   await writers.stop()
-  await assertRunning(cluster)
+  await faults.assertNodesRun()
 
   const topic = client.topic(TOPIC, { value: json<Counter>() })
   const keys = Array.from({ length: run.counters }, (_, counter) => counterKey(counter))
@@ -48,27 +52,12 @@ export async function runCounters(run: CountersRun): Promise<CountersVerdict> {
     byKey.push(...(await storedCounters(topic.read({ key, from: 'earliest' }))))
   }
   const log = await storedCounters(topic.read({ from: 'earliest' }))
-  return checkCounters({ calls: writers.calls, lastReads, log, byKey, kills })
+  return checkCounters({ calls: writers.calls, lastReads, log, byKey, kills: faults.kills })
 }
 
 async function appendOthers(client: Client, partition: number): Promise<void> {
   const records = Array.from({ length: OTHER_RECORDS }, (_, at) => ({ key: OTHER_KEY + at, value: 0 }))
   await client.topic(TOPIC, { value: json<number>() }).appendMany(records, { partition })
-}
-
-/** The node comes back only when the other two have gone on without it. */
-async function killLeader(cluster: TestCluster, partition: number, writers: Writers): Promise<void> {
-  await assertRunning(cluster)
-  const leaders = await cluster.leaders(TOPIC)
-  const leader = cluster.nodes[leaders[partition]! - 1]!
-  await leader.crash()
-  await writers.progress(PARTITIONS)
-  await leader.restart()
-  await writers.progress(PARTITIONS)
-}
-
-async function assertRunning({ nodes }: TestCluster): Promise<void> {
-  for (const node of nodes) if (!node.running) throw new Error(await node.describeEnd())
 }
 
 function lastRead(topic: Topic<Counter>, key: string): Promise<Read> {

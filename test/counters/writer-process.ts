@@ -3,8 +3,8 @@
  * condition, again and again. Their calls go to the parent process, as lists. Any message of the parent ends the writers.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Appended, connect, json, MillraceError } from '@millrace/client'
-import { machineMs } from '../jobs/jobs.ts'
+import { type Appended, json, MillraceError } from '@millrace/client'
+import { joinRun, machineMs } from '../../packages/testkit/src/chaos/in-worker.ts'
 import { type Call, type Counter, counterKey, type RaiseResult, TOPIC, type WriterSetup } from './counters.ts'
 
 /** Many processes may share two cores with the nodes, and a call may have to wait for an election. */
@@ -13,13 +13,11 @@ const ATTEMPT_TIMEOUT_MS = 15_000
 const REPORT_MS = 100
 const AFTER_ERROR_MS = 100
 
-const setup = JSON.parse(process.argv[2] ?? '') as WriterSetup
-const { MILLRACE_URL = '', MILLRACE_TOKEN } = process.env
-const client = connect(MILLRACE_URL.split(','), {
+const { settings: setup, connect } = joinRun<WriterSetup>()
+const client = connect({
   appendTimeoutMs: CALL_TIMEOUT_MS,
   connectTimeoutMs: CALL_TIMEOUT_MS,
   attemptTimeoutMs: ATTEMPT_TIMEOUT_MS,
-  token: () => MILLRACE_TOKEN,
 })
 const topic = client.topic(TOPIC, { value: json<Counter>() })
 const unreported: Call[] = []
@@ -85,8 +83,6 @@ function report(): Promise<void> {
 process.on('message', () => {
   isOver = true
 })
-// The run that started this process has ended.
-process.once('disconnect', () => process.exit(1))
 const reports = setInterval(report, REPORT_MS)
 await Promise.all(Array.from({ length: setup.writers }, (_, at) => write(setup.first + at)))
 clearInterval(reports)

@@ -1,9 +1,9 @@
 /** The processes of writers, and the calls that they have reported. */
-import { type ChildProcess, fork } from 'node:child_process'
-import { once } from 'node:events'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { machineMs } from '../jobs/jobs.ts'
+import { machineMs } from '../../packages/testkit/src/chaos/in-worker.ts'
+import { WorkerPool } from '../../packages/testkit/src/chaos/index.ts'
+import { type TestCluster, waitFor } from '../../packages/testkit/src/index.ts'
 import type { Call, WriterSetup } from './counters.ts'
 
 export interface WriterCounts {
@@ -16,9 +16,9 @@ export interface WriterCounts {
 const PATIENCE_MS = 120_000
 const POLL_MS = 50
 
-export class Writers implements Disposable {
+export class Writers implements AsyncDisposable {
   readonly calls: Call[] = []
-  readonly #children: readonly ChildProcess[]
+  readonly #pool: WorkerPool<WriterSetup>
   readonly #writers: number
   /** Writers that have had an answer to an append. */
   readonly #answered = new Set<string>()
@@ -26,16 +26,14 @@ export class Writers implements Disposable {
   readonly #raisedAt = new Map<number, number>()
   #lastError = 'none'
 
-  /** @param env says where the cluster is */
-  constructor({ processes, writersPerProcess, counters }: WriterCounts, env: Readonly<Record<string, string>>) {
+  constructor({ processes, writersPerProcess, counters }: WriterCounts, cluster: TestCluster) {
     this.#writers = processes * writersPerProcess
-    this.#children = Array.from({ length: processes }, (_, at) => {
-      const setup: WriterSetup = { first: at * writersPerProcess, writers: writersPerProcess, counters }
-      return fork(join(import.meta.dirname, 'writer-process.ts'), [JSON.stringify(setup)], {
-        execArgv: ['--conditions=millrace-source', '--disable-warning=ExperimentalWarning'],
-        env: { ...process.env, ...env },
-      }).on('message', calls => this.#take(calls as Call[]))
+    this.#pool = new WorkerPool({
+      program: join(import.meta.dirname, 'writer-process.ts'),
+      cluster,
+      settings: at => ({ first: at * writersPerProcess, writers: writersPerProcess, counters }),
     })
+    for (let at = 0; at < processes; at++) this.#pool.spawn().child.on('message', calls => this.#take(calls as Call[]))
   }
 
   /** Resolves when each writer has had an answer to an append. */
@@ -53,18 +51,15 @@ export class Writers implements Disposable {
   /** Lets each writer end its attempt. Afterwards `calls` is complete. */
   async stop(): Promise<void> {
     this.#assertRunning()
-    const signal = AbortSignal.timeout(PATIENCE_MS)
-    const end = async (child: ChildProcess): Promise<void> => {
-      child.send('stop')
-      // Unlike `exit`, this comes after the last message.
-      await once(child, 'close', { signal })
-      if (child.exitCode !== 0) throw endedError(child)
-    }
-    await Promise.all(this.#children.map(end))
+    const { workers } = this.#pool
+    for (const { child } of workers) child.send('stop')
+    const haveEnded = (): boolean => workers.every(({ exit }) => exit !== undefined)
+    await waitFor(haveEnded, { what: 'the writers to end', timeoutMs: PATIENCE_MS })
+    for (const worker of workers) if (worker.exit?.code !== 0) throw new Error(worker.describeEnd())
   }
 
-  [Symbol.dispose](): void {
-    for (const child of this.#children) child.kill('SIGKILL')
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#pool[Symbol.asyncDispose]()
   }
 
   #take(calls: readonly Call[]): void {
@@ -88,11 +83,6 @@ export class Writers implements Disposable {
   }
 
   #assertRunning(): void {
-    const ended = this.#children.find(({ exitCode, signalCode }) => exitCode !== null || signalCode !== null)
-    if (ended !== undefined) throw endedError(ended)
+    for (const worker of this.#pool.workers) worker.assertRunning()
   }
-}
-
-function endedError({ exitCode, signalCode }: ChildProcess): Error {
-  return new Error(`a process of writers ended with ${signalCode ?? `exit code ${exitCode}`}`)
 }

@@ -1,8 +1,9 @@
 /**
  * A member whose handler does what its job says: `block` keeps the event loop for a while, `exit` ends the process.
- * Writes one line per event to stdout. Argument: the group.
+ * Its events are `start NAME`, `lost NAME` and `done NAME`.
  */
-import { connect, json } from '@millrace/client'
+import { json } from '@millrace/client'
+import { joinRun } from '../../packages/testkit/src/chaos/in-worker.ts'
 import { TOPIC } from './jobs.ts'
 
 export interface DifficultJob {
@@ -11,25 +12,24 @@ export interface DifficultJob {
   readonly exit?: boolean
 }
 
-const [group = ''] = process.argv.slice(2)
-const { MILLRACE_URL = '', MILLRACE_TOKEN } = process.env
-const say = (text: string): boolean => process.stdout.write(`${text}\n`)
+export interface DifficultSettings {
+  readonly group: string
+}
 
-// The run that started this process has ended.
-process.stdin.resume().once('end', () => process.exit(1))
+const { settings, connect, record } = joinRun<DifficultSettings, string>()
 
-connect(MILLRACE_URL.split(','), { token: () => MILLRACE_TOKEN })
+connect()
   .topic(TOPIC, { value: json<DifficultJob>() })
-  .consume({ group })
+  .consume({ group: settings.group })
   .run(
     async ({ value }, { signal }) => {
-      say(`start ${value.name}`)
-      signal.addEventListener('abort', () => say(`lost ${value.name}`))
+      record(`start ${value.name}`)
+      signal.addEventListener('abort', () => record(`lost ${value.name}`))
       if (value.exit === true) process.exit(1)
       for (const end = performance.now() + (value.block ?? 0); performance.now() < end; );
       // Whatever has arrived meanwhile is heard.
       await new Promise(resolve => setTimeout(resolve, 1_000))
-      if (!signal.aborted) say(`done ${value.name}`)
+      if (!signal.aborted) record(`done ${value.name}`)
     },
     { concurrency: 32 },
   )

@@ -4,21 +4,17 @@ export const TOPIC_AGE_MS = 5_000
 export const TOPIC = 'jobs'
 export const GROUP = 'workers'
 
-/**
- * Milliseconds of a clock that all processes of this machine share. `performance.timeOrigin` differs between them by what
- * the time of day was set meanwhile, and by the time that a busy machine lets pass while a process reads it.
- */
-export function machineMs(): number {
-  return Number(process.hrtime.bigint()) / 1_000_000
-}
-
 export interface Job {
   readonly key: string
   /** Rises with each append. */
   readonly number: number
 }
 
-/** A line in the file of a worker process. */
+export interface WorkerSettings {
+  readonly members: number
+}
+
+/** An event that a worker process records. */
 export interface JobEvent {
   readonly type: 'start' | 'done' | 'failed' | 'lost'
   readonly member: number
@@ -28,7 +24,7 @@ export interface JobEvent {
   readonly number: number
   readonly attempt: number
   readonly fence: number
-  /** See {@link machineMs}. */
+  /** By `machineMs`, the clock that all processes share. */
   readonly atMs: number
 }
 
@@ -36,7 +32,7 @@ export interface JobEvent {
 export interface WorkerLog {
   readonly process: number
   readonly events: readonly JobEvent[]
-  /** When it was killed, see {@link machineMs}; undefined: it ended by itself. */
+  /** When it was killed, by `machineMs`; undefined: it ended by itself. */
   readonly killedMs: number | undefined
 }
 

@@ -3,6 +3,7 @@
  * processes that are killed. docs/internals/testing.md describes the runs. Ends with `N passed, N failed`.
  */
 import { parseArgs } from 'node:util'
+import { type ChaosRun, type Findings, printVerdicts } from '../../packages/testkit/src/chaos/index.ts'
 import { scriptArguments } from '../script-arguments.ts'
 import { runDifficultJobs } from './difficult-jobs.ts'
 import { GROWTH_RUN } from './growing-cluster.ts'
@@ -21,12 +22,7 @@ const minutes = Number(values.minutes)
 const seconds = minutes * 60
 if (!(seconds >= 0.5)) throw new RangeError(`--minutes ${values.minutes}: a number is needed`)
 
-interface Outcome {
-  readonly violations: readonly string[]
-  readonly figures?: string
-}
-
-async function jobs(run: JobsRun, mayRepeat: boolean): Promise<Outcome> {
+async function jobs(run: JobsRun, mayRepeat: boolean): Promise<Findings> {
   const { violations, done, repeated, gapMs, appendGapMs } = await runJobs(run)
   return {
     violations: mayRepeat || repeated === 0 ? violations : [...violations, 'jobs were done twice'],
@@ -34,7 +30,7 @@ async function jobs(run: JobsRun, mayRepeat: boolean): Promise<Outcome> {
   }
 }
 
-async function results(): Promise<Outcome> {
+async function results(): Promise<Findings> {
   const [orders, rows] = [Math.ceil(20_000 * minutes), Math.ceil(10_000 * minutes)]
   const faults = { workerKillMs: 1_000, leaderKillMs: 8_000, plantsDefects: values['plant-defects'] }
   const verdict = await runResults({ orders, rows, seconds, workers: 16, ...faults })
@@ -46,7 +42,7 @@ async function results(): Promise<Outcome> {
 }
 
 const load = { jobsPerSecond: 1_000, processes: 5, membersPerProcess: 10 }
-const RUNS: Readonly<Record<string, () => Promise<Outcome>>> = {
+const RUNS: Readonly<Record<string, () => Promise<Findings>>> = {
   kills: () => jobs({ ...load, seconds, everyMs: 10_000, disturb: killInTurn }, true),
   restarts: () => jobs({ ...load, seconds: 80, everyMs: 4_000, disturb: restartInTurn }, false),
   growth: () => jobs(GROWTH_RUN, false),
@@ -59,14 +55,4 @@ const unknown = names.find(name => !Object.hasOwn(RUNS, name))
 if (unknown !== undefined) throw new RangeError(`--only: there is no ${unknown}, only ${Object.keys(RUNS).join(', ')}`)
 if (values['plant-defects'] && !names.includes('results')) throw new RangeError('--plant-defects needs the run results')
 
-const SHOWN_MAX = 20
-let failed = 0
-for (const name of names) {
-  const { violations, figures } = await RUNS[name]!()
-  if (violations.length > 0) failed++
-  process.stdout.write(`${name}: ${violations.length === 0 ? 'ok' : 'FAILED'}${figures ? `, ${figures}` : ''}\n`)
-  for (const violation of violations.slice(0, SHOWN_MAX)) process.stdout.write(`  ${violation}\n`)
-  if (violations.length > SHOWN_MAX) process.stdout.write(`  and ${violations.length - SHOWN_MAX} more\n`)
-}
-process.stdout.write(`${names.length - failed} passed, ${failed} failed\n`)
-process.exitCode = failed === 0 ? 0 : 1
+process.exitCode = await printVerdicts(names.map((name): ChaosRun => [name, RUNS[name]!]))

@@ -1,23 +1,20 @@
 /**
- * A process with several members of a consumer group. Each handler writes to a file when it starts and how it ends; a
- * checker reads only these files. Arguments: file, number of members.
+ * A process with several members of a consumer group. Each handler records when it starts and how it ends; the checker
+ * reads only these events.
  */
-import { openSync, writeSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connect, json } from '@millrace/client'
-import { GROUP, type Job, type JobEvent, machineMs, TOPIC, TOPIC_AGE_MS } from './jobs.ts'
+import { json } from '@millrace/client'
+import { joinRun, machineMs } from '../../packages/testkit/src/chaos/in-worker.ts'
+import { GROUP, type Job, type JobEvent, TOPIC, TOPIC_AGE_MS, type WorkerSettings } from './jobs.ts'
 
-const [path = '', members = '1'] = process.argv.slice(2)
-const { MILLRACE_URL = '', MILLRACE_TOKEN } = process.env
 const FAILURES = 0.01
-const file = openSync(path, 'a')
+const run = joinRun<WorkerSettings, JobEvent>()
 
 function write(event: Omit<JobEvent, 'atMs'>): void {
-  writeSync(file, `${JSON.stringify({ ...event, atMs: machineMs() })}\n`)
+  run.record({ ...event, atMs: machineMs() })
 }
 
-const clientOptions = { topicAgeMaxMs: TOPIC_AGE_MS, token: () => MILLRACE_TOKEN }
-const clients = Array.from({ length: Number(members) }, () => connect(MILLRACE_URL.split(','), clientOptions))
+const clients = Array.from({ length: run.settings.members }, () => run.connect({ topicAgeMaxMs: TOPIC_AGE_MS }))
 const workers = clients.map((client, at) => {
   const options = { group: GROUP, attemptsMax: 1_000, backoffMinMs: 20, backoffMaxMs: 200 }
   return client
@@ -36,11 +33,9 @@ const workers = clients.map((client, at) => {
       { concurrency: 4 },
     )
 })
-// The run that started this process has ended.
-process.stdin.resume().once('end', () => process.exit(1))
 process.once('SIGTERM', async () => {
   await Promise.all(workers.map(worker => worker.stop()))
   await Promise.all(clients.map(client => client.close()))
   process.exit(0)
 })
-process.stdout.write('ready\n')
+run.reportReady()

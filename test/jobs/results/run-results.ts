@@ -3,10 +3,10 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Client, MillraceError, type Topic } from '@millrace/client'
-import { startCluster, type TestCluster, temporaryFolder } from '../../../packages/testkit/src/index.ts'
+import { LeaderFaults, WorkerPool } from '../../../packages/testkit/src/chaos/index.ts'
+import { startCluster, temporaryFolder } from '../../../packages/testkit/src/index.ts'
 import { checkImport, checkResults } from './check-results.ts'
-import { FLOW, GROUP, type Order, PARTITIONS, topicsOf } from './topics.ts'
-import { WorkerPool } from './worker-pool.ts'
+import { FLOW, GROUP, type Order, type OrderEvent, PARTITIONS, topicsOf, type WorkerSettings } from './topics.ts'
 
 export interface ResultsRun {
   /** That get results. Withdrawn ones come on top. */
@@ -33,6 +33,7 @@ export interface ResultsVerdict {
 const KEYS = 1_000
 const ORDERS_PER_WITHDRAWN = 200
 const FEED_MS = 20
+const READY_SHARE_MIN = 0.8
 /** How long a step may take that only waits for leaders, or for the rest of the work. */
 const PATIENCE_MS = 120_000
 /** Several times what the progress of a flow takes to arrive. Only if a record comes in this time is something wrong. */
@@ -98,28 +99,12 @@ async function takeBackFromAbsent(client: Client, topic: string): Promise<void> 
   })
 }
 
-/** Kills one leader at a time, so that a majority always runs. */
-class LeaderKiller {
-  kills = 0
-  readonly #cluster: TestCluster
-  #previous: Promise<void> = Promise.resolve()
-
-  constructor(cluster: TestCluster) {
-    this.#cluster = cluster
-  }
-
-  /** Kills the leader of any partition of the topic. Resolves when that node serves again. */
-  kill(topic: string): Promise<void> {
-    this.#previous = this.#previous.then(async () => {
-      const leaders = await this.#cluster.leaders(topic)
-      const node = this.#cluster.nodes[leaders[Math.floor(Math.random() * leaders.length)]! - 1]!
-      await node.crash()
-      this.kills++
-      await node.restart()
-      await this.#cluster.processes.ready()
-    })
-    return this.#previous
-  }
+/** Kills a random worker, at once or during its next acknowledgement. */
+function killWorker(pool: WorkerPool<WorkerSettings, OrderEvent>, size: number): void {
+  const ready = pool.workers.filter(({ isReady }) => isReady)
+  // On a busy machine, kills would otherwise outrun the starts, and no work would be done.
+  if (ready.length < size * READY_SHARE_MIN) return
+  ready[Math.floor(Math.random() * ready.length)]?.child.kill(Math.random() < 0.5 ? 'SIGKILL' : 'SIGUSR2')
 }
 
 /** Asks, for results that have just become readable, whether their orders are done. @returns what is wrong */
@@ -147,7 +132,7 @@ async function moveOrders(client: Client, orders: readonly Order[], seconds: num
 }
 
 /** One row is held back until all others are done, so a flow that counts a single row twice ends visibly early. */
-async function importRows(client: Client, killer: LeaderKiller, gate: string, run: ResultsRun): Promise<void> {
+async function importRows(client: Client, faults: LeaderFaults, gate: string, run: ResultsRun): Promise<void> {
   const { rows, imports } = topicsOf(client)
   const after = { topic: 'rows', group: GROUP, done: run.plantsDefects ? run.rows - 1 : run.rows }
   const schedule = () => persist('the flow', () => imports.schedule({ id: FLOW.id, value: 'last record', after }))
@@ -164,10 +149,10 @@ async function importRows(client: Client, killer: LeaderKiller, gate: string, ru
   writeFileSync(gate, '')
   await untilUnsettled(client, 'rows', 0)
   await sleep(Math.random() * 1_000)
-  await killer.kill(FLOW.topic)
+  await faults.kill({ topic: FLOW.topic })
   await persist('the end of the flow', async () => (await client.flows.get(FLOW))?.state === 'finished')
   await schedule()
-  await killer.kill(FLOW.topic)
+  await faults.kill({ topic: FLOW.topic })
 }
 
 export async function runResults(run: ResultsRun): Promise<ResultsVerdict> {
@@ -176,15 +161,13 @@ export async function runResults(run: ResultsRun): Promise<ResultsVerdict> {
   await using client = cluster.connect()
   for (const [name, partitions] of Object.entries(PARTITIONS)) await client.topics.create(name, { partitions })
   const gate = join(folder.path, 'gate')
-  const appendsFirst = run.plantsDefects === true
-  await using pool = new WorkerPool({
-    size: run.workers,
-    folder: folder.path,
-    env: cluster.programEnv,
-    gate,
-    appendsFirst,
+  await using pool = new WorkerPool<WorkerSettings, OrderEvent>({
+    program: join(import.meta.dirname, 'worker-process.ts'),
+    cluster,
+    settings: () => ({ gate, appendsFirst: run.plantsDefects === true }),
+    isSupervised: true,
   })
-  await pool.start()
+  await pool.start(run.workers)
 
   const orders: Order[] = []
   for (let count = 1; count <= run.orders; count++) {
@@ -192,7 +175,7 @@ export async function runResults(run: ResultsRun): Promise<ResultsVerdict> {
     orders.push({ number: orders.length, isWithdrawn: false })
   }
 
-  const killer = new LeaderKiller(cluster)
+  const faults = new LeaderFaults(cluster)
   const over = new AbortController()
   const repeat = async (everyMs: number, act: (round: number) => unknown): Promise<void> => {
     await sleep(everyMs)
@@ -202,13 +185,13 @@ export async function runResults(run: ResultsRun): Promise<ResultsVerdict> {
     }
   }
   const topicNames = Object.keys(PARTITIONS)
-  const work = Promise.all([moveOrders(client, orders, run.seconds), importRows(client, killer, gate, run)])
+  const work = Promise.all([moveOrders(client, orders, run.seconds), importRows(client, faults, gate, run)])
   const watching = watchResults(client, over.signal)
   const kills = Promise.all([
-    repeat(run.workerKillMs, () => pool.killOne()),
+    repeat(run.workerKillMs, () => killWorker(pool, run.workers)),
     repeat(run.leaderKillMs, async round => {
       for (const topic of ['orders', 'rows']) await takeBackFromAbsent(client, topic)
-      await killer.kill(topicNames[round % topicNames.length]!)
+      await faults.kill({ topic: topicNames[round % topicNames.length]! })
     }),
   ])
   try {
@@ -226,15 +209,17 @@ export async function runResults(run: ResultsRun): Promise<ResultsVerdict> {
   const entries = (await readAll(imports)).map(({ value }) => value)
   const events = pool.events()
   const confirmed = new Set(events.flatMap(({ type, order }) => (type === 'confirmed' ? [order] : [])))
+  const ended = pool.workers.filter(({ exit }) => exit !== undefined)
+  const failed = ended.filter(({ exit }) => exit?.signal !== 'SIGKILL')
   return {
     violations: [
-      ...pool.failures,
+      ...failed.map(worker => worker.describeEnd()),
       ...checkImport(run.rows, entries),
       ...checkResults(orders, results, events),
       ...(await watching),
     ],
-    workerKills: pool.kills,
-    leaderKills: killer.kills,
+    workerKills: ended.length - failed.length,
+    leaderKills: faults.kills,
     unconfirmed: run.orders - confirmed.size,
   }
 }

@@ -1,4 +1,4 @@
-/** What the run, its workers and its checks agree on: topics, values, and the lines that workers write. */
+/** What the run, its workers and its checks agree on: topics, values, and the events that workers record. */
 import { type Client, json } from '@millrace/client'
 
 export interface Order {
@@ -30,16 +30,12 @@ export interface Row {
  */
 export type ImportEntry = number | 'last record'
 
-/** A line in the file of a worker: a handler has begun an order, or its acknowledgement was confirmed or refused. */
+/** An event of a worker: a handler has begun an order, or its acknowledgement was confirmed or refused. */
 export interface OrderEvent extends Pick<Result, 'order' | 'attempt' | 'fence'> {
   readonly type: 'begun' | 'confirmed' | 'refused'
 }
 
-/** The argument of a worker process, as JSON. */
 export interface WorkerSettings {
-  readonly name: string
-  /** File for its events. */
-  readonly log: string
   /** A file that the run creates when the last row may be done. */
   readonly gate: string
   /** A planted defect: results are appended, and the order is acknowledged afterwards. */

@@ -1,10 +1,11 @@
 /**
  * A worker that turns orders into invoices and parcels, and imports rows. On SIGUSR2 it kills itself at the worst moment: while
- * its next acknowledgement is under way. Argument: its settings as JSON.
+ * its next acknowledgement is under way.
  */
-import { existsSync, openSync, writeSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connect, MillraceError } from '@millrace/client'
+import { MillraceError } from '@millrace/client'
+import { joinRun } from '../../../packages/testkit/src/chaos/in-worker.ts'
 import { GROUP, type OrderEvent, topicsOf, type WorkerSettings } from './topics.ts'
 
 const FAILURES = 0.01
@@ -15,17 +16,11 @@ const HANDLERS = { concurrency: 8 }
 /** Nothing is parked, however often its workers fail or die. */
 const MEMBER = { group: GROUP, attemptsMax: 1_000, deathsMax: 1_000, backoffMinMs: 20, backoffMaxMs: 200 }
 
-const settings = JSON.parse(process.argv[2] ?? '') as WorkerSettings
-const { MILLRACE_URL = '', MILLRACE_TOKEN } = process.env
-const client = connect(MILLRACE_URL.split(','), { token: () => MILLRACE_TOKEN, connectTimeoutMs: 60_000 })
+const { name, settings, connect, record, reportReady } = joinRun<WorkerSettings, OrderEvent>()
+const client = connect({ connectTimeoutMs: 60_000 })
 const { orders, invoices, parcels, rows, imports } = topicsOf(client)
-const log = openSync(settings.log, 'a')
 let attempts = 0
 let isDoomed = false
-
-function write(event: OrderEvent): void {
-  writeSync(log, `${JSON.stringify(event)}\n`)
-}
 
 async function work(): Promise<void> {
   await sleep(Math.random() * HANDLER_MS_MAX)
@@ -37,9 +32,9 @@ function dieSoonIfDoomed(): void {
 }
 
 const orderWorker = orders.consume(MEMBER).run(async ({ key, value, partition, offset }, delivery) => {
-  const event = { order: value.number, attempt: `${settings.name}.${attempts++}`, fence: delivery.fence }
+  const event = { order: value.number, attempt: `${name}.${attempts++}`, fence: delivery.fence }
   const result = { key, value: { ...event, partition, offset } }
-  write({ type: 'begun', ...event })
+  record({ type: 'begun', ...event })
   await work()
   if (value.isWithdrawn) await client.groups.cancel('orders', GROUP, { partition, offset })
   dieSoonIfDoomed()
@@ -48,9 +43,9 @@ const orderWorker = orders.consume(MEMBER).run(async ({ key, value, partition, o
       await Promise.all([invoices.append(result), parcels.append(result)])
       await delivery.ack()
     } else await delivery.ack({ append: [invoices.record(result), parcels.record(result)] })
-    write({ type: 'confirmed', ...event })
+    record({ type: 'confirmed', ...event })
   } catch (error) {
-    if (error instanceof MillraceError && error.outcome === 'not_stored') write({ type: 'refused', ...event })
+    if (error instanceof MillraceError && error.outcome === 'not_stored') record({ type: 'refused', ...event })
     throw error
   }
 }, HANDLERS)
@@ -62,10 +57,8 @@ const rowWorker = rows.consume({ ...MEMBER, order: 'none' }).run(async ({ value 
   dieSoonIfDoomed()
 }, HANDLERS)
 
-// The run that started this process has ended.
-process.stdin.resume().once('end', () => process.exit(1))
 process.on('SIGUSR2', () => {
   isDoomed = true
 })
 await Promise.all([orderWorker.ready, rowWorker.ready])
-process.stdout.write('ready\n')
+reportReady()

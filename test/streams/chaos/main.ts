@@ -4,11 +4,11 @@
  */
 import { randomInt } from 'node:crypto'
 import { parseArgs } from 'node:util'
+import { describeErrors, type Findings, printVerdicts } from '../../../packages/testkit/src/chaos/index.ts'
 import { scriptArguments } from '../../script-arguments.ts'
-import { runSessions, type SessionsResult } from './run-sessions.ts'
+import { runSessions } from './run-sessions.ts'
 
 const LOAD = { sessions: 200, chunksPerSecond: 2, calmMsMax: 1_000 }
-const VIOLATIONS_SHOWN_MAX = 20
 
 const { values } = parseArgs({
   args: scriptArguments,
@@ -23,21 +23,18 @@ if (!(minutes > 0 && Number.isFinite(minutes)))
   throw new RangeError(`--minutes ${values.minutes}: a number above 0 is needed`)
 if (!Number.isSafeInteger(seed)) throw new RangeError(`--seed ${values.seed}: a whole number is needed`)
 
-process.stdout.write(`streams: seed ${seed}\n`)
-const { failed, lines } = await runSessions({ ...LOAD, seed, dir: values.dir, until: { seconds: minutes * 60 } }).then(
-  result => ({ failed: result.violations.length === 0 ? 0 : 1, lines: described(result) }),
-  (error: Error) => ({ failed: 1, lines: [`streams: FAILED, ${error.message}`] }),
-)
-process.stdout.write(`${lines.join('\n')}\n${1 - failed} passed, ${failed} failed\n`)
-process.exitCode = failed
-
-function described(result: SessionsResult): string[] {
+async function streams(): Promise<Findings> {
+  const result = await runSessions({ ...LOAD, seed, dir: values.dir, until: { seconds: minutes * 60 } })
   const { violations, chunks, sessions, forks, kills, freezes, duplicates, errors } = result
-  const errorCounts = Object.entries(errors).map(([name, count]) => `${count} × ${name}`)
-  return [
-    `streams: ${violations.length === 0 ? 'ok' : 'FAILED'}, ${chunks} chunks, ${kills} leaders killed, ${freezes} frozen`,
-    `  ${sessions} sessions, ${forks} of them forks; ${duplicates} appends were sent again and recognised`,
-    `  errors: ${errorCounts.join(', ') || 'none'}`,
-    ...violations.slice(0, VIOLATIONS_SHOWN_MAX).map(violation => `  ${violation}`),
-  ]
+  return {
+    violations,
+    figures: `${chunks} chunks, ${kills} leaders killed, ${freezes} frozen`,
+    details: [
+      `${sessions} sessions, ${forks} of them forks; ${duplicates} appends were sent again and recognised`,
+      describeErrors(errors),
+    ],
+  }
 }
+
+process.stdout.write(`streams: seed ${seed}\n`)
+process.exitCode = await printVerdicts([['streams', streams]])

@@ -2,7 +2,8 @@
 import { setMaxListeners } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { bytes, type Client } from '@millrace/client'
-import { type NodeProcess, startCluster, type TestCluster } from '../../../packages/testkit/src/index.ts'
+import { type FaultsEnd, type FaultTarget, LeaderFaults } from '../../../packages/testkit/src/chaos/index.ts'
+import { startCluster } from '../../../packages/testkit/src/index.ts'
 import { seededRandom } from '../../linearizability/random-history.ts'
 import { Balancer } from './balancer.ts'
 import { checkSessions, type SessionHistory, type SessionsVerdict } from './check-sessions.ts'
@@ -11,20 +12,17 @@ import type { Session } from './session.ts'
 import { Sessions, type SessionsLoad } from './sessions.ts'
 
 export interface SessionsRun extends SessionsLoad {
-  /** When the faults end: after a time, which begins when all sessions run, or after a number of kills. */
-  readonly until: { readonly seconds: number } | { readonly kills: number }
+  /** The time begins when all sessions run. */
+  readonly until: FaultsEnd
   /** How long all nodes run at most before each fault. */
   readonly calmMsMax: number
   /** Keeps the data and the logs of the nodes. Default: a temporary folder. */
   readonly dir?: string | undefined
 }
 
-interface Faults {
-  kills: number
-  freezes: number
-}
-
-export interface SessionsResult extends SessionsVerdict, Readonly<Faults> {
+export interface SessionsResult extends SessionsVerdict {
+  readonly kills: number
+  readonly freezes: number
   /** Appends that were sent again, and recognised. */
   readonly duplicates: number
   /** Attempts that failed, by cause. */
@@ -46,8 +44,9 @@ export async function runSessions(run: SessionsRun): Promise<SessionsResult> {
   setMaxListeners(0, ended.signal)
   const balancer = new Balancer(cluster, ended.signal)
   const sessions = new Sessions(balancer, run)
+  const faults = new LeaderFaults(cluster)
   try {
-    const faults = await disturb(cluster, sessions, run)
+    await disturb(faults, sessions, run)
     await sessions.close()
     // A node that answers 503 indefinitely must not hold up the verdict.
     const giveUp = setTimeout(() => ended.abort(), TIMEOUT_MS).unref()
@@ -58,9 +57,10 @@ export async function runSessions(run: SessionsRun): Promise<SessionsResult> {
     }
     clearTimeout(giveUp)
     const records = await storedChunks(client, sessions.all)
-    await assertRunning(cluster)
-    const verdict = checkSessions({ sessions: histories, records, kills: faults.kills })
-    return { ...verdict, ...faults, duplicates: balancer.duplicates, errors: balancer.errors }
+    await faults.assertNodesRun()
+    const { kills, freezes } = faults
+    const verdict = checkSessions({ sessions: histories, records, kills })
+    return { ...verdict, kills, freezes, duplicates: balancer.duplicates, errors: balancer.errors }
   } catch (error) {
     throw new Error(`${String(error)}; failed attempts: ${JSON.stringify(balancer.errors)}`, { cause: error })
   } finally {
@@ -68,49 +68,37 @@ export async function runSessions(run: SessionsRun): Promise<SessionsResult> {
   }
 }
 
-async function disturb(cluster: TestCluster, sessions: Sessions, run: SessionsRun): Promise<Faults> {
-  const { until, calmMsMax, seed } = run
-  const random = seededRandom(seed + 1)
-  const faults = { kills: 0, freezes: 0 }
+async function disturb(faults: LeaderFaults, sessions: Sessions, run: SessionsRun): Promise<void> {
+  const random = seededRandom(run.seed + 1)
   await sessions.written()
-  const startMs = performance.now()
-  while ('kills' in until ? faults.kills < until.kills : performance.now() - startMs < until.seconds * 1_000) {
-    await sleep(random() * calmMsMax)
-    await assertRunning(cluster)
-    const leaders = await cluster.leaders(TOPIC)
-    const leader = cluster.nodes[leaders[Math.floor(random() * PARTITIONS)]! - 1]!
-    const fault = FAULTS[(faults.kills + faults.freezes) % FAULTS.length]!
-    await fault(leader, sessions)
-    faults[fault === freeze ? 'freezes' : 'kills']++
-  }
-  return faults
+  await faults.repeat(run.until, async round => {
+    await sleep(random() * run.calmMsMax)
+    const target = { topic: TOPIC, partition: Math.floor(random() * PARTITIONS) }
+    await FAULTS[round % FAULTS.length]!(faults, target, sessions)
+  })
 }
 
 /** The node comes back only when every writer and every tab has gone on without it. */
-async function kill(node: NodeProcess, sessions: Sessions): Promise<void> {
-  await node.crash()
-  await sessions.written()
-  await sessions.shown()
-  await node.restart()
+function kill(faults: LeaderFaults, target: FaultTarget, sessions: Sessions): Promise<void> {
+  return faults.kill(target, async node => {
+    await sessions.written()
+    await sessions.shown()
+    await node.restart()
+  })
 }
 
 /** The node is started again at once, as by a supervisor. */
-async function killBriefly(node: NodeProcess, sessions: Sessions): Promise<void> {
-  await node.crash()
-  await Promise.all([node.restart(), sessions.written()])
-  await sessions.shown()
+function killBriefly(faults: LeaderFaults, target: FaultTarget, sessions: Sessions): Promise<void> {
+  return faults.kill(target, async node => {
+    await Promise.all([node.restart(), sessions.written()])
+    await sessions.shown()
+  })
 }
 
 /** The node wakes up as a deposed leader, with old requests in its sockets and tabs that still wait for it. */
-async function freeze(node: NodeProcess, sessions: Sessions): Promise<void> {
-  node.kill('SIGSTOP')
-  await sessions.written()
-  node.kill('SIGCONT')
+async function freeze(faults: LeaderFaults, target: FaultTarget, sessions: Sessions): Promise<void> {
+  await faults.freeze(target, () => sessions.written())
   await sessions.shown()
-}
-
-async function assertRunning({ nodes }: TestCluster): Promise<void> {
-  for (const node of nodes) if (!node.running) throw new Error(await node.describeEnd())
 }
 
 async function historyOf(session: Session): Promise<SessionHistory> {
