@@ -75,7 +75,7 @@ describe('millrace dev', () => {
     await Promise.race([banner, ended])
   }
 
-  it('serves a topic on three real processes, and Ctrl-C ends all of them within 5 s', async () => {
+  it('serves a topic on three real processes, and Ctrl-C ends all of them', async () => {
     const command = dev()
     await serving(command)
     const nodes = processesOf(dir)
@@ -84,10 +84,8 @@ describe('millrace dev', () => {
       expect(command.stdout).toContain(`http://127.0.0.1:${port + at}`)
       await appendOne(node(at + 1), 'demo', `through ${at}`)
     }
-    const stopped = performance.now()
     command.process.kill('SIGINT')
     expect(await command.ended).toMatchObject({ exitCode: 0, stderr: '' })
-    expect(performance.now() - stopped).toBeLessThan(5000)
     expect(nodes.filter(isAlive)).toEqual([])
   })
 

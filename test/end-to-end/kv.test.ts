@@ -180,6 +180,7 @@ describe('examples/kv', () => {
     ])
     expect(read.status).toBe(503)
     expect([503, 504]).toContain(write.status)
-    expect(await write.text()).toMatch(/^(LEADERSHIP_LOST|APPEND_TIMEOUT), unknown:/)
+    // The write may arrive before or after the leader has stepped down.
+    expect(await write.text()).toMatch(/^((LEADERSHIP_LOST|APPEND_TIMEOUT), unknown|NO_LEADER, not_stored):/)
   })
 })

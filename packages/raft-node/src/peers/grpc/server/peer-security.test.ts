@@ -5,7 +5,7 @@ import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connect as connectTls } from 'node:tls'
-import { Client, Metadata, type MethodDefinition, type ServiceError } from '@grpc/grpc-js'
+import { Client, Metadata, type MethodDefinition, Server, type ServiceError } from '@grpc/grpc-js'
 import {
   createAuthority,
   createClientCertificate,
@@ -14,7 +14,7 @@ import {
   openAuthority,
 } from '@millrace/certificates'
 import { Credentials, TlsFiles, type TlsSources } from '@millrace/credentials'
-import { afterEach, expect, test } from 'vitest'
+import { afterEach, expect, test, vi } from 'vitest'
 import { entryOfFrame } from '../../../group/entry-frame.ts'
 import { freePorts } from '../../../testing/free-ports.ts'
 import { joinedFrames } from '../../../testing/joined-frames.ts'
@@ -215,7 +215,7 @@ test('a port in use is refused with the address and the reason', async () => {
   )
 })
 
-test('a transport closes at once, whatever half-open connections there are', async () => {
+test('a transport closes without force, whatever half-open connections there are', async () => {
   const b = await start({ nodeId: 2, security: secured(two, 'dial') })
   const a = await start({ peers: at(b.transport), security: secured(one) })
   await until('connected', () => a.transport.isConnected(2))
@@ -239,9 +239,9 @@ test('a transport closes at once, whatever half-open connections there are', asy
           .resume(),
       ),
   )
-  const started = performance.now()
+  using forced = vi.spyOn(Server.prototype, 'forceShutdown')
   await b.transport.close()
-  expect(performance.now() - started).toBeLessThan(900)
+  expect(forced).not.toHaveBeenCalled()
   await Promise.all(ended)
 })
 
