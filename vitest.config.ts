@@ -10,32 +10,25 @@ process.env.MILLRACE_LOGIN_DIR = join(tmpdir(), `millrace-no-logins-${process.pi
 // Tests run the sources, as everything else in development does.
 const conditions = ['millrace-source', 'node', 'import', 'default']
 
-const UNIT_TESTS = [
-  'packages/*/src/**/*.test.ts',
-  'packages/*/conformance/**/*.test.ts',
-  'test/*.test.ts',
-  'test/contracts/**/*.test.ts',
-  'test/counters/**/*.test.ts',
-  'bench/src/**/*.test.ts',
-  'test/deploy/**/*.test.ts',
-  'test/docs/**/*.test.ts',
-  'test/jobs/**/*.test.ts',
-  'test/linearizability/**/*.test.ts',
-  'test/log-reader/**/*.test.ts',
-  'test/runner/**/*.test.ts',
-  'test/streams/**/*.test.ts',
-]
+const END_TO_END_TESTS = ['test/end-to-end/**/*.test.ts', 'test/console/**/*.test.ts']
+const KEYCLOAK_TESTS = ['test/keycloak/**/*.test.ts']
+/** All other test files, so that a file in a new folder cannot be left out. */
+const UNIT_TESTS = globSync('**/*.test.ts', {
+  exclude: ['**/node_modules', '**/dist', ...END_TO_END_TESTS, ...KEYCLOAK_TESTS],
+})
 
 /** What replaces a module has to come before everything that imports it: such files have a process of their own. */
-const replacing = globSync(UNIT_TESTS).filter(file => /vi\.(mock|hoisted)\(/.test(readFileSync(file, 'utf8')))
+const replacing = UNIT_TESTS.filter(file => /vi\.(mock|hoisted)\(/.test(readFileSync(file, 'utf8')))
 
 /** Other files share processes, and what was loaded and compiled there: a third less processor time than with one for each. */
-function unitTests(name: string, files: { include: string[]; exclude?: string[] }, isolate: boolean) {
+function unitTests(name: string, include: string[], isolate: boolean) {
   return {
     resolve: { conditions },
     ssr: { resolve: { conditions } },
     test: {
-      ...{ name, ...files, isolate },
+      name,
+      include,
+      isolate,
       setupFiles: 'test/runner/unit-setup.ts',
       // Three on two cores: two leave a quarter of them to waiting for disks and timers (411 and 356 s).
       maxWorkers: 3,
@@ -105,12 +98,16 @@ export default defineConfig({
       thresholds: { branches: 95 },
     },
     projects: [
-      unitTests('unit', { include: UNIT_TESTS, exclude: replacing }, false),
-      unitTests('unit-replacing', { include: replacing }, true),
+      unitTests(
+        'unit',
+        UNIT_TESTS.filter(file => !replacing.includes(file)),
+        false,
+      ),
+      unitTests('unit-replacing', replacing, true),
       {
         test: {
           name: 'end-to-end',
-          include: ['test/end-to-end/**/*.test.ts', 'test/console/**/*.test.ts'],
+          include: END_TO_END_TESTS,
           // The program as it is published, which starts in half of the time that its sources take.
           globalSetup: 'test/end-to-end/build.ts',
           setupFiles: 'test/end-to-end/mode.ts',
@@ -126,7 +123,7 @@ export default defineConfig({
       {
         test: {
           name: 'keycloak',
-          include: ['test/keycloak/**/*.test.ts'],
+          include: KEYCLOAK_TESTS,
           globalSetup: 'test/end-to-end/build.ts',
           // Keycloak needs a processor of its own.
           sequence: { groupOrder: 2 },

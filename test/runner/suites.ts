@@ -1,7 +1,8 @@
 /** The suites of `pnpm test`, in the order in which they run. */
-import { globSync, readFileSync } from 'node:fs'
+import { globSync } from 'node:fs'
 import { COMMIT_SEEDS, commitHash, firstExtraSeed, mutantsOf, NIGHT_SEEDS, nightTestSeed } from './commit-choices.ts'
 import type { Suite } from './run-suite.ts'
+import { hasOnlySlowTests, hasSlowTests } from './slow-files.ts'
 
 type Command = Suite['command']
 
@@ -14,15 +15,10 @@ function vitest(project: string, ...args: readonly string[]): Command {
   return ['vitest', 'run', '--project', project, ...reporters, ...args]
 }
 
-const TEST_FILES = globSync('{bench,packages,test}/**/*.test.ts', { exclude: ['**/node_modules', '**/dist'] })
+const TEST_FILES = globSync('**/*.test.ts', { exclude: ['**/node_modules', '**/dist'] })
 
-/** Vitest knows the tags of a file only after loading it, which takes much longer than searching its text. */
-function filesMatching(pattern: RegExp): string[] {
-  return TEST_FILES.filter(file => pattern.test(readFileSync(file, 'utf8')))
-}
-
-const QUICK = ['--tags-filter=!slow', ...filesMatching(/^\/\/ @module-tag slow$/m).map(file => `--exclude=${file}`)]
-const SLOW = ['--tags-filter=slow', ...filesMatching(/^\/\/ @module-tag slow$|tags: \[[^\]]*'slow'/m)]
+const QUICK = ['--tags-filter=!slow', ...TEST_FILES.filter(hasOnlySlowTests).map(file => `--exclude=${file}`)]
+const SLOW = ['--tags-filter=slow', ...TEST_FILES.filter(hasSlowTests)]
 
 /** Runs the README's commands against three processes. They start from the sources, so the quick run needs no build. */
 const README_TEST = 'test/docs/readme-commands.test.ts'

@@ -1,5 +1,6 @@
 /** Reports a run of Vitest in the lines that run-suite.ts reads. Vitest's own reporter prints the details of failures. */
 import type { Reporter, SerializedError, TestCase, TestModule, TestSpecification, Vitest } from 'vitest/node'
+import { hasSlowTests } from './slow-files.ts'
 
 export default class SuiteReporter implements Reporter {
   #tagsFilter: readonly string[] = []
@@ -22,7 +23,11 @@ export default class SuiteReporter implements Reporter {
 
   onTestRunEnd(files: readonly TestModule[], unhandledErrors: readonly SerializedError[]): void {
     const tests = files.flatMap(file => [...file.children.allTests()]).filter(test => this.#isSelected(test))
-    const failures = [...files.flatMap(failuresOf), ...unhandledErrors.map(error => `unhandled: ${summaryOf([error])}`)]
+    const failures = [
+      ...files.flatMap(failuresOf),
+      ...files.filter(hidesSlowTests).map(hiddenSlowTests),
+      ...unhandledErrors.map(error => `unhandled: ${summaryOf([error])}`),
+    ]
     let passed = 0
     for (const test of tests) {
       const result = test.result()
@@ -47,6 +52,15 @@ function failuresOf(file: TestModule): string[] {
   if (tests.length > 0) return tests.map(test => `${name}: ${test.fullName}: ${summaryOf(test.result().errors)}`)
   const errors = [file, ...file.children.allSuites()].flatMap(suite => suite.errors())
   return file.state() === 'failed' ? [`${name}: ${summaryOf(errors)}`] : []
+}
+
+/** Whether the quick run leaves out tests of the file, and the slow run would not load it. */
+function hidesSlowTests(file: TestModule): boolean {
+  return [...file.children.allTests()].some(({ tags }) => tags.includes('slow')) && !hasSlowTests(file.moduleId)
+}
+
+function hiddenSlowTests({ relativeModuleId }: TestModule): string {
+  return `${relativeModuleId}: the slow run cannot find its slow tests; write tags: ['slow'] or // @module-tag slow`
 }
 
 function summaryOf(errors: readonly SerializedError[] = []): string {
