@@ -1,5 +1,5 @@
 // @module-tag slow
-/** Programs whose tokens of a provider end every second or two, against real nodes. Open calls end with each of them. */
+/** Programs whose tokens of a provider end every two seconds, against real nodes. Open calls end with each of them. */
 import { startBroker } from '@millrace/broker'
 import { type Client, type ClientStatus, connect, json, type Topic } from '@millrace/client'
 import { connect as connectWeb } from '@millrace/client/web'
@@ -24,6 +24,9 @@ function settings(): Record<string, unknown> {
   return { 'auth.enabled': true, 'auth.openid': openid, readIdleMs: 200 }
 }
 
+/** A token must reach the node before it ends, also on a busy machine: the SDK gives up after two refused tokens in a row. */
+const RENEWAL_MS = 1_000
+
 /** Keeps each token until shortly before its end, as credential libraries do. */
 class Tokens {
   count = 0
@@ -32,9 +35,9 @@ class Tokens {
   #endMs = 0
 
   readonly get = async (): Promise<string> => {
-    if (Date.now() < this.#endMs - 100) return this.#token
+    if (Date.now() < this.#endMs - RENEWAL_MS) return this.#token
     if (this.isAway) throw new TypeError('fetch failed')
-    this.#endMs = 1_000 * (Math.floor(Date.now() / 1_000) + 2)
+    this.#endMs = 1_000 * (Math.floor(Date.now() / 1_000) + 3)
     this.#token = provider.token({ exp: this.#endMs / 1_000 })
     this.count++
     return this.#token
@@ -103,7 +106,7 @@ async function expectNobodyNotices(client: Client, tokens: Tokens, name: string,
   ])
   const readDone = readAll()
   const failed = Promise.all([written, readDone, working.finished])
-  const goal = tokens.count + 3
+  const goal = tokens.count + 4
   await Promise.race([failed, vi.waitUntil(() => tokens.count >= goal, LONG)])
   isOver = true
   await written

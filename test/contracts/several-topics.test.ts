@@ -168,10 +168,14 @@ test.each([
 ])('$concurrency handlers start records in the ratio $weights', async ({ concurrency, weights, handler }) => {
   await Promise.all([urgent.appendMany(calls(100)), normal.appendMany(letters(100))])
   const seen: string[] = []
-  await using _worker = client.consume([urgent, normal], { group: 'mail', weights, concurrency }).run(({ topic }) => {
-    seen.push(topic)
+  // Weights count only among topics that the worker has joined, so the first handlers wait for that.
+  const joined = Promise.withResolvers<void>()
+  await using worker = client.consume([urgent, normal], { group: 'mail', weights, concurrency }).run(({ topic }) => {
+    if (seen.push(topic) <= concurrency) return joined.promise
     return seen.length < 100 ? handler() : undefined
   })
+  await worker.ready
+  joined.resolve()
   await expect.poll(() => seen.length, { timeout: 20_000 }).toBe(200)
   // 20 of 100. A topic whose records are late on a busy machine loses some turns.
   const lighter = seen.slice(0, 100).filter(topic => topic === (weights[0] === 1 ? 'urgent' : 'normal'))

@@ -242,7 +242,8 @@ async function call(method: DescMethod, way: Transport): Promise<Outcome> {
   }
   const fields = method.parent === PeerService ? { hello: HELLO } : (REQUESTS[method.name] ?? named)
   const request = create(method.input, fields as Record<string, unknown>)
-  const signal = AbortSignal.timeout(20_000)
+  const over = new AbortController()
+  const { signal } = over
   try {
     if (method.methodKind === 'unary') await way.unary(method as never, signal, undefined, undefined, request)
     else {
@@ -257,6 +258,8 @@ async function call(method: DescMethod, way: Transport): Promise<Outcome> {
     return 'yes'
   } catch (error) {
     return outcomeOf(ConnectError.from(error), method.parent === PeerService)
+  } finally {
+    over.abort()
   }
 }
 
@@ -427,7 +430,8 @@ test.each([
       [method.name, await outcomesOf(CALLERS, ofIdentities, needOf(method), sent => call(method, way(sent)))] as const
     const byThis = served.map(method => measure(method, sent => transport(make, sent, node.url, httpVersion)))
     const byConnect = served.map(method => measure(method, sent => transport(createConnectTransport, sent)))
-    expect(await Promise.all(byThis)).toEqual(await Promise.all(byConnect))
+    const [found, expected] = await Promise.all([Promise.all(byThis), Promise.all(byConnect)])
+    expect(found).toEqual(expected)
   },
   120_000,
 )
