@@ -49,6 +49,8 @@ function unitTests(name: string, include: string[], isolate: boolean) {
 const LONG = [
   'docs/snippets',
   'streams/conformance',
+  'streams/bad-cases-memory',
+  'backup/backup',
   'log-store/src/scenarios/crash',
   'scenarios/permission-table',
   'scenarios/any-number',
@@ -57,8 +59,8 @@ const LONG = [
   'contracts/ending-tokens',
   'contracts/halted-partition',
 
-  'end-to-end/production',
   'end-to-end/install',
+  'end-to-end/production',
   'console/scale',
   'end-to-end/growing-cluster',
   'end-to-end/jobs',
@@ -70,6 +72,10 @@ const LONG = [
   'end-to-end/rolling-restart',
   'end-to-end/counters',
   'console/actions',
+  'console/accounts',
+  'end-to-end/refusals',
+  'console/faults',
+  'end-to-end/example-outbox',
   'end-to-end/stream-sessions',
 ]
 

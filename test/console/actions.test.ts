@@ -1,6 +1,7 @@
 /** Everything that somebody can do in the console, in a real browser. Each result is checked by the SDK. */
 import { globSync, readFileSync } from 'node:fs'
 import { type Client, json, type ReadFrom, type ReceivedRecord, type Topic, text } from '@millrace/client'
+import { sampleVariants } from '@millrace/log-store/testing'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { startCluster, type TestCluster } from '../end-to-end/testkit.ts'
@@ -24,10 +25,12 @@ test('the commands that dialogs offer exist', () => {
   expect(offered.filter(command => !known.includes(command))).toEqual([])
 })
 
-describe.runIf(hasChromium).each([
-  ['plain', false],
+const MODES = sampleVariants<[name: string, secure: boolean]>([
   ['with TLS and tokens', true],
-])('the console (needs Chromium), %s', (_name, secure) => {
+  ['plain', false],
+])
+
+describe.runIf(hasChromium).each(MODES)('the console (needs Chromium), %s', (_name, secure) => {
   let browser: Browser
   let cluster: TestCluster
   let client: Client

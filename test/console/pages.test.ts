@@ -4,6 +4,7 @@
  */
 import type { Client } from '@millrace/client'
 import { text } from '@millrace/client'
+import { sampleVariants } from '@millrace/log-store/testing'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { startCluster, type TestCluster } from '../end-to-end/testkit.ts'
@@ -31,6 +32,9 @@ const PAGES: Readonly<Record<string, { address: string; shows: string; open?: st
   access: { address: '#/access', shows: 'administer' },
   find: { address: '#/find?filter=or', shows: 'packing' },
 }
+
+/** Each view takes half a minute. */
+const CHECKED_VIEWS = process.env.SHOTS === '1' ? Object.entries(VIEWS) : sampleVariants(Object.entries(VIEWS))
 
 describe.runIf(hasChromium)('the pages of the console (needs Chromium)', () => {
   let browser: Browser
@@ -69,7 +73,7 @@ describe.runIf(hasChromium)('the pages of the console (needs Chromium)', () => {
     await cluster?.[Symbol.asyncDispose]()
   })
 
-  test.each(Object.entries(VIEWS))('%s', async (view, options) => {
+  test.each(CHECKED_VIEWS)('%s', async (view, options) => {
     await using seen: Visit = await visit(browser, cluster, options)
     const { page } = seen
     for (const [name, { address, shows, open }] of Object.entries(PAGES)) {

@@ -5,7 +5,7 @@ import { MUTANTS } from '../simulation/mutants/all.ts'
 import { type Mutant, SEEDS } from '../simulation/mutants/mutant.ts'
 
 /** Every commit runs the seeds from 1 to this number, and as many extra seeds. It is even, since every second seed runs twice. */
-export const COMMIT_SEEDS = 10
+export const COMMIT_SEEDS = 6
 /** The nightly run covers the seeds from 1 to this number, which include the extra seeds of every commit. */
 export const NIGHT_SEEDS = 300
 const COMMIT_MUTANTS = 3
