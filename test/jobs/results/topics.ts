@@ -1,4 +1,4 @@
-/** What the run, its workers and its checks agree on: topics, values, and the events that workers record. */
+/** The topics, values and worker events that the run, its workers and its checks share. */
 import { type Client, json } from '@millrace/client'
 
 export interface Order {

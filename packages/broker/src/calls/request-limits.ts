@@ -13,7 +13,7 @@ export const LONG_TEXTS: RequestLimits['longTexts'] = Object.assign(
   ...LIMITS_OF_ALL.map(({ longTexts }) => longTexts),
 )
 
-/** Of all fields and items of one message together. The limits of lists in lists would allow billions. */
+/** The maximum number of fields and items in one message. The limits of nested lists alone would allow billions. */
 const VALUES_MAX = 524_288
 /** Room for fields of later versions, and for lists just above their limits: their error is more exact. */
 const SPARE_VALUES = 4_096

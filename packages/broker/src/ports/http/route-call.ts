@@ -13,7 +13,7 @@ export interface RouteCall {
   /** From the path; '' where there is none. */
   readonly topic: string
   readonly group: string
-  /** Of a scheduled record or a flow; the name of a file, or of a stream. */
+  /** The id of a scheduled record or a flow, or the name of a file or a stream. */
   readonly id: string
   readonly query: string
   readonly request: NodeRequest
