@@ -219,6 +219,9 @@ test('a transport closes without force, whatever half-open connections there are
   const b = await start({ nodeId: 2, security: secured(two, 'dial') })
   const a = await start({ peers: at(b.transport), security: secured(one) })
   await until('connected', () => a.transport.isConnected(2))
+  // This silent connection is older than those below, so it would time out first if the close waited for their timeouts.
+  const older = connect({ host: '127.0.0.1', port: a.transport.port }).resume()
+  await new Promise(resolve => older.once('connect', resolve))
   const address = { host: '127.0.0.1', port: b.transport.port }
   const { cert, key } = one
   const encrypted = connectTls({ ...address, cert, key, ca: ca.cert, checkServerIdentity: () => undefined })
@@ -243,6 +246,8 @@ test('a transport closes without force, whatever half-open connections there are
   await b.transport.close()
   expect(forced).not.toHaveBeenCalled()
   await Promise.all(ended)
+  expect(older.readyState).toBe('open')
+  older.destroy()
 })
 
 test('every method of the peer service refuses a hello of another node than that of the certificate', async () => {
