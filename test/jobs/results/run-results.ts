@@ -12,7 +12,7 @@ export interface ResultsRun {
   /** That get results. Withdrawn ones come on top. */
   readonly orders: number
   readonly rows: number
-  /** Orders and rows are appended evenly over this time. */
+  /** Orders and rows are appended evenly over this time. The number of kills is what fits into it. */
   readonly seconds: number
   readonly workers: number
   readonly workerKillMs: number
@@ -185,13 +185,17 @@ export async function runResults(run: ResultsRun): Promise<ResultsVerdict> {
     }
   }
   const topicNames = Object.keys(PARTITIONS)
+  // Restarts take processor time from the work. Kills that went on until the work is done would multiply on a slow machine.
+  const isKillDue = (kills: number, everyMs: number): boolean => kills * everyMs < run.seconds * 1_000
   const work = Promise.all([moveOrders(client, orders, run.seconds), importRows(client, faults, gate, run)])
   const watching = watchResults(client, over.signal)
   const kills = Promise.all([
-    repeat(run.workerKillMs, () => killWorker(pool, run.workers)),
+    repeat(run.workerKillMs, () => {
+      if (isKillDue(pool.workers.length - run.workers, run.workerKillMs)) killWorker(pool, run.workers)
+    }),
     repeat(run.leaderKillMs, async round => {
       for (const topic of ['orders', 'rows']) await takeBackFromAbsent(client, topic)
-      await faults.kill({ topic: topicNames[round % topicNames.length]! })
+      if (isKillDue(round, run.leaderKillMs)) await faults.kill({ topic: topicNames[round % topicNames.length]! })
     }),
   ])
   try {
