@@ -15,6 +15,13 @@ export default class SuiteReporter implements Reporter {
     this.#files = files.length
   }
 
+  /** A test that uses half of its time limit may exceed it on a slower machine, so it is listed among the files' times. */
+  onTestCaseResult(test: TestCase): void {
+    const [ms, limitMs] = [Math.round(test.diagnostic()?.duration ?? 0), test.options.timeout ?? Infinity]
+    if (ms > limitMs / 2)
+      print(`duration: ${ms} ms ${test.module.relativeModuleId}: ${test.name} (limit: ${limitMs / 1_000} s)`)
+  }
+
   onTestModuleEnd(file: TestModule): void {
     const { collectDuration, duration } = file.diagnostic()
     print(`duration: ${Math.round(collectDuration + duration)} ms ${file.relativeModuleId}`)
