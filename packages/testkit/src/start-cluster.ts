@@ -147,5 +147,7 @@ function findLeaders(cluster: LocalCluster, topic: string, spread: boolean): Pro
     const wanted = spread ? Math.min(leaders.length, cluster.nodes.length) : 1
     return leaders.length > 0 && !leaders.includes(0) && new Set(leaders).size >= wanted && leaders
   }
-  return waitFor(find, { what: `leaders of ${topic}${spread ? ' to spread' : ''}`, timeoutMs: 60_000 })
+  // A node whose disk has been slow once gets no leadership back for a minute.
+  const timeoutMs = spread ? 120_000 : 60_000
+  return waitFor(find, { what: `leaders of ${topic}${spread ? ' to spread' : ''}`, timeoutMs })
 }
