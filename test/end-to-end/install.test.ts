@@ -103,11 +103,11 @@ describe('the package millrace', () => {
     installed ??= run(project, 'npm', ...NPM, tarball, 'jest', 'ts5@npm:typescript@5.9', 'ts6@npm:typescript@6.0')
     return installed
   }
-  const compilers = [
-    join(project, 'node_modules/ts5/bin/tsc'),
-    join(project, 'node_modules/ts6/bin/tsc'),
-    join(CHECKOUT, 'test/node_modules/typescript/bin/tsc'),
-  ]
+  const compilers = {
+    5: join(project, 'node_modules/ts5/bin/tsc'),
+    6: join(project, 'node_modules/ts6/bin/tsc'),
+    7: join(CHECKOUT, 'test/node_modules/typescript/bin/tsc'),
+  }
 
   let hasRegistry = false
   beforeAll(async () => {
@@ -143,19 +143,27 @@ describe('the package millrace', () => {
     expect(await run(project, process.execPath, runner, 'run')).toMatch(/1 passed/)
   })
 
-  it.for([
-    ['@types/node', { lib: ['es2022'], types: ['node'], typeRoots: [join(CHECKOUT, 'test/node_modules/@types')] }],
-    ['the DOM library', { lib: ['es2022', 'dom'], types: [] }],
-  ] as const)('has types that compile with only %s', async ([, options]) => {
-    await install()
-    writeFileSync(join(project, 'typed.ts'), TYPED)
-    const common = { module: 'nodenext', target: 'es2022', strict: true, skipLibCheck: false, noEmit: true }
-    writeFileSync(
-      join(project, 'tsconfig.json'),
-      JSON.stringify({ compilerOptions: { ...common, ...options }, files: ['typed.ts'] }),
-    )
-    for (const compiler of compilers) await run(project, process.execPath, compiler, '-p', project)
-  })
+  const libraries = {
+    '@types/node': { lib: ['es2022'], types: ['node'], typeRoots: [join(CHECKOUT, 'test/node_modules/@types')] },
+    'the DOM library': { lib: ['es2022', 'dom'], types: [] },
+  }
+  const typeChecks = Object.entries(libraries).flatMap(([library, options]) =>
+    Object.entries(compilers).map(([version, compiler]) => ({ library, options, version, compiler })),
+  )
+
+  it.for(typeChecks)(
+    'has types that TypeScript $version compiles with only $library',
+    async ({ options, compiler }) => {
+      await install()
+      writeFileSync(join(project, 'typed.ts'), TYPED)
+      const common = { module: 'nodenext', target: 'es2022', strict: true, skipLibCheck: false, noEmit: true }
+      writeFileSync(
+        join(project, 'tsconfig.json'),
+        JSON.stringify({ compilerOptions: { ...common, ...options }, files: ['typed.ts'] }),
+      )
+      await run(project, process.execPath, compiler, '-p', project)
+    },
+  )
 
   it('has types for programs that compile to CommonJS', async () => {
     await install()
@@ -164,10 +172,9 @@ describe('the package millrace', () => {
     writeFileSync(join(project, 'common/package.json'), '{}')
     writeFileSync(join(project, 'common/typed.ts'), TYPED)
     const types = { types: ['node'], typeRoots: [join(CHECKOUT, 'test/node_modules/@types')] }
-    const [oldest, , newest] = compilers
     for (const [module, compiler] of [
-      ['commonjs', oldest],
-      ['node16', newest],
+      ['commonjs', compilers[5]],
+      ['node16', compilers[7]],
     ]) {
       const compilerOptions = { module, target: 'es2022', strict: true, noEmit: true, ...types }
       writeFileSync(join(project, 'common/tsconfig.json'), JSON.stringify({ compilerOptions, files: ['typed.ts'] }))
