@@ -1,8 +1,11 @@
 /** What happens on connections that fill up, carry nothing any more, or are not from whom they should be. */
+import { createServer } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { Client, credentials, Metadata, type MethodDefinition } from '@grpc/grpc-js'
-import { afterEach, expect, test } from 'vitest'
+import { afterEach, expect, test, vi } from 'vitest'
 import { payloadCopies } from '../../base/payload-copies.ts'
 import { entryOfFrame } from '../../group/entry-frame.ts'
+import { freePorts } from '../../testing/free-ports.ts'
 import { joinedFrames } from '../../testing/joined-frames.ts'
 import { RecordingHandler } from '../../testing/recording-handler.ts'
 import { TcpProxy } from '../../testing/tcp-proxy.ts'
@@ -269,4 +272,22 @@ test('an unreachable node is reported with its address and the reason', { tags: 
   expect(transport.troubleWith(4)).toBe('127.0.0.1:1: connect ECONNREFUSED 127.0.0.1:1')
   const missing = 'node 4 cannot be reached at 127.0.0.1:1: connect ECONNREFUSED 127.0.0.1:1'
   await until('the log says so', () => said.includes(missing))
+})
+
+test('attempts to reach a dead peer leave nothing behind that goes on connecting', { tags: ['slow'] }, async () => {
+  const [port] = await freePorts(1)
+  const randomInt = vi.fn(() => 0)
+  const { transport } = await start({ incarnation: 1, randomInt, peers: new Map([[2, `127.0.0.1:${port}`]]) })
+  // The delay after each failed attempt draws one number.
+  await until('four attempts', () => randomInt.mock.calls.length >= 4)
+  await transport.close()
+  let connections = 0
+  const server = createServer(socket => {
+    connections++
+    socket.destroy()
+  }).listen(port, '127.0.0.1')
+  cleanup.push(() => server.close())
+  // Longer than the longest backoff of grpc-js.
+  await sleep(1_500)
+  expect(connections).toBe(0)
 })

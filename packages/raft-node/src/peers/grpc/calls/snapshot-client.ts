@@ -1,10 +1,11 @@
 /** The calling side of one snapshot transfer: a stream on a connection of its own, which ends with it. */
-import { type ChannelCredentials, Client, type ClientDuplexStream, type ServiceError } from '@grpc/grpc-js'
+import type { ChannelCredentials, Client, ClientDuplexStream, ServiceError } from '@grpc/grpc-js'
 import type { SnapshotCall, SnapshotCallEvents, SnapshotChunk, SnapshotOffer } from '../../snapshot-calls.ts'
 import { decodeWelcome } from '../../wire/handshake.ts'
 import { decodeAnswer, encodeChunk, encodeOffer } from '../../wire/snapshot-codec.ts'
-import { CLIENT_OPTIONS, keepalive, PEER_METHODS } from '../server/peer-service.ts'
+import { PEER_METHODS } from '../server/peer-service.ts'
 import { reasonOf } from './call-failure.ts'
+import { closeClient, openClient } from './peer-client.ts'
 
 export interface CalledPeer {
   readonly address: string
@@ -30,7 +31,7 @@ export class SnapshotClient implements SnapshotCall {
   ) {
     this.#events = events
     this.#closed = closed
-    this.#client = new Client(address, credentials, { ...CLIENT_OPTIONS, ...keepalive() })
+    this.#client = openClient(address, credentials)
     const { path, requestSerialize, responseDeserialize } = PEER_METHODS.installSnapshot
     const call = this.#client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize)
     this.#call = call
@@ -48,7 +49,7 @@ export class SnapshotClient implements SnapshotCall {
     if (this.#over) return
     this.#over = true
     this.#call.cancel()
-    this.#client.close()
+    closeClient(this.#client)
     this.#closed(this)
   }
 
