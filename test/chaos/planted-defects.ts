@@ -57,12 +57,6 @@ const DEFECTS: readonly Defect[] = [
     defective: 'await file.writev(round.buffers, segment.end); void file.writev([zeroes], round.end)',
   },
   {
-    name: 'a segment has the same salt as the recycled one below it',
-    file: 'log/log-writer.ts',
-    sound: 'random(salt)',
-    defective: 'salt.fill(1)',
-  },
-  {
     name: 'only one copy of a vote is written',
     file: 'files/vote-file.ts',
     sound: 'for (const copy of [0, 1])',

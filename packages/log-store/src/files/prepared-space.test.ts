@@ -39,7 +39,7 @@ function zeroTail(disk: FaultDisk): number {
 
 test('prepares whole sectors, no more than the segment has, none beyond its limit, and none after a large round', () => {
   const zeroBytes = (start: number, end: number, segmentBytesMax = SEGMENT_BYTES_MAX): number =>
-    zeroesAfter({ start, end, segmentBytesMax, recycledBytes: 0, preparedEnd: 0 }).length
+    zeroesAfter({ start, end, segmentBytesMax, preparedEnd: 0 }).length
   expect(zeroBytes(1_024, 1_536)).toBe(1_024)
   expect(zeroBytes(500_000, 500_512)).toBe(64_512)
   expect(zeroBytes(500_000, 500_000 + 20_480)).toBe(65_024 - 20_480)
@@ -47,14 +47,14 @@ test('prepares whole sectors, no more than the segment has, none beyond its limi
   expect(zeroBytes(4_096, 4_608, 5_200)).toBe(SECTOR_BYTES)
   expect(zeroBytes(4_096, 4_608, 4_608)).toBe(0)
   expect(zeroBytes(4_096, 6_144, 5_000)).toBe(0)
-  const extent = { start: 500_000, end: 500_512, segmentBytesMax: SEGMENT_BYTES_MAX, recycledBytes: 0 }
+  const extent = { start: 500_000, end: 500_512, segmentBytesMax: SEGMENT_BYTES_MAX }
   expect(zeroesAfter({ ...extent, preparedEnd: 500_000 }).every(b => b === 0)).toBe(true)
   expect(zeroesAfter({ ...extent, preparedEnd: 500_512 }).length).toBe(0)
 })
 
 test('a round with its prepared space stays small enough for the page cache', () => {
   for (let bytes = SECTOR_BYTES; bytes <= 20_480; bytes += SECTOR_BYTES) {
-    const place = { start: 500_000, end: 500_000 + bytes, recycledBytes: 0, preparedEnd: 0 }
+    const place = { start: 500_000, end: 500_000 + bytes, preparedEnd: 0 }
     const zeroes = zeroesAfter({ ...place, segmentBytesMax: SEGMENT_BYTES_MAX }).length
     expect(zeroes).toBeGreaterThan(0)
     expect(bytes + zeroes).toBeLessThan(DIRECT_BYTES_MIN)

@@ -1,7 +1,7 @@
 /**
  * Decides how much space a round prepares: it is followed by zeroes, in the same write, which the next rounds
  * overwrite. Writing over existing blocks saves the file system the change of the file's size, which costs a commit of
- * its journal. A segment written over an older file (spare-segments.ts) has such space from the start.
+ * its journal.
  *
  * This writes every byte twice, so large rounds prepare nothing. The limits were chosen by measurement:
  * docs/decisions/0008-how-rounds-are-written.md.
@@ -18,34 +18,21 @@ const PREPARING_BYTES_MAX = 65_024
 
 const ZEROES: Uint8Array = new Uint8Array(PREPARING_BYTES_MAX)
 
-/** Unit of the page cache. A write that covers a page only in part has to read the rest of it from the disk. */
-const PAGE_BYTES = 4_096
-
 /** A round at [start, end) of a segment. From `segmentBytesMax` on, the log continues in a new segment. */
 export interface RoundExtent {
   readonly start: number
   readonly end: number
   readonly segmentBytesMax: number
-  /** Size of the older file that the segment is written over; 0: none. */
-  readonly recycledBytes: number
   /** Up to where the file has been written. */
   readonly preparedEnd: number
 }
 
 /** The zeroes to write behind a round. The caller must not change them. */
 export function zeroesAfter(round: RoundExtent): Uint8Array {
-  const { start, end, segmentBytesMax, recycledBytes, preparedEnd } = round
-  if (end < recycledBytes) return pageRest(end)
+  const { start, end, segmentBytesMax, preparedEnd } = round
   if (end <= preparedEnd || end - start > ROUND_BYTES_MAX) return ZEROES.subarray(0, 0)
   // No more than the segment already has: the prepared space doubles each time, and a segment that stays small wastes
   // little.
   const wanted = Math.min(PREPARING_BYTES_MAX - (end - start), start, segmentBytesMax - end)
   return ZEROES.subarray(0, Math.max(0, Math.floor(wanted / SECTOR_BYTES) * SECTOR_BYTES))
-}
-
-/**
- * Zeroes from `end` to the end of its page. They save reading the page when the segment is written over an older file.
- */
-export function pageRest(end: number): Uint8Array {
-  return ZEROES.subarray(0, (PAGE_BYTES - (end % PAGE_BYTES)) % PAGE_BYTES)
 }

@@ -43,7 +43,7 @@ export interface SegmentHeader {
   readonly createdMs: number
   /**
    * Size of the older file that this segment was written over; 0: none. Up to there, bytes that are no valid round of
-   * this segment are old content.
+   * this segment are old content. Only earlier versions recycled files.
    */
   readonly recycledBytes: number
   /**

@@ -9,7 +9,7 @@ import { type Frame, FrameKind } from '@millrace/record'
 import type { Ballot, BaseRecord, LogPosition } from '../contract/log-store.ts'
 import { type DiskFile, lacksSpace } from '../disk/disk.ts'
 import { writeBaseFile } from '../files/base-file.ts'
-import { pageRest, zeroesAfter } from '../files/prepared-space.ts'
+import { zeroesAfter } from '../files/prepared-space.ts'
 import { buildRound, type Round, type RoundContent } from '../files/round.ts'
 import { SALT_BYTES } from '../files/round-record.ts'
 import { decodeSegmentHeader, encodeSegmentHeader, type SegmentPredecessor } from '../files/segment-header.ts'
@@ -18,7 +18,7 @@ import { NO_GAPS, nameOf, ownerOf, type Segment, segmentOf, segmentPath } from '
 import { SegmentIndex } from '../segments/segment-index.ts'
 import { LogRepair, type PatchFrames } from './log-repair.ts'
 import type { LogState } from './log-state.ts'
-import { placeSegment, takeSpare } from './new-segment.ts'
+import { placeSegment } from './new-segment.ts'
 import { discardSegment } from './segment-trash.ts'
 import type { StoreContext } from './store-context.ts'
 
@@ -162,19 +162,12 @@ export class LogWriter {
 
   #needsSegment(truncates: boolean): boolean {
     const last = this.#segments.at(-1)
-    if (last === undefined || truncates || this.#closed || last.isGone === true || this.#isFull()) return true
+    if (last === undefined || truncates || this.#closed || last.isGone === true) return true
+    if (last.end >= this.#context.limits.segmentBytesMax) return true
     const ageMs = this.#context.clock.wallMs() - last.header.createdMs
     // A clock was ahead when the segment was created. Without this check, it would be written to until that time has
     // come.
     return ageMs >= this.segmentAgeMaxMs || ageMs < -CREATED_AHEAD_MS
-  }
-
-  /**
-   * Whether the newest segment has reached its size. The next one will probably do so too, and may reuse an old file.
-   */
-  #isFull(): boolean {
-    const last = this.#segments.at(-1)
-    return last !== undefined && last.end >= this.#context.limits.segmentBytesMax
   }
 
   async #appendInPlace(content: RoundContent): Promise<boolean> {
@@ -185,9 +178,8 @@ export class LogWriter {
     const place = { generation, salt, group, number: ++this.#roundNumber, position: segment.end }
     const round = buildRound({ ...place, previousPosition: segment.lastRound }, content)
     const { segmentBytesMax } = limits
-    const { recycledBytes } = segment.header
     const preparedEnd = this.#preparedEnd
-    const extent = { start: segment.end, end: round.end, segmentBytesMax, recycledBytes, preparedEnd }
+    const extent = { start: segment.end, end: round.end, segmentBytesMax, preparedEnd }
     let zeroes = faults.hasReserve ? zeroesAfter(extent) : NO_ZEROES
     const write = async (): Promise<void> => {
       if (zeroes.length > 0) {
@@ -233,14 +225,12 @@ export class LogWriter {
     const configurations = this.#configurations.filter(frame => frame.header.index <= before.index)
     const createdMs = clock.wallMs()
     const path = segmentPath(folder, before.index, generation)
-    const recycledBytes = this.#isFull() ? await takeSpare(this.#context, path) : 0
     const chained = { generation, salt, group, base: before, predecessor }
-    const head = encodeSegmentHeader({ ...chained, createdMs, recycledBytes, configurations })
+    const head = encodeSegmentHeader({ ...chained, createdMs, recycledBytes: 0, configurations })
     const place = { generation, salt, group, number: ++this.#roundNumber, position: head.length, previousPosition: 0 }
     const round = buildRound(place, content)
     const buffers = [head, ...round.buffers]
-    if (recycledBytes > 0) buffers.push(pageRest(round.end))
-    if (!(await placeSegment(this.#context, this.#task, { folder, path, buffers, recycledBytes }))) return false
+    if (!(await placeSegment(this.#context, this.#task, { folder, path, buffers }))) return false
     await this.#closeFile()
     this.#generation = generation
     this.#closed = false

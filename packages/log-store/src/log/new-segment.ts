@@ -2,7 +2,6 @@
  * Creates segment files: header and first round are written under a temporary name, made durable, and then renamed.
  * After a crash, either all of it exists or nothing.
  */
-import { asError } from '../contract/log-error.ts'
 import { type DiskFile, removeIfThere } from '../disk/disk.ts'
 import type { FlushTask } from '../resources/flush-scheduler.ts'
 import type { StoreContext } from './store-context.ts'
@@ -12,18 +11,6 @@ export interface NewSegment {
   readonly path: string
   /** The whole content of the file. */
   readonly buffers: readonly Uint8Array[]
-  /** The result of {@link takeSpare}. */
-  readonly recycledBytes: number
-}
-
-/** Provides an old file to write the segment at `path` over. @returns its size in bytes, or 0 if there is none */
-export async function takeSpare({ spares, onProblem }: StoreContext, path: string): Promise<number> {
-  try {
-    return await spares.take(temporaryPath(path))
-  } catch (error) {
-    onProblem(asError(error))
-    return 0
-  }
 }
 
 /** @returns whether the segment exists and is durable; if not, the store is halted or closing */
@@ -36,15 +23,14 @@ export async function placeSegment(context: StoreContext, task: FlushTask, segme
 }
 
 async function writeTemporary({ faults, disk }: StoreContext, task: FlushTask, segment: NewSegment): Promise<boolean> {
-  const { buffers, recycledBytes } = segment
   const path = temporaryPath(segment.path)
   let file: DiskFile | null = null
   const write = async (): Promise<void> => {
     await file?.close()
     file = null
-    if (recycledBytes === 0) await removeIfThere(disk, path)
-    file = await disk.open(path, recycledBytes === 0 ? 'create' : 'write')
-    await file.writev(buffers, 0)
+    await removeIfThere(disk, path)
+    file = await disk.open(path, 'create')
+    await file.writev(segment.buffers, 0)
   }
   const written = await faults.untilThereIsSpace(task, path, write)
   const temporaryFile = file as DiskFile | null

@@ -7,7 +7,6 @@ import type { MarkFile } from '../files/mark-file.ts'
 import type { VoteFile } from '../files/vote-file.ts'
 import type { FlushScheduler } from '../resources/flush-scheduler.ts'
 import type { SpaceWatch } from '../resources/space-watch.ts'
-import type { SpareSegments } from '../resources/spare-segments.ts'
 import type { StorageFaults } from '../resources/storage-faults.ts'
 import type { Trash } from '../resources/trash.ts'
 import type { WriteFiles } from '../resources/write-files.ts'
@@ -23,8 +22,6 @@ export interface StoreLimits {
   readonly roundBytesMax: number
   /** Recovery reads at least this much of a segment, even if all of it is known to be durable. Default 1 MiB. */
   readonly recoveryScanBytesMin: number
-  /** Trimmed segments that are kept and reused for new ones. Default 4; 0: none. */
-  readonly spareSegmentsMax: number
 }
 
 export interface StoreContext {
@@ -40,7 +37,6 @@ export interface StoreContext {
   readonly reader: SegmentReader
   readonly writeFiles: WriteFiles
   readonly trash: Trash
-  readonly spares: SpareSegments
   readonly limits: StoreLimits
   readonly counters: { bytesWritten: number }
   /** Stops a group whose log turned out to be damaged. */

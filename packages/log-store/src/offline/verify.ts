@@ -11,8 +11,7 @@ import { errnoOf, openIfThere } from '../disk/disk.ts'
 import { MARK_FILE_NAMES } from '../files/mark-file.ts'
 import { VOTE_FILE_NAME } from '../files/vote-file.ts'
 import { listGroups } from '../log/store-context.ts'
-import { SPARE_FOLDER } from '../resources/spare-segments.ts'
-import { TRASH_FOLDER } from '../resources/trash.ts'
+import { SPARE_FOLDER, TRASH_FOLDER } from '../resources/trash.ts'
 
 import { type Damage, Findings, type LogExtent, type Remark, type VerifyCounts } from './findings.ts'
 import { listSorted, type OfflineFolder, openOffline } from './offline-folder.ts'
@@ -35,7 +34,7 @@ const KNOWN_IN_LOG: ReadonlySet<string> = new Set([VOTE_FILE_NAME, ...MARK_FILE_
 /** Folders whose files belong to no log. */
 const KEPT_IN_LOG: ReadonlyMap<string, string> = new Map([
   [TRASH_FOLDER, 'removed files, deleted after a delay'],
-  [SPARE_FOLDER, 'trimmed segments, reused for new ones, and deleted at the next start'],
+  [SPARE_FOLDER, 'trimmed segments of an earlier version, deleted at the next start'],
 ])
 
 /** The results of an additional check. File names are relative to the data folder. */

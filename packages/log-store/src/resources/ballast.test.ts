@@ -33,7 +33,6 @@ class Quota {
       clock: this.clock,
       ballastBytes: MIB,
       diskReserveBytes: 1,
-      spareSegmentsMax: 0,
       onProblem: () => undefined,
       onSpaceChange: change => void this.changes.push(change),
     })

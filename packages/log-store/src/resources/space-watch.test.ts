@@ -21,7 +21,6 @@ test('appends within one interval leave the reserve intact', async () => {
   const store = await openOn(disk, {
     clock,
     diskReserveBytes: RESERVE_BYTES,
-    spareSegmentsMax: 0,
     onSpaceChange: change => void changes.push(change),
   })
   const log = await store.create(1, { replicaId: 1, base: testBase() })

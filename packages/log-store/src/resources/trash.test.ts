@@ -4,8 +4,7 @@ import { expect, test } from 'vitest'
 import { positionAfter } from '../contract/frame-sequence.ts'
 import type { SegmentedLogStoreOptions } from '../store/store-options.ts'
 import { ManualClock, openOn, type RunningStore, runningStore, STORE_DIR, testBase, written } from '../testing/index.ts'
-import { SPARE_FOLDER } from './spare-segments.ts'
-import { TRASH_FOLDER } from './trash.ts'
+import { SPARE_FOLDER, TRASH_FOLDER } from './trash.ts'
 
 const TRASH: string = `${STORE_DIR}/${TRASH_FOLDER}`
 const KEEP_MS = 600_000
@@ -29,7 +28,7 @@ function baseIndexes({ disk }: RunningStore): number[] {
   return disk.files(TRASH).map(name => Number.parseInt(name.split('-')[3]!, 16))
 }
 
-test('keeps the newest segments up to the limit, and reuses the others at once', async () => {
+test('keeps the newest segments up to the limit, and deletes the others at once', async () => {
   const running = await open({ trashSegmentsMax: 3 })
   await fillAndTrim(running, 3)
   const first = baseIndexes(running)
@@ -38,12 +37,35 @@ test('keeps the newest segments up to the limit, and reuses the others at once',
   const then = baseIndexes(running)
   expect(then).toHaveLength(3)
   expect(Math.min(...then)).toBeGreaterThan(Math.max(...first))
-  expect(running.disk.files(`${STORE_DIR}/${SPARE_FOLDER}`)).toHaveLength(3)
   expect(running.log.base.index).toBeGreaterThan(Math.max(...then))
   running.clock.advance(KEEP_MS)
   for (let turns = 0; turns < 5; turns++) await turn()
   expect(running.disk.files(TRASH)).toEqual([])
-  expect(running.disk.files(`${STORE_DIR}/${SPARE_FOLDER}`)).toHaveLength(4)
+})
+
+test('no file has the bytes of a trimmed segment once it has left the trash', async () => {
+  const running = await open({})
+  const { disk, log, source, clock } = running
+  const secret = Buffer.from('a secret')
+  const filesWithSecret = (): string[] =>
+    disk.files().filter(path => Buffer.from(disk.contentOf(path)).includes(secret))
+  for (let segment = 0; segment < 3; segment++)
+    await written(log, { frames: source.append(2, { payload: Buffer.alloc(11_000, secret) }) })
+  await fillAndTrim(running, 1)
+  expect(filesWithSecret().map(path => path.startsWith(TRASH))).toEqual([true, true, true])
+  clock.advance(KEEP_MS)
+  for (let turns = 0; turns < 5; turns++) await turn()
+  await written(log, { frames: source.append(1) })
+  expect(filesWithSecret()).toEqual([])
+})
+
+test('a start deletes the spare segments of an earlier version', async () => {
+  const { disk, store } = await open({})
+  await store.close()
+  await disk.makeFolder(`${STORE_DIR}/${SPARE_FOLDER}`)
+  disk.replace(`${STORE_DIR}/${SPARE_FOLDER}/0`, new Uint8Array(20_000))
+  await openOn(disk, { spareSegmentsMax: 4 })
+  expect(await disk.list(STORE_DIR)).not.toContain(SPARE_FOLDER)
 })
 
 test('counts the segments of an earlier process', async () => {

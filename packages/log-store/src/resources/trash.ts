@@ -1,15 +1,16 @@
 /**
  * Removed files and folders are moved here and deleted after a delay, so that a mistake can be undone by hand. Nothing
- * else in this package deletes data. Segments may be reused for new ones instead of being deleted.
+ * else in this package deletes data.
  *
  * The number of segments here is limited, and a full disk empties the trash: data that retention has removed must not
  * fill the disk.
  */
 import type { Clock, Timer } from '../disk/clock.ts'
 import { type Disk, errnoOf, listIfThere } from '../disk/disk.ts'
-import type { SpareSegments } from './spare-segments.ts'
 
 export const TRASH_FOLDER = 'trash'
+/** Earlier versions kept trimmed segments in this folder, to write new ones over them. */
+export const SPARE_FOLDER = 'spare'
 const SWEEP_INTERVAL_MS = 60_000
 /** `<ms>-<count>-<group>-<segment>.log`, as named by `discardSegment`. */
 const SEGMENT_NAME = /^\d+-\d+-\d+-[0-9a-f]{16}-[0-9a-f]{8}\.log$/
@@ -25,8 +26,6 @@ export interface TrashOptions {
   readonly onProblem: (error: Error) => void
   /** Called when something was deleted. */
   readonly onRemoved?: () => void
-  /** May take segments that would be deleted. Default: everything is deleted. */
-  readonly spares?: SpareSegments
 }
 
 /** Something in the trash, described by its name. */
@@ -55,7 +54,9 @@ export class Trash {
   }
 
   async open(): Promise<void> {
-    await this.#options.disk.makeFolder(this.#folder)
+    const { disk, storeFolder } = this.#options
+    await disk.makeFolder(this.#folder)
+    if ((await disk.list(storeFolder)).includes(SPARE_FOLDER)) await this.#remove(`${storeFolder}/${SPARE_FOLDER}`)
     this.#sweepLater()
   }
 
@@ -91,18 +92,15 @@ export class Trash {
   }
 
   async #sweep(): Promise<void> {
-    const { clock, keepMs, segmentsMax, spares } = this.#options
+    const { clock, keepMs, segmentsMax } = this.#options
     const before = clock.wallMs() - keepMs
     const all = await this.#list()
     this.#segments = all.filter(({ isSegment }) => isSegment).length
     for (const { name, takenMs, isSegment } of all) {
       const isDue = takenMs <= before || (isSegment && this.#segments > segmentsMax)
       if (this.#stopped || !isDue) continue
-      const path = `${this.#folder}/${name}`
       if (isSegment) this.#segments--
-      // If someone still reads the segment, verification shows that its content has been replaced.
-      if (isSegment && spares !== undefined && (await spares.offer(path))) continue
-      await this.#remove(path)
+      await this.#remove(`${this.#folder}/${name}`)
     }
   }
 

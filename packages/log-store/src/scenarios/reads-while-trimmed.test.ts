@@ -2,7 +2,7 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { positionAfter } from '../contract/frame-sequence.ts'
-import { SPARE_FOLDER } from '../resources/spare-segments.ts'
+import { TRASH_FOLDER } from '../resources/trash.ts'
 import {
   FaultDisk,
   openOn,
@@ -80,7 +80,7 @@ class ReadGate {
   }
 }
 
-test('a read whose segment is trimmed and reused in the meantime reports COMPACTED and returns nothing else', async () => {
+test('a read whose segment is trimmed and deleted in the meantime returns the entry that it had found', async () => {
   const running = await runningStore({ segmentBytesMax: 20_000, trashSegmentsMax: 0, tailCacheBytesMax: 0 })
   const { disk, log, source } = running
   const gate = new ReadGate(disk)
@@ -90,16 +90,14 @@ test('a read whose segment is trimmed and reused in the meantime reports COMPACT
   const [last] = await log.read(first + 1, first + 2, 1)
   gate.holdNext()
   const reading = log.read(first, first + 1, 1).then(
-    () => 'read',
+    frames => frames.map(({ header }) => header.index),
     (error: { code: string }) => error.code,
   )
   while (!gate.isHeld) await turn()
   await log.trimPrefix({ ...log.base, ...positionAfter(last!) })
-  const spares = (): number => disk.files(`${STORE_DIR}/${SPARE_FOLDER}`).length
-  while (spares() === 0) await turn()
+  while (disk.files(`${STORE_DIR}/${TRASH_FOLDER}`).length > 0) await turn()
   await fill()
-  expect(spares()).toBe(0)
   gate.release()
-  expect(await reading).toBe('COMPACTED')
+  expect(await reading).toEqual([first])
   expect((await readAll(log)).length).toBe(log.end.index - log.base.index)
 })

@@ -195,10 +195,9 @@ class SegmentedLogStore implements LogStore {
   }
 
   async #recover(found: Mark | null): Promise<void> {
-    const { mark, votes, disk, trash, spares } = this.#context
+    const { mark, votes, disk, trash } = this.#context
     const cleanStop = found?.clean ?? false
     await mark.write(false)
-    await spares.open()
     await trash.open()
     if (!cleanStop) await votes.rewriteAll()
     const groups = new Set(await listGroups(disk, this.#dir))

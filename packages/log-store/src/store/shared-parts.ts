@@ -14,7 +14,6 @@ import { Ballast } from '../resources/ballast.ts'
 import { FlushScheduler } from '../resources/flush-scheduler.ts'
 import { ReadFiles } from '../resources/read-files.ts'
 import { SpaceWatch } from '../resources/space-watch.ts'
-import { SpareSegments } from '../resources/spare-segments.ts'
 import { StorageFaults } from '../resources/storage-faults.ts'
 import { Trash } from '../resources/trash.ts'
 import { WriteFiles } from '../resources/write-files.ts'
@@ -60,16 +59,13 @@ export async function openSharedParts(
     segmentAgeMaxMs: options.segmentAgeMaxMs ?? 7 * 86_400_000,
     roundBytesMax: options.roundBytesMax ?? 8 * MIB,
     recoveryScanBytesMin: options.recoveryScanBytesMin ?? MIB,
-    spareSegmentsMax: options.spareSegmentsMax ?? 4,
   }
-  const spares = new SpareSegments(disk, dir, limits, () => space.acceptsAppends)
   const trash = new Trash({
     disk,
     clock,
     storeFolder: dir,
     keepMs: options.trashKeepMs ?? 600_000,
     segmentsMax: options.trashSegmentsMax ?? 8,
-    spares,
     onRemoved: () => space.freed(),
     onProblem,
   })
@@ -79,10 +75,7 @@ export async function openSharedParts(
     folder: dir,
     reserveBytes: options.diskReserveBytes ?? 256 * MIB,
     ballast: new Ballast(disk, dir, options.ballastBytes ?? 0, random),
-    onLow: () => {
-      spares.clear().catch(onProblem)
-      trash.empty().catch(onProblem)
-    },
+    onLow: () => void trash.empty().catch(onProblem),
     onChange: options.onSpaceChange ?? (() => undefined),
     onProblem,
   })
@@ -107,7 +100,6 @@ export async function openSharedParts(
       reader: new SegmentReader(disk, readFiles, onProblem),
       writeFiles,
       trash,
-      spares,
       limits,
       counters: { bytesWritten: 0 },
       refuse,

@@ -43,6 +43,8 @@ export interface SegmentedLogStoreOptions extends Partial<StoreLimits> {
   readonly trashKeepMs?: number
   /** How many removed segments the trash keeps. The oldest ones beyond that are deleted. Default 8. */
   readonly trashSegmentsMax?: number
+  /** @deprecated The store keeps no spare segments, so it meets every limit. */
+  readonly spareSegmentsMax?: number
   /** Limit for the background check, which reads all stored data to find damage early. Default 0: no check. */
   readonly checkBytesPerSecondMax?: number
   /** Least time from the start of one round of the check to the next. Default 1 day. */

@@ -152,7 +152,7 @@ export type WorkloadName =
   | 'reset'
   | 'reset below the end'
   | 'restart'
-  | 'recycle'
+  | 'roll and trim'
 
 const WORKLOADS: Readonly<Record<WorkloadName, readonly Step[]>> = {
   append: [append(1, 10), append(2, 600), together(append(1, 10), append(3, 300), append(1, 2_000)), append(1, 10)],
@@ -208,9 +208,7 @@ const WORKLOADS: Readonly<Record<WorkloadName, readonly Step[]>> = {
     append(2, 900),
     vote(4),
   ],
-  // If old content were accepted, rounds of the old file would be found after the new ones, at their original
-  // positions.
-  recycle: [
+  'roll and trim': [
     each(9, 2_500),
     append(2, 11_000),
     trim(9),

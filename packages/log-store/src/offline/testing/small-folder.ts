@@ -2,15 +2,15 @@
  * Creates a small data folder with the real store, for tests of offline tools. It contains everything that a log can
  * have.
  */
-import { readdir } from 'node:fs/promises'
+import { globSync } from 'node:fs'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { setTimeout as delay } from 'node:timers/promises'
 import { FrameKind } from '@millrace/record'
 import type { GroupLog, LogStore } from '../../contract/log-store.ts'
 import { openDataFolder } from '../../data-folder/data-folder.ts'
-import { SPARE_FOLDER } from '../../resources/spare-segments.ts'
 import { openSegmentedLogStore, type SegmentedLogStoreOptions } from '../../store/segmented-log-store.ts'
 import { written } from '../../testing/log-store-contract.ts'
+import { writtenOver } from '../../testing/recycled-segment.ts'
 import { TestLog, testBase } from '../../testing/test-log.ts'
 import { type DumpItem, type DumpOptions, dumpLog } from '../dump.ts'
 
@@ -50,21 +50,29 @@ export async function makeSmallFolder(path: string): Promise<void> {
 }
 
 /**
- * Fills the empty folder `path` with a log whose newest segment was written over a trimmed one, and closes it properly.
+ * Fills the empty folder `path` with a log whose newest segment an earlier version has written over a trimmed one.
  */
 export async function makeRecycledFolder(path: string): Promise<void> {
   const folder = await openDataFolder(path, { create: SMALL_FOLDER.identity })
-  const store = await openSmallStore(folder.logDir, { segmentBytesMax: 30_000, trashKeepMs: 1 })
+  const store = await openSmallStore(folder.logDir, { segmentBytesMax: 30_000 })
   const log = await store.create(SMALL_FOLDER.busyGroup, { replicaId: 11, base: testBase() })
   const source = new TestLog(log.group, log.base)
   // Each of these fills a segment.
   await appendRounds(log, source, 15)
   await appendRounds(log, source, 15)
+  const older = await readFile(segmentPaths(folder.logDir)[0]!)
   await trimTo(log, 31)
-  while ((await readdir(join(folder.logDir, SPARE_FOLDER))).length === 0) await delay(2)
   await appendRounds(log, source, 2)
   await store.close()
   await folder.close()
+  const newest = segmentPaths(folder.logDir).at(-1)!
+  await writeFile(newest, writtenOver(older, await readFile(newest)))
+}
+
+function segmentPaths(logDir: string): string[] {
+  return globSync('groups/*/*.log', { cwd: logDir })
+    .sort()
+    .map(name => join(logDir, name))
 }
 
 async function trimTo(log: GroupLog, entry: number): Promise<void> {
