@@ -40,7 +40,7 @@ catalog:
   jose: 6.3.1
   kafkajs: 2.2.4
   knip: 6.44.2
-  lmdb: 3.5.6
+  lmdb: 3.5.9
   # Development and CI run this Node, whatever is installed on the machine.
   node: 24.21.0
   oauth4webapi: 3.8.9

@@ -1,5 +1,5 @@
 /** How the state store opens its file, and how often it blocks the process. */
-import { chmodSync, fdatasyncSync, mkdtempSync, rmSync, statfsSync, statSync } from 'node:fs'
+import { chmodSync, fdatasyncSync, mkdtempSync, readdirSync, readFileSync, rmSync, statfsSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { open } from 'lmdb'
@@ -26,13 +26,26 @@ test('an existing file is flushed when it is opened, because the process that wr
 test('only the user of the node may read the files, also those that an older version has made', async () => {
   const folder = join(mkdtempSync(join(tmpdir(), 'millrace-state-')), 'state')
   onTestFinished(() => rmSync(dirname(folder), { recursive: true, force: true }))
-  const modes = () => ['', 'data.mdb', 'lock.mdb'].map(name => (statSync(join(folder, name)).mode & 0o777).toString(8))
+  const modes = () => ['', ...readdirSync(folder)].map(name => (statSync(join(folder, name)).mode & 0o777).toString(8))
   await openLmdbStateStore(folder).close()
-  expect(modes()).toEqual(['700', '600', '600'])
+  expect([...new Set(modes())]).toEqual(['700', '600'])
   chmodSync(join(folder, 'data.mdb'), 0o644)
   await openLmdbStateStore(folder).close()
-  expect(modes()).toEqual(['700', '600', '600'])
+  expect([...new Set(modes())]).toEqual(['700', '600'])
 })
+
+test.runIf(process.platform === 'linux')(
+  'no file on the data disk is mapped for writing, which could end in SIGBUS',
+  async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'millrace-state-'))
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    const store = openLmdbStateStore(folder)
+    const maps = readFileSync('/proc/self/maps', 'utf8').split('\n')
+    await store.close()
+    expect(maps.filter(line => line.includes(folder)).map(line => line.split(' ')[1])).toEqual(['r--s'])
+    expect(maps).toContainEqual(expect.stringMatching(/ rw-s .*lock\.mdb \(deleted\)$/))
+  },
+)
 
 test('a checkpoint on a full disk is refused before LMDB prints a message', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'millrace-state-'))

@@ -19,6 +19,7 @@ import type { GroupValues } from './checkpoint-entries.ts'
 import { readCheckpoint, writeCheckpoint } from './checkpoint-entries.ts'
 import { faultOfLmdbFile } from './lmdb-file-check.ts'
 import { fullKey, GROUP_BYTES } from './lmdb-keys.ts'
+import { DATA_FILE, LOCK_FILE, openWithLockInMemory } from './lmdb-lock-file.ts'
 import type { Checkpoint, StateEntry, StateStore, StoredState } from './state-store.ts'
 import { StateStoreError } from './state-store.ts'
 
@@ -36,20 +37,24 @@ const LMDB_FILES = 4
 export function openLmdbStateStore(folder: string): StateStore {
   try {
     mkdirSync(folder, { recursive: true, mode: 0o700 })
-    const file = join(folder, 'data.mdb')
+    const file = join(folder, DATA_FILE)
     const fault = faultOfLmdbFile(file)
-    if (fault !== undefined) throw new Error(`data.mdb: ${fault}`)
+    if (fault !== undefined) throw new Error(`${DATA_FILE}: ${fault}`)
     if (existsSync(file)) flushFile(file)
     assertFilesFree(folder)
-    const values: Values = open<Buffer, Buffer>({
-      path: folder,
-      // A folder whose name holds a dot would be taken for a file otherwise.
-      noSubdir: false,
-      encoding: 'binary',
-      keyEncoding: 'binary',
-      overlappingSync: false,
+    const values = openWithLockInMemory(folder, path => {
+      // Without `noSubdir`, a folder whose name holds a dot would be taken for a file.
+      const options = {
+        path,
+        noSubdir: false,
+        encoding: 'binary',
+        keyEncoding: 'binary',
+        overlappingSync: false,
+      } as const
+      const opened: Values = open<Buffer, Buffer>(options)
+      for (const name of [DATA_FILE, LOCK_FILE]) makePrivate(join(path, name))
+      return opened
     })
-    for (const name of ['data.mdb', 'lock.mdb']) makePrivate(join(folder, name))
     return new LmdbStateStore(values, folder)
   } catch (error) {
     if (isOutOfFiles(error)) throw error

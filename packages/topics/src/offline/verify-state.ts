@@ -3,19 +3,18 @@
  * the values of every group as a whole, and each checkpoint against its log. Changes nothing. Reads without the LMDB
  * library, which a damaged file could crash or mislead.
  */
+
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import type { AppliedPosition } from '@millrace/raft-node'
 import { BIRTH_INDEX } from '@millrace/raft-node'
 import { CheckpointCheck } from '../checkpoints/checkpoint-entries.ts'
 import { GROUP_BYTES, groupOfKey } from '../checkpoints/lmdb-keys.ts'
+import { DATA_FILE, LOCK_FILE } from '../checkpoints/lmdb-lock-file.ts'
 import { StateStoreError } from '../checkpoints/state-store.ts'
 import { verifyLmdbFile } from './verify-lmdb.ts'
 
 export const STATE_FOLDER = 'state'
-const DATA_FILE = 'data.mdb'
-/** LMDB's table of readers, which is created again by the first process that opens the folder. */
-const LOCK_FILE = 'lock.mdb'
 
 /** Where the log of a group begins and ends on this node. */
 export interface LogExtent {

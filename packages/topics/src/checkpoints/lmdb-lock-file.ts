@@ -1,0 +1,46 @@
+/**
+ * Keeps LMDB's lock file off the data disk. LMDB writes to that file through a memory map in every transaction. On a
+ * copy-on-write file system such a write needs space, and without space the kernel ends the process with SIGBUS.
+ *
+ * The library always puts the lock file beside the data file. So the environment is opened in a private folder in shared memory,
+ * which has a link to the data file. No other process needs the locks, because the data folder has a lock of its own.
+ */
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+
+export const DATA_FILE = 'data.mdb'
+export const LOCK_FILE = 'lock.mdb'
+
+const SHARED_MEMORY = '/dev/shm'
+/** More than LMDB needs for its default of 126 readers. */
+const LOCK_FILE_BYTES = 16_384
+
+/**
+ * @param open opens the environment at the given path. It gets `folder` itself on systems without usable shared memory
+ * @returns what `open` returns
+ */
+export function openWithLockInMemory<T>(folder: string, open: (path: string) => T): T {
+  const path = folderInMemory(folder)
+  if (path === undefined) return open(folder)
+  try {
+    return open(path)
+  } finally {
+    // LMDB keeps both files open, and does not use their names again.
+    rmSync(path, { recursive: true })
+  }
+}
+
+function folderInMemory(folder: string): string | undefined {
+  if (process.platform !== 'linux') return undefined
+  let path: string | undefined
+  try {
+    path = mkdtempSync(join(SHARED_MEMORY, 'millrace-lmdb-'))
+    // Allocates the pages now, so that a lack of shared memory is an error here and no signal later.
+    writeFileSync(join(path, LOCK_FILE), new Uint8Array(LOCK_FILE_BYTES))
+    symlinkSync(resolve(folder, DATA_FILE), join(path, DATA_FILE))
+    return path
+  } catch {
+    if (path !== undefined) rmSync(path, { recursive: true })
+    return undefined
+  }
+}
