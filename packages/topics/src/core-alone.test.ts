@@ -57,7 +57,16 @@ async function startNode(nodeId: number) {
   const timing = { heartbeatMs: 50, electionTimeoutMinMs: 500 }
   const node = await createNode({ nodeId, logStore, transport: network.transport(nodeId), timing, log, clock })
   const onContradiction = () => errors.push('contradiction')
-  const stores = { node, logStore, stateStore, snapshots, clusterId: 'core', onContradiction, log }
+  const stores = {
+    node,
+    logStore,
+    stateStore,
+    snapshots,
+    clusterId: 'core',
+    onContradiction,
+    whenCatalogueCurrent: queueMicrotask,
+    log,
+  }
   const replicas = new ReplicaSet(stores, clock, await NoticedGroups.open(undefined, log), CORE)
   const catalogue = new CatalogueMachine({
     stateStore,

@@ -181,6 +181,22 @@ describe('a lost replica', () => {
     expect(logStore.groups().map(l => l.group)).not.toContain(1)
   })
 
+  test('is not reported while the catalogue may be behind its deletion', async () => {
+    await topics.create({ name: 'orders', ifNotExists: false })
+    await opened('orders', 2)
+    await topics.shutdown()
+    await logStore.drop(1)
+    const current = Promise.withResolvers<number>()
+    const readIndex = vi.spyOn(FakeGroup.prototype, 'readIndex').mockReturnValue(current.promise)
+    onTestFinished(() => readIndex.mockRestore())
+    await restart(false)
+    await opened('orders', 2)
+    await topics.delete('orders')
+    current.resolve(0)
+    await until(() => logStore.groups().length === 1)
+    expect([topics.failed(), events.filter(({ level }) => level === 'error')]).toEqual([[], []])
+  })
+
   test('and is refused by the log store, too', async () => {
     await topics.create({ name: 'orders', ifNotExists: false })
     await opened('orders', 2)

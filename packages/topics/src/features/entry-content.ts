@@ -10,7 +10,7 @@ const KINDS: Readonly<Record<Exclude<FrameKind, typeof FrameKind.command>, Entry
   [FrameKind.records]: 'data',
   [FrameKind.logStart]: 'control',
   [FrameKind.lostRange]: 'control',
-  // Nothing is handed out, and no results are taken, while the disk is nearly full.
+  // Workers must be able to empty a full disk. The leader takes no results meanwhile.
   [FrameKind.cursor]: 'control',
 }
 

@@ -31,6 +31,8 @@ export interface NodeFeaturesOptions {
   readonly ages: RecordAges
   /** This node's replica of the catalogue. */
   readonly machine: Pick<CatalogueMachine, 'state'>
+  /** As `CatalogueCatchUp.whenCurrent`. Default: `machine` is always current. */
+  readonly whenCatalogueCurrent?: (done: () => void) => void
   readonly proposals: CatalogueProposals
   readonly level: ClusterLevel
   readonly keys: KeyStore
@@ -106,6 +108,7 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
       ages,
       level,
       keys: this.#keys,
+      whenCatalogueCurrent: this.#options.whenCatalogueCurrent,
       others: {
         placesOf: topic => schedules.placesOfIds(topic),
         ask: (topic, question) => peers.findIds(topic, question),

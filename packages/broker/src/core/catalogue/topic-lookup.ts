@@ -34,6 +34,16 @@ export async function findTopic(
   return withId(topics.describe(name), id)
 }
 
+/**
+ * As {@link findTopic}, with every partition that was added before this call. A call about all partitions needs this: it would
+ * leave out those that this node has not heard of.
+ */
+export async function findWholeTopic(context: LookupContext, name: string, id: bigint = 0n): Promise<TopicInfo> {
+  validateTopicName(name)
+  await catchUp(context)
+  return withId(context.topics.describe(name), id)
+}
+
 function withId(topic: TopicInfo, id: bigint): TopicInfo {
   if (id === 0n || BigInt(topic.id) === id) return topic
   throw topicReplaced(topic.name, { id: Number(id), now: topic.id })

@@ -35,6 +35,6 @@ export async function confirmLeaderships(topics: Topics, partitions: readonly Pa
   if (unconfirmed === undefined) return
   throw new MillraceError(
     'NO_LEADER',
-    `no majority confirms that this node leads ${unconfirmed.topic}/${unconfirmed.partition}; try again`,
+    `no majority confirms that this node ${unconfirmed.leading ? 'leads' : 'has all of'} ${unconfirmed.topic}/${unconfirmed.partition}; try again`,
   )
 }

@@ -39,7 +39,9 @@ export async function openPartitionRead(
 ): Promise<OpenRead> {
   const mayServe = () => checkServes(context, partition, options)
   mayServe()
-  if (!options.anyReplica) await confirmLeadership(context.topics, partition)
+  // Another replica may have given the reader records that this one has not applied yet.
+  const mayBeBehind = options.from.type === 'offset' && options.from.offset > partition.highWatermark
+  if (!options.anyReplica || mayBeBehind) await confirmLeadership(context.topics, partition)
   const { key } = options
   if (key !== undefined) await checkIndex(partition, key)
   const highWatermark = endOffset(partition)

@@ -4,7 +4,7 @@ import { MillraceError, reasonMatcher } from '@millrace/record'
 import type { Partition, TopicInfo } from '@millrace/topics'
 import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
 import { toMillraceError } from '../../base/support/connect-error.ts'
-import { checkPartition } from '../../core/catalogue/topic-lookup.ts'
+import { checkPartition, findTopic, findWholeTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { CallOptions, PartitionMethod, RequestOf, Run } from '../../core/cluster/node-call.ts'
 import { fromWirePosition, startOffset } from '../../core/read/start-position.ts'
@@ -15,8 +15,7 @@ type Calls = typeof GroupService.method
 /** @throws MillraceError OFFSET_OUT_OF_RANGE */
 export const seekGroup: PartitionMethod<Calls['seekGroup']> = {
   split: async (context, request) => {
-    const { topic } = await findGroup(context, request)
-    const partitions = chosen(topic, request.partitions)
+    const { topic, partitions } = await chosen(context, request, request.partitions)
     return {
       topic,
       requests: new Map(partitions.map(partition => [partition, { ...request, partitions: [partition] }])),
@@ -145,13 +144,26 @@ export async function inOneOrAll<
   context: BrokerContext,
   request: R,
 ): Promise<{ readonly topic: TopicInfo; readonly requests: ReadonlyMap<number, R> }> {
-  const { topic } = await findGroup(context, request)
-  const partitions = chosen(topic, request.partition === undefined ? [] : [request.partition])
+  const { topic, partitions } = await chosen(
+    context,
+    request,
+    request.partition === undefined ? [] : [request.partition],
+  )
   return { topic, requests: new Map(partitions.map(partition => [partition, { ...request, partition }])) }
 }
 
-/** @param partitions empty: all */
-function chosen(topic: TopicInfo, partitions: readonly number[]): readonly number[] {
-  for (const partition of partitions) checkPartition(topic, partition)
-  return partitions.length === 0 ? topic.partitions.map(({ partition }) => partition) : [...new Set(partitions)]
+/** @param named empty: all partitions */
+async function chosen(
+  context: BrokerContext,
+  request: { readonly topic: string; readonly group: string },
+  named: readonly number[],
+): Promise<{ readonly topic: TopicInfo; readonly partitions: readonly number[] }> {
+  const highest = named.reduce((one, other) => Math.max(one, other), 0)
+  await (named.length === 0 ? findWholeTopic(context, request.topic) : findTopic(context, request.topic, 0n, highest))
+  const { topic } = await findGroup(context, request)
+  for (const partition of named) checkPartition(topic, partition)
+  return {
+    topic,
+    partitions: named.length === 0 ? topic.partitions.map(({ partition }) => partition) : [...new Set(named)],
+  }
 }

@@ -26,9 +26,20 @@ export interface ReadQuery {
 
 const PARAMETERS: readonly string[] = ['from', 'last', 'partition', 'key', 'live', 'max', 'streams']
 
-/** Topic id in the start position of a request; 0 if there is none. */
-export function requestedTopicId(text: string, lastEventId: string | undefined): number {
-  return parsePositions(lastEventId ?? parseQuery(text, PARAMETERS).from ?? '')?.topicId ?? 0
+/** What a request assumes about its topic. */
+export interface RequestedTopic {
+  /** From the start position; 0 if it has none. */
+  readonly id: bigint
+  /** The highest partition that the request names; undefined: it reads all partitions. */
+  readonly highestPartition: number | undefined
+}
+
+export function requestedTopic(text: string, lastEventId: string | undefined): RequestedTopic {
+  const query = parseQuery(text, PARAMETERS)
+  const { topicId = 0, offsets } = parsePositions(lastEventId ?? query.from ?? '') ?? {}
+  const partition = numberParameter(query, 'partition')
+  const highestPartition = partition === undefined ? undefined : Math.max(partition, ...(offsets?.keys() ?? []))
+  return { id: BigInt(topicId), highestPartition }
 }
 
 /**

@@ -8,7 +8,7 @@ import type { TopicInfo } from '@millrace/topics'
 import type { CallAccess } from '../../../access/call-access.ts'
 import { closedSignal, header, type NodeRequest, type NodeResponse, writeAll } from '../../../base/support/node-http.ts'
 import { requireKeys } from '../../../core/catalogue/keyed-topic.ts'
-import { findTopic } from '../../../core/catalogue/topic-lookup.ts'
+import { findTopic, findWholeTopic } from '../../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../../core/cluster/broker-context.ts'
 import { addedRecords } from '../../../core/read/added-partitions.ts'
 import { openLeaderRead } from '../../../core/read/leader-read.ts'
@@ -18,7 +18,7 @@ import { formatPositions, type PositionVector } from '../../../core/read/positio
 import { batchBytesMax, shareBuffer } from '../../../core/read/read-buffer.ts'
 import { ReadRoom } from '../../../core/read/read-room.ts'
 import { errorBody } from '../http-error.ts'
-import { type ReadQuery, readQuery, requestedTopicId } from '../read-request.ts'
+import { type ReadQuery, type RequestedTopic, readQuery, requestedTopic } from '../read-request.ts'
 import { eventQuery, type OpenPartition, openEvents } from '../records/event-start.ts'
 import { EVENT_STREAM_HEADERS, EventStream, errorEvent, retryField, wantsEvents } from '../records/event-stream.ts'
 import { endingAt, fromNewest } from '../records/newest-records.ts'
@@ -56,8 +56,7 @@ export async function readRoute({
   const asEvents = wantsEvents(request)
   // Some clients send an empty id before their first event.
   const lastEventId = (asEvents && header(request, 'last-event-id')) || undefined
-  const topicId = requestedTopicId(query, lastEventId)
-  const { topic, replaced } = await findRequested(context, topicName, topicId, asEvents)
+  const { topic, replaced } = await findRequested(context, topicName, requestedTopic(query, lastEventId), asEvents)
   const stop = new AbortController()
   const signal = AbortSignal.any([closedSignal(response), context.stopping, stop.signal])
   const call: ReadCall = { context, access, topic, query, request, response, signal }
@@ -72,17 +71,20 @@ export async function readRoute({
  * Finds the topic that a position belongs to. If another topic has its name now, an event stream continues with that
  * one.
  *
- * @param topicId 0 accepts any topic of this name
  * @throws MillraceError UNKNOWN_TOPIC; TOPIC_REPLACED except for events
  */
 async function findRequested(
   context: BrokerContext,
   name: string,
-  topicId: number,
+  { id, highestPartition }: RequestedTopic,
   asEvents: boolean,
 ): Promise<{ readonly topic: TopicInfo; readonly replaced?: MillraceError }> {
   try {
-    return { topic: await findTopic(context, name, BigInt(topicId)) }
+    const found =
+      highestPartition === undefined
+        ? findWholeTopic(context, name, id)
+        : findTopic(context, name, id, highestPartition)
+    return { topic: await found }
   } catch (error) {
     if (!asEvents || !(error instanceof MillraceError) || error.code !== 'TOPIC_REPLACED') throw error
     return { topic: await findTopic(context, name), replaced: error }

@@ -1,0 +1,115 @@
+/** Node 3 hears nothing of the catalogue, and still takes part in its partitions. It must not act on what it knows. */
+// @module-tag slow
+import { GroupService, LogService } from '@millrace/proto'
+import { FEATURE_LEVEL, keyHash, partitionOf } from '@millrace/record'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { openPartitionRead } from '../core/read/partition-read.ts'
+import { type MemoryNode, startMemoryNodes } from '../testing/memory-nodes.ts'
+
+let nodes: readonly MemoryNode[]
+let first: MemoryNode
+let third: MemoryNode
+
+beforeEach(async () => {
+  nodes = await startMemoryNodes(3, { appendTimeoutMs: '1s' })
+  first = nodes[0]!
+  third = nodes[2]!
+  await expect.poll(() => nodes.every(({ topics }) => topics.featureLevel === FEATURE_LEVEL)).toBe(true)
+  await first.topics.create({ name: 'orders', config: { partitions: 1 }, ifNotExists: false })
+})
+afterEach(() => Promise.all(nodes.map(node => node.close())))
+
+/** @returns a function that ends the silence */
+function silence(group: number): () => void {
+  const { network } = first.cluster
+  network.setFilter((from, to, message) => message.group !== group || (from !== 3 && to !== 3))
+  return () => network.setFilter(undefined)
+}
+
+async function addPartition(): Promise<void> {
+  await first.cluster.onLeader(leader => leader.alter('orders', { partitions: 2 }))
+  await expect.poll(() => first.topics.leaderOf('orders', 1)).toBeGreaterThan(0)
+}
+
+const post = async ({ url }: MemoryNode, path: string, body = 'paid') =>
+  (await (
+    await fetch(`${url}/v1/topics/orders/${path}`, { method: 'POST', body: Buffer.from(body) })
+  ).json()) as Record<string, unknown>
+
+const MOVED_KEY = ['a', 'b', 'c', 'd', 'e', 'f'].find(key => partitionOf(keyHash(Buffer.from(key)), 2) === 1)!
+
+test('a new leader stores no id until it knows where keys have moved; other records go on', async () => {
+  const heal = silence(0)
+  await addPartition()
+  const payment = `records?key=${MOVED_KEY}&id=payment-1`
+  await expect.poll(() => post(first, payment)).toMatchObject({ partition: 1, offset: 0 })
+  await first.cluster.lead('orders', 0, 3)
+  expect(await post(third, payment)).toMatchObject({ error: { code: 'LEADER_STARTING', outcome: 'not_stored' } })
+  expect(await post(third, 'records')).toMatchObject({ partition: 0, offset: 0 })
+  heal()
+  await expect.poll(() => post(third, `${payment}&partition=0`)).toMatchObject({ offset: 0, duplicate: true })
+  expect(third.topics.partition('orders', 0)!.highWatermark).toBe(1)
+})
+
+test('a leader that has caught up in its term stores ids while the catalogue is out of reach', async () => {
+  await first.cluster.lead('orders', 0, 3)
+  await third.topics.waitCatalogue()
+  await third.topics.waitCatalogue()
+  silence(0)
+  expect(await post(third, 'records?id=payment-1')).toMatchObject({ offset: 0 })
+})
+
+test('a new leader hands out no records until it has caught up', async () => {
+  await post(first, 'records')
+  await first.context.call(GroupService.method.createGroup, { topic: 'orders', group: 'billing' })
+  await third.topics.waitCatalogue()
+  const heal = silence(0)
+  await first.cluster.lead('orders', 0, 3)
+  expect(await post(third, 'groups/billing/take?waitMs=300', '')).toMatchObject({ records: [] })
+  const taken = post(third, 'groups/billing/take?waitMs=20000', '')
+  heal()
+  expect(await taken).toMatchObject({ records: [{ offset: 0 }] })
+})
+
+test('calls about all partitions do not leave out the new ones', async () => {
+  await first.context.call(GroupService.method.createGroup, { topic: 'orders', group: 'billing' })
+  await third.topics.waitCatalogue()
+  const heal = silence(0)
+  await addPartition()
+  await expect.poll(() => post(first, 'records?partition=1', 'after')).toMatchObject({ offset: 0 })
+  const url = `${third.url}/v1/topics/orders/records`
+  const resumed = { headers: { accept: 'text/event-stream', 'last-event-id': '0:0,1:0' } }
+  const calls = () =>
+    Promise.allSettled([
+      fetch(url).then(response => response.text()),
+      fetch(url, resumed).then(response => response.text()),
+      third.context.call(LogService.method.listOffsets, { topic: 'orders' }),
+      third.context.call(GroupService.method.seekGroup, { topic: 'orders', group: 'billing', dryRun: true }),
+    ])
+  const refusedByHttp = { value: expect.stringContaining('NO_LEADER') }
+  const refused = { reason: { code: 'NO_LEADER' } }
+  expect(await calls()).toMatchObject([refusedByHttp, refusedByHttp, refused, refused])
+  heal()
+  await expect.poll(() => third.topics.partition('orders', 1)?.leaderNode).toBeGreaterThan(0)
+  const [withRecord, both] = [{ value: expect.stringContaining('after') }, { value: { partitions: [{}, {}] } }]
+  expect(await calls()).toMatchObject([withRecord, withRecord, both, both])
+})
+
+test('a replica that is behind does not call the position of a reader out of range', async () => {
+  const replica = third.topics.partition('orders', 0)!
+  const heal = silence(replica.group)
+  await post(first, 'records')
+  const open = (offset: number) => {
+    const limits = { batchBytesMax: 1_000, idleMs: 1_000, signal: AbortSignal.abort() }
+    return openPartitionRead(third.context, replica, {
+      ...limits,
+      from: { type: 'offset', offset },
+      live: true,
+      anyReplica: true,
+    })
+  }
+  await expect(open(1)).rejects.toMatchObject({ code: 'NO_LEADER', retryable: true })
+  heal()
+  await expect.poll(() => open(1)).toMatchObject({ startOffset: 1 })
+  await expect(open(2)).rejects.toMatchObject({ code: 'OFFSET_OUT_OF_RANGE' })
+})

@@ -1,0 +1,67 @@
+/**
+ * Waits until this node's replica of the catalogue is current, however long the catalogue has no leader. All waiters share one
+ * read at a time, so a thousand partitions that elect leaders cost no more than one.
+ */
+import type { Clock, NodeEvent } from '@millrace/raft-node'
+
+const RETRY_MS = 50
+/** Longer than an election. */
+const WARN_AFTER_MS = 10_000
+
+export class CatalogueCatchUp {
+  readonly #clock: Pick<Clock, 'setTimer' | 'monotonicMs'>
+  readonly #waitCatalogue: () => Promise<void>
+  readonly #log: (event: NodeEvent) => void
+  /** In the order of their calls. */
+  readonly #waiters: (() => void)[] = []
+  #isRunning = false
+  #isStopped = false
+  #timer: { cancel(): void } | undefined
+
+  /** @param waitCatalogue resolves when this node has applied everything that was committed before the call */
+  constructor(
+    clock: Pick<Clock, 'setTimer' | 'monotonicMs'>,
+    waitCatalogue: () => Promise<void>,
+    log: (event: NodeEvent) => void,
+  ) {
+    this.#clock = clock
+    this.#waitCatalogue = waitCatalogue
+    this.#log = log
+  }
+
+  /** Calls `done` once, in a later microtask or turn, when this node has everything that was committed before the call. */
+  whenCurrent(done: () => void): void {
+    this.#waiters.push(done)
+    if (!this.#isRunning) void this.#run()
+  }
+
+  /** Waiters are not called any more. */
+  stop(): void {
+    this.#isStopped = true
+    this.#timer?.cancel()
+  }
+
+  async #run(): Promise<void> {
+    this.#isRunning = true
+    let warnAtMs = this.#clock.monotonicMs() + WARN_AFTER_MS
+    while (this.#waiters.length > 0 && !this.#isStopped) {
+      const covered = this.#waiters.length
+      const problem = await this.#waitCatalogue().then(() => undefined, String)
+      if (this.#isStopped) return
+      if (problem === undefined) {
+        warnAtMs = this.#clock.monotonicMs() + WARN_AFTER_MS
+        for (const done of this.#waiters.splice(0, covered)) done()
+        continue
+      }
+      if (this.#clock.monotonicMs() >= warnAtMs) {
+        warnAtMs = Number.POSITIVE_INFINITY
+        const effect = 'partitions that it has begun to lead hand out no records and take no records with ids'
+        this.#log({ level: 'warn', message: `this node cannot catch up with the catalogue, so ${effect}: ${problem}` })
+      }
+      await new Promise<void>(resolve => {
+        this.#timer = this.#clock.setTimer(RETRY_MS, resolve)
+      })
+    }
+    this.#isRunning = false
+  }
+}
