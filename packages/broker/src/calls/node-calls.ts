@@ -45,7 +45,14 @@ export function nodeCalls(context: () => BrokerContext): NodeCall {
     access.countRequest(row.aboveLimits === 'allowed')
     countCarriedRecords(access, request)
     const what = `${method.parent.name}/${method.name}`
-    const answer = await access.audited(needOf(method), what, targetOf(request), run)
+    // Calls that wait on purpose end when the node stops.
+    const isWrite = !changesNothing(method) && !row.waits
+    const answer = await access.audited(
+      needOf(method),
+      what,
+      targetOf(request),
+      isWrite ? () => context().writes.run(run) : run,
+    )
     if (!forwarded) noteAct(context(), access, method, request)
     const bytes = sizeOf(access, method, answer)
     // What has happened must not be kept from its caller: a lease would end, or the caller would give up and try again.

@@ -42,6 +42,7 @@ export interface NodePorts {
   readonly notReady: (reason: string) => void
   /** Passes requests to the node from now on. */
   serve(context: BrokerContext, access: AccessControl, metrics: Metrics): void
+  /** Accepts no more connections, and waits up to `graceMs` for open requests. A second call may shorten the wait. */
   close(graceMs: number): Promise<void>
 }
 

@@ -11,6 +11,7 @@ import { nodeCalls } from '../calls/node-calls.ts'
 import type { BrokerContext } from '../core/cluster/broker-context.ts'
 import { Forwarder } from '../core/cluster/forwarder.ts'
 import { NodeDirectory } from '../core/cluster/node-directory.ts'
+import { OpenWrites } from '../core/cluster/open-writes.ts'
 import { Readiness } from '../core/cluster/readiness.ts'
 import { StopNotice } from '../core/cluster/stop-notice.ts'
 import { createFeatureStates } from '../features/all-features.ts'
@@ -49,6 +50,8 @@ export async function serveTopics(
     members: topics.members,
     readiness: new Readiness({ nodeId, topics, stopping: stop.signal }),
     stopNotice: new StopNotice(log),
+    writes: new OpenWrites(nodeId),
+    kafkaAddress: '',
     failedReplicas: () => [],
     diskUsedBytes: async () => 0,
     isConnected: () => true,

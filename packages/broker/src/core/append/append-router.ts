@@ -48,19 +48,7 @@ export function appendToLeader(
 ): Promise<Appended> {
   checkPartition(topic, partition)
   checkSupported(context, batch)
-  return inTime(attempts(context, topic, partition, batch, call), [stopCutoff(context)])
-}
-
-/** How long an append in flight may take once the node stops. The connection is closed later. */
-const STOPPING_MS = 300
-
-/** Makes sure that the caller gets an answer before a stopping node closes its connection: `unknown` if necessary. */
-function stopCutoff({ stopping, nodeId }: BrokerContext): Cutoff {
-  const error = (): MillraceError => {
-    const message = `node ${nodeId} stopped before it knew whether the append is committed`
-    return new MillraceError('SHUTTING_DOWN', message, { outcome: 'unknown' })
-  }
-  return { signal: stopping, graceMs: STOPPING_MS, error }
+  return context.writes.run(() => attempts(context, topic, partition, batch, call))
 }
 
 async function attempts(

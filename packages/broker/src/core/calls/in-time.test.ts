@@ -22,20 +22,12 @@ test('a call ends with an unknown outcome when its caller leaves, or has left', 
   await expect(inTime(NEVER, cutoffs)).rejects.toMatchObject({ code: 'CANCELLED', outcome: 'unknown' })
 })
 
-test('work may end during the grace period of a signal, and not later', async () => {
-  const signal = AbortSignal.abort()
-  const work = sleep(1).then(() => 7)
-  expect(await inTime(work, [{ signal, graceMs: 60_000, error: stopped }])).toBe(7)
-  await expect(inTime(NEVER, [{ signal, graceMs: 1, error: stopped }])).rejects.toThrow('stopped')
-})
-
 test('no cutoff fires after the work has ended', async () => {
   const error = vi.fn(stopped)
   const caller = new AbortController()
   const cutoffs = [
     { deadline: 0, error },
     { signal: caller.signal, error },
-    { signal: AbortSignal.abort(), graceMs: 1, error },
   ]
   expect(await inTime(Promise.resolve(7), cutoffs)).toBe(7)
   caller.abort()

@@ -3,10 +3,10 @@ import { MillraceError } from '@millrace/record'
 import { clearTimeout, performance, setTimeout } from '@millrace/record/real-timers'
 import type { HandledCall } from '../cluster/node-call.ts'
 
-/** Ends a wait with `error`: at a deadline in terms of `performance.now()`, or `graceMs` after a signal has fired. */
+/** Ends a wait with `error`: at a deadline in terms of `performance.now()`, or when a signal fires. */
 export type Cutoff = { readonly error: () => MillraceError } & (
   | { readonly deadline: number }
-  | { readonly signal: AbortSignal; readonly graceMs?: number }
+  | { readonly signal: AbortSignal }
 )
 
 /** Settles as `work` does, unless a cutoff comes first. Leaves no timer and no listener behind. */
@@ -22,22 +22,14 @@ export async function inTime<T>(work: Promise<T>, cutoffs: readonly Cutoff[]): P
 
 /** @returns a function that disarms the cutoff */
 function arm(cutoff: Cutoff, fire: () => void): () => void {
-  let timer: NodeJS.Timeout | undefined
   if ('deadline' in cutoff) {
-    timer = setTimeout(fire, Math.max(1, cutoff.deadline - performance.now()))
+    const timer = setTimeout(fire, Math.max(1, cutoff.deadline - performance.now()))
     return () => clearTimeout(timer)
   }
-  const { signal, graceMs } = cutoff
-  const aborted = (): void => {
-    if (graceMs === undefined) fire()
-    else timer = setTimeout(fire, graceMs)
-  }
-  if (signal.aborted) aborted()
-  else signal.addEventListener('abort', aborted, { once: true })
-  return () => {
-    clearTimeout(timer)
-    signal.removeEventListener('abort', aborted)
-  }
+  const { signal } = cutoff
+  if (signal.aborted) fire()
+  else signal.addEventListener('abort', fire, { once: true })
+  return () => signal.removeEventListener('abort', fire)
 }
 
 /** The answer has to reach a node that has passed the call on before its own time is over. */

@@ -8,6 +8,7 @@ import type { BrokerCounters } from '../../base/support/counters.ts'
 import type { Forwarder } from './forwarder.ts'
 import type { NodeCall } from './node-call.ts'
 import type { NodeDirectory } from './node-directory.ts'
+import type { OpenWrites } from './open-writes.ts'
 import type { Readiness } from './readiness.ts'
 import type { StopNotice } from './stop-notice.ts'
 
@@ -45,6 +46,7 @@ export interface BrokerContext {
   readonly logStore?: Pick<LogStore, 'stats' | 'acceptsAppends' | 'refused'>
   readonly readiness: Readiness
   readonly stopNotice: StopNotice
+  readonly writes: OpenWrites
   /** Replicas that are placed here and cannot run, with the reason. */
   readonly failedReplicas: () => readonly { readonly group: number; readonly reason: string }[]
   /** Disk space that the data folder takes; 0 for a node in memory. */
@@ -54,6 +56,8 @@ export interface BrokerContext {
   readonly connectionProblem: (node: number) => string | undefined
   /** Whether the node accepts identities for `monitor` only, since it does not hear from the leader of the catalogue. */
   readonly isOutOfTouch?: () => boolean
+  /** Where Kafka clients find this node, `host:port`; '': nowhere. */
+  readonly kafkaAddress: string
   readonly directory: NodeDirectory
   readonly forwarder: Forwarder
   /** Calls a method as clients do, wherever it runs. */

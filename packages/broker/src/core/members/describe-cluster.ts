@@ -25,6 +25,7 @@ export function describeCluster(context: BrokerContext): DescribeClusterResponse
     protocolMax: PROTOCOL_MAX,
     version: context.version,
     featureLevel: context.topics.featureLevel,
+    kafkaAddress: context.kafkaAddress,
     now: BigInt(wallMs()),
   })
 }

@@ -16,8 +16,6 @@ import type { StreamRef } from './streams.ts'
 const TICK_MS = 100
 const RETRY_MIN_MS = 20
 const RETRY_MAX_MS = 250
-/** How long steps may still take once the node stops. Its connections are closed later. */
-const STOPPING_MS = 300
 
 /** The leader would have recognised a stored attempt before it refused a step with one of these. */
 const CERTAIN_REFUSALS: ReadonlySet<ErrorCode> = new Set([
@@ -45,19 +43,18 @@ export class StepRouter {
   readonly #lastAsked: LastAsked = new WeakMap()
   readonly #attempts = new Set<Attempt>()
   #timer: NodeJS.Timeout | undefined
-  #stopsAtMs = Number.POSITIVE_INFINITY
 
   constructor(context: BrokerContext) {
     this.#context = context
-    const stop = (): void => {
-      this.#stopsAtMs = performance.now() + STOPPING_MS
-      this.#startTicking()
-    }
-    context.stopping.addEventListener('abort', stop, { once: true })
+    context.stopping.addEventListener('abort', () => this.#startTicking(), { once: true })
   }
 
   /** @throws MillraceError as `Partition.runStreamStep`; APPEND_TIMEOUT, CONNECTION_LOST, SHUTTING_DOWN */
-  async run(stream: StreamRef, step: StreamStep): Promise<StepAnswer> {
+  run(stream: StreamRef, step: StreamStep): Promise<StepAnswer> {
+    return isWrite(step) ? this.#context.writes.run(() => this.#run(stream, step)) : this.#run(stream, step)
+  }
+
+  async #run(stream: StreamRef, step: StreamStep): Promise<StepAnswer> {
     const { stopping, settings, nodeId } = this.#context
     checkStep(stream.name, step)
     const deadline = performance.now() + settings.appendTimeoutMs
@@ -143,13 +140,9 @@ export class StepRouter {
   }
 
   #problemOf({ stream, node, knownLeader, deadline }: Attempt, nowMs: number): MillraceError | undefined {
-    const { nodeId } = this.#context
-    if (nowMs >= this.#stopsAtMs)
-      return new MillraceError('SHUTTING_DOWN', `node ${nodeId} stopped before it had the answer`, {
-        outcome: 'unknown',
-      })
+    const { nodeId, writes } = this.#context
     if (nowMs >= deadline) return new MillraceError('APPEND_TIMEOUT', `node ${node} has not answered in time`)
-    if (node === nodeId) return undefined
+    if (node === nodeId || writes.isNodeStopping) return undefined
     // A node that is frozen or cut off would be waited for until the time is over.
     const leader = this.#leaderOf(stream)
     const isReplaced = leader === 0 ? !this.#context.isConnected(node) : leader !== node && leader !== knownLeader

@@ -1,5 +1,5 @@
-import { expect, test } from 'vitest'
-import { advertisedAddress } from './kafka-addresses.ts'
+import { expect, test, vi } from 'vitest'
+import { advertisedAddress, KafkaAddresses } from './kafka-addresses.ts'
 
 const entry = (node: number, host: string, kafkaAddress?: string) => {
   return { node, clientUrl: `http://${host}:7070`, peerAddress: `${host}:7071`, kafkaAddress }
@@ -18,4 +18,25 @@ test('an address that would lead them elsewhere is refused', () => {
   const same = 'find node 2 at here:9092, too: name both in cluster.nodes, as { node: 1,'
   expect(() => advertised(entry(1, 'here'), entry(2, 'here'))).toThrow(same)
   expect(() => advertised(entry(1, 'here'), entry(2, 'two', 'here:9092'))).toThrow(same)
+})
+
+function withAddedNode(describeCluster: () => Promise<{ kafkaAddress: string }>, isConnected = () => true) {
+  const directory = { clientUrl: () => 'http://added:7070', clients: () => ({ cluster: { describeCluster } }) }
+  const context = { nodeId: 1, directory, isConnected, log: { debug: () => undefined } }
+  return new KafkaAddresses(context as never, { cluster: { nodes: [entry(1, 'one')] } as never }, 9092)
+}
+
+test('a node that was added is asked for its address, once for all clients', async () => {
+  const describeCluster = vi.fn(async () => ({ kafkaAddress: 'outside:9093' }))
+  const addresses = withAddedNode(describeCluster)
+  const outside = { host: 'outside', port: 9093 }
+  expect(await Promise.all([addresses.of(2), addresses.of(2)])).toEqual([outside, outside])
+  expect(describeCluster).toHaveBeenCalledOnce()
+})
+
+test('a node that does not answer is left out, and one of an earlier version has the port of this node', async () => {
+  const describeCluster = vi.fn(async () => ({ kafkaAddress: '' })).mockRejectedValueOnce(new Error('starting'))
+  expect(await withAddedNode(describeCluster, () => false).of(2)).toBeUndefined()
+  const addresses = withAddedNode(describeCluster)
+  expect([await addresses.of(2), await addresses.of(2)]).toEqual([undefined, { host: 'added', port: 9092 }])
 })

@@ -1,21 +1,31 @@
 /** Where Kafka clients find the nodes. The protocol sends them from node to node, so every node knows all addresses. */
-
+import { performance } from '@millrace/record/real-timers'
 import { type Address, formatAddress, parseAddress } from '../../base/config/address.ts'
 import type { ClusterNodeConfig, NodeConfig } from '../../base/config/node-config.ts'
 import { StartError } from '../../base/support/start-error.ts'
-import type { NodeDirectory } from '../../core/cluster/node-directory.ts'
+import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 
 /** Every interface of a machine: a client cannot connect to it. */
 const ANY_HOST: ReadonlySet<string> = new Set(['0.0.0.0', '::', '[::]'])
 
+/** A node that this one's configuration does not list is asked for its address again after this time. */
+const KNOWN_MS = 5_000
+const ANSWER_MS = 1_000
+
+type Context = Pick<BrokerContext, 'nodeId' | 'directory' | 'isConnected' | 'log'>
+
 export class KafkaAddresses {
-  readonly #directory: NodeDirectory
-  readonly #named: ReadonlyMap<number, Address>
+  readonly #context: Context
+  readonly #configured: ReadonlySet<number>
+  /** From the configuration, and from the answers of nodes that it does not list. */
+  readonly #named: Map<number, Address>
+  readonly #questions = new Map<number, { readonly untilMs: number; readonly answered: Promise<void> }>()
   readonly #port: number
 
   /** @param port on which this node listens. The others do so as well, if their `kafkaAddress` does not say otherwise */
-  constructor(directory: NodeDirectory, { cluster }: Pick<NodeConfig, 'cluster'>, port: number) {
-    this.#directory = directory
+  constructor(context: Context, { cluster }: Pick<NodeConfig, 'cluster'>, port: number) {
+    this.#context = context
+    this.#configured = new Set([context.nodeId, ...cluster.nodes.map(({ node }) => node)])
     this.#named = new Map(
       cluster.nodes.flatMap(({ node, kafkaAddress }): [number, Address][] =>
         kafkaAddress === undefined ? [] : [[node, parseAddress(kafkaAddress)!]],
@@ -24,11 +34,37 @@ export class KafkaAddresses {
     this.#port = port
   }
 
-  of(node: number): Address | undefined {
-    const named = this.#named.get(node)
-    if (named !== undefined) return named
-    const url = this.#directory.clientUrl(node)
+  /** @returns undefined for a node that was added, until it has answered: a guess might lead clients to another node */
+  async of(node: number): Promise<Address | undefined> {
+    if (this.#configured.has(node)) return this.#named.get(node) ?? this.#byOwnPort(node)
+    const answered = this.#ask(node)
+    if (!this.#named.has(node)) await answered
+    return this.#named.get(node)
+  }
+
+  #byOwnPort(node: number): Address | undefined {
+    const url = this.#context.directory.clientUrl(node)
     return url === undefined ? undefined : { host: hostOf(url), port: this.#port }
+  }
+
+  /** Never rejects. */
+  #ask(node: number): Promise<void> | undefined {
+    const last = this.#questions.get(node)
+    if (last !== undefined && performance.now() < last.untilMs) return last.answered
+    if (!this.#context.isConnected(node)) return undefined
+    const answered = this.#learn(node).catch((error: unknown) => {
+      this.#questions.delete(node)
+      this.#context.log.debug({ node, reason: String(error) }, 'a node did not tell its address for Kafka clients')
+    })
+    this.#questions.set(node, { untilMs: performance.now() + KNOWN_MS, answered })
+    return answered
+  }
+
+  async #learn(node: number): Promise<void> {
+    const { cluster } = this.#context.directory.clients(node)
+    const { kafkaAddress } = await cluster.describeCluster({}, { timeoutMs: ANSWER_MS })
+    const address = parseAddress(kafkaAddress) ?? this.#byOwnPort(node)
+    if (address !== undefined) this.#named.set(node, address)
   }
 }
 

@@ -25,7 +25,7 @@ export function kafkaNode(
   let loggedMs = Number.NEGATIVE_INFINITY
   return {
     context,
-    addresses: new KafkaAddresses(directory, config, port),
+    addresses: new KafkaAddresses(context, config, port),
     coordinator,
     compressedFrames: new CompressedFrames(),
     createsTopics: config.kafka.autoCreateTopics,

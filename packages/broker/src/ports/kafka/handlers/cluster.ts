@@ -5,7 +5,7 @@ import { brokersOf } from './metadata.ts'
 
 const BROKERS_ENDPOINT = 1
 
-export const describeCluster: HandlerOf<typeof APIS.describeCluster> = (call, { endpointType }) => {
+export const describeCluster: HandlerOf<typeof APIS.describeCluster> = async (call, { endpointType }) => {
   if (endpointType !== BROKERS_ENDPOINT)
     return { errorCode: KafkaError.MISMATCHED_ENDPOINT_TYPE, errorMessage: 'there are no controllers; ask for brokers' }
   const { context } = call.node
@@ -13,7 +13,7 @@ export const describeCluster: HandlerOf<typeof APIS.describeCluster> = (call, { 
     errorCode: KafkaError.NONE,
     clusterId: context.clusterId,
     controllerId: context.topics.catalogue.leaderNode || -1,
-    brokers: brokersOf(call).map(({ nodeId, host, port }) => ({ brokerId: nodeId, host, port })),
+    brokers: (await brokersOf(call)).map(({ nodeId, host, port }) => ({ brokerId: nodeId, host, port })),
   }
 }
 
@@ -22,8 +22,11 @@ const TRANSACTION_KEY = 1
 /** Since when one request may have several keys. librdkafka asks with earlier versions. */
 const KEYS_VERSION = 4
 
-export const findCoordinator: HandlerOf<typeof APIS.findCoordinator> = (call, { key, keyType, coordinatorKeys }) => {
-  const found = keyType === GROUP_KEY ? coordinatorOf(call) : noCoordinator(call, keyType)
+export const findCoordinator: HandlerOf<typeof APIS.findCoordinator> = async (
+  call,
+  { key, keyType, coordinatorKeys },
+) => {
+  const found = keyType === GROUP_KEY ? await coordinatorOf(call) : noCoordinator(call, keyType)
   return { ...found, coordinators: coordinatorKeys.map(name => ({ key: name, ...found })), key }
 }
 
@@ -35,9 +38,9 @@ function noCoordinator({ version }: KafkaCall, keyType: number) {
   return { ...refusal, errorCode, errorMessage: 'transactions are not supported; use an idempotent producer' }
 }
 
-function coordinatorOf({ node: { context, addresses } }: KafkaCall) {
+async function coordinatorOf({ node: { context, addresses } }: KafkaCall) {
   const { leaderNode } = context.topics.catalogue
-  const address = leaderNode === 0 ? undefined : addresses.of(leaderNode)
+  const address = leaderNode === 0 ? undefined : await addresses.of(leaderNode)
   if (address !== undefined) return { errorCode: KafkaError.NONE, errorMessage: null, nodeId: leaderNode, ...address }
   const errorMessage = 'no node leads the catalogue that this one knows; try again'
   return { errorCode: KafkaError.COORDINATOR_NOT_AVAILABLE, errorMessage, nodeId: -1, host: '', port: -1 }

@@ -33,9 +33,10 @@ export const metadata: HandlerOf<typeof APIS.metadata> = async (call, { topics, 
   const isAll = topics === null || (topics.length === 0 && call.version < NO_TOPICS_VERSION)
   const problem = await levelProblem(call)
   const found = isAll ? await describeAll(call) : await describeNamed(call, topics, allowAutoTopicCreation)
+  const brokers = await brokersOf(call)
   call.access.require(Permission.KNOWN)
   return {
-    brokers: brokersOf(call),
+    brokers,
     clusterId: context.clusterId,
     controllerId: context.topics.catalogue.leaderNode || -1,
     topics: problem === undefined ? found : found.map(topic => ({ ...topic, ...problem, partitions: [] })),
@@ -61,12 +62,13 @@ export interface NodeAddress {
 }
 
 /** The members of the cluster whose addresses are known. */
-export function brokersOf({ node: { context, addresses } }: KafkaCall): readonly NodeAddress[] {
+export async function brokersOf({ node: { context, addresses } }: KafkaCall): Promise<readonly NodeAddress[]> {
   const isRemoved = new Set(context.members.nodes().flatMap(({ node, removed }) => (removed ? [node] : [])))
-  return context.directory.nodes.flatMap(({ node }) => {
-    const address = isRemoved.has(node) ? undefined : addresses.of(node)
+  const found = context.directory.nodes.map(async ({ node }) => {
+    const address = isRemoved.has(node) ? undefined : await addresses.of(node)
     return address === undefined ? [] : [{ nodeId: node, ...address }]
   })
+  return (await Promise.all(found)).flat()
 }
 
 async function describeAll(call: KafkaCall): Promise<TopicAnswer[]> {
