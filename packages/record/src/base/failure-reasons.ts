@@ -1,10 +1,14 @@
 /**
  * Which errors of handlers have the same reason. Most numbers in an error name a record (`no customer 17`), so a reason has
- * `#` in their place. Codes (`HTTP 404`, `exit code 3`) say what went wrong, and stay.
+ * `#` in their place. Codes (`HTTP 404`, `exit code 3`, SMTP's `450 mailbox unavailable`) say what went wrong, and stay.
  */
 
-/** A number that follows a word for a code, or any other number, or the `#` that stands for one. */
-const NUMBERS = /(?<=(?:\bhttp(?:\/[\d#.]{1,3})?|status|code|\berr(?:or|no)|sqlstate)[\s:="'(]{1,4})(\d+)|\d+|#/gi
+/** A number that follows a word for a code. */
+const NAMED_CODE = /(?<=(?:\bhttp(?:\/[\d#.]{1,3})?|smtp|status|code|\berr(?:or|no)|sqlstate)[\s:="'(]{1,4})\d+/
+/** A reply of SMTP, HTTP or FTP, which begins with its code. It may follow the words of a library, as in `failed: 450 …`. */
+const REPLY_CODE = /(?<=^|: )[1-5]\d\d(?=[ -]\S)/
+/** A code, or any other number, or the `#` that stands for one. */
+const NUMBERS = new RegExp(`(${NAMED_CODE.source}|${REPLY_CODE.source})|\\d+|#`, 'gi')
 const ANY_NUMBER = /\d+|#/g
 
 /** The reason under which an error is listed. */

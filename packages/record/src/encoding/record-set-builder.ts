@@ -133,8 +133,8 @@ export class RecordSetBuilder {
   add(record: RecordInput): boolean {
     const headerBytes = checkRecordParts(record)
     if (this.#count >= LIMITS.recordsPerSetMax) return false
+    if (!this.takesTime(record.createTime)) return false
     const delta = this.#count === 0 ? 0 : record.createTime - this.#lastTime
-    if (Math.abs(delta) > this.#timeStepMax) return false
     const key = record.key ?? null
     const values = this.#values
     const mark = values.length
@@ -162,6 +162,11 @@ export class RecordSetBuilder {
     return true
   }
 
+  /** Whether the time is close enough to that of the previous record. */
+  takesTime(createTime: number): boolean {
+    return this.#count === 0 || Math.abs(createTime - this.#lastTime) <= this.#timeStepMax
+  }
+
   /** Adds a record that has waited in the partition; as {@link add}. @param number under which it waits */
   release(record: RecordInput, number: number): boolean {
     if (!this.add(record)) return false
@@ -177,7 +182,7 @@ export class RecordSetBuilder {
    * @throws RECORD_TOO_LARGE, INVALID_ARGUMENT
    */
   addToStream(record: RecordInput, state: Uint8Array): void {
-    if (!this.add(record)) throw fullSetError(this)
+    if (!this.add(record)) throw fullSetError(this, record)
     this.#streamStates.varint(state.length)
     this.#streamStates.append(state)
     this.#byteLength = this.#measure()
@@ -401,12 +406,17 @@ export function encodeRecordSet(
 ): EncodedRecordSet {
   if (records.length > LIMITS.recordsPerSetMax) throw tooLarge('records', records.length, 'recordsPerSetMax')
   const builder = new RecordSetBuilder(options)
-  for (const record of records) if (!builder.add(record)) throw fullSetError(builder)
+  for (const record of records) if (!builder.add(record)) throw fullSetError(builder, record)
   return builder.build()
 }
 
-/** For a caller whose records must fit into one set, after `add` has returned false. */
-export function fullSetError({ count, byteLength }: RecordSetBuilder): MillraceError {
+/** For a caller whose records must fit into one set, after `add` has returned false for `refused`. */
+export function fullSetError(builder: RecordSetBuilder, refused?: RecordInput): MillraceError {
+  const { count, byteLength } = builder
+  if (refused !== undefined && !builder.takesTime(refused.createTime)) {
+    const message = `record ${count}: its createTime is more than 24 days from that of the record before it; append them apart`
+    return new MillraceError('INVALID_ARGUMENT', message)
+  }
   return tooLarge(`record set bytes at record ${count}`, byteLength, 'recordSetBytesMax')
 }
 

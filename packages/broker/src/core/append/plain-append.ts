@@ -14,9 +14,10 @@ import {
   partitionOf,
   type RecordInput,
   RecordSetBuilder,
+  type RecordSetBuilderOptions,
   routingBytes,
 } from '@millrace/record'
-import type { AppendBatch, Appended, TopicInfo } from '@millrace/topics'
+import { type AppendBatch, type Appended, allowsAnyTimes, type TopicInfo } from '@millrace/topics'
 import { inPieces, isStepEnd, type Steps } from '../../base/pieces/in-pieces.ts'
 import { toMillraceError } from '../../base/support/connect-error.ts'
 import { giveWay } from '../../base/support/give-way.ts'
@@ -73,18 +74,21 @@ export async function appendPlain(
   const batches = new Map<number, AppendBatch>()
   for (const [partition, records] of byPartition) {
     if (batches.size > 0) await giveWay()
-    const payload = await inPieces(encodeRecords(records))
+    const payload = await inPieces(encodeRecords(records, { anyTimes: allowsAnyTimes(context.topics.level) }))
     batches.set(partition, checkBatch({ payload, producer, expect, keyConditions }))
   }
   return appendBatches(context, topic, batches, call)
 }
 
 /** As `encodeRecordSet`, in steps. @throws MillraceError RECORD_TOO_LARGE */
-export function* encodeRecords(records: readonly RecordInput[]): Steps<Uint8Array> {
-  const builder = new RecordSetBuilder()
+export function* encodeRecords(
+  records: readonly RecordInput[],
+  options: RecordSetBuilderOptions = {},
+): Steps<Uint8Array> {
+  const builder = new RecordSetBuilder(options)
   for (const [at, record] of records.entries()) {
     if (isStepEnd(at)) yield
-    if (!builder.add(record)) throw fullSetError(builder)
+    if (!builder.add(record)) throw fullSetError(builder, record)
   }
   return builder.build().bytes
 }
