@@ -176,6 +176,12 @@ export class CallAccess implements CallRights {
     }
   }
 
+  async paceAppend(bytes: number, signal: AbortSignal): Promise<void> {
+    this.count(bytes)
+    if (await this.waitForLimits(Number.POSITIVE_INFINITY, signal)) return
+    throw new MillraceError('CANCELLED', 'the caller gave up while it was above its limits', { outcome: 'not_stored' })
+  }
+
   async audited<T>(
     need: Permission,
     what: string,

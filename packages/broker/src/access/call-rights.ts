@@ -66,4 +66,10 @@ export interface CallRights {
   ): Promise<T>
   /** Counts a message with records, and waits while the identity is above its limits. @throws as `require` */
   pace(bytes: number, requests?: number): Promise<void>
+  /**
+   * As `pace`, before the records are stored. A caller that gives up meanwhile may look whether they are there.
+   *
+   * @throws as `require`; MillraceError CANCELLED (not stored) if the signal fires during the wait
+   */
+  paceAppend(bytes: number, signal: AbortSignal): Promise<void>
 }

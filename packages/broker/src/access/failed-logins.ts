@@ -3,7 +3,8 @@ import { isIPv6 } from 'node:net'
 
 const FREE_ATTEMPTS = 5
 const FIRST_DELAY_MS = 100
-const DELAY_MS_MAX = 5_000
+/** Well below the 3 s for which the SDK waits for an answer: a refusal that comes later looks like an outage. */
+const DELAY_MS_MAX = 1_000
 /** Failures are forgotten after this time without another one. */
 const FORGET_MS = 60_000
 const ADDRESSES_MAX = 10_000

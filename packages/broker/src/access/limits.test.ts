@@ -28,7 +28,7 @@ test('failed logins of an address wait for longer and longer, and those of other
   let nowMs = 0
   const logins = new FailedLogins(() => nowMs)
   const delays = Array.from({ length: 13 }, () => logins.note('10.0.0.1'))
-  expect(delays).toEqual([0, 0, 0, 0, 0, 100, 200, 400, 800, 1_600, 3_200, 5_000, 5_000])
+  expect(delays).toEqual([0, 0, 0, 0, 0, 100, 200, 400, 800, 1_000, 1_000, 1_000, 1_000])
   expect(logins.note('10.0.0.2')).toBe(0)
   nowMs = 60_001
   expect(logins.note('10.0.0.1')).toBe(0)

@@ -7,7 +7,8 @@ import { hashToken, newToken } from '@millrace/credentials'
 import { AccessService, Format, GroupService, LogService, Permission, TopicService } from '@millrace/proto'
 import { crc32, encodeRecordSet } from '@millrace/record'
 import pino from 'pino'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
+import { CallAccess } from '../access/call-access.ts'
 import { fromConnectError } from '../base/support/connect-error.ts'
 import { type Broker, startBroker } from '../node/start-broker.ts'
 
@@ -183,6 +184,24 @@ test('limits of an identity', async () => {
   const bytes = await identity('large', [[Permission.APPEND, 'orders']], { bytesPerSecond: 1_000n })
   const append = () => http('/v1/topics/orders/records', bytes, { method: 'POST', body: 'x'.repeat(1_200) })
   expect((await append()).status).toBe(200)
+})
+
+test('an append that waits for the limit of its caller is not stored once the caller has gone', async () => {
+  await http('/v1/topics', admin, { method: 'POST', body: '{"name":"given-up","partitions":1}' })
+  const token = await identity('impatient', [[Permission.APPEND, 'given-up']], { bytesPerSecond: 1_000n })
+  const paced = vi.spyOn(CallAccess.prototype, 'paceAppend')
+  onTestFinished(() => paced.mockRestore())
+  const gone = new AbortController()
+  const append = http('/v1/topics/given-up/records', token, {
+    method: 'POST',
+    body: 'x'.repeat(60_000),
+    signal: gone.signal,
+  })
+  await expect.poll(() => paced.mock.results).toHaveLength(1)
+  gone.abort()
+  await expect(append).rejects.toThrow('aborted')
+  await expect(paced.mock.results[0]!.value).rejects.toMatchObject({ code: 'CANCELLED', outcome: 'not_stored' })
+  expect(await (await http('/v1/topics/given-up/records', admin)).text()).toBe('')
 })
 
 test('a worker above its bytes per second gets its records in time, and can settle them; the next ones have to wait', async () => {

@@ -62,9 +62,11 @@ async function appendToOne(
   { topic, partition, records }: PartitionRecords,
   keyConditions: readonly KeyCondition[],
 ): Promise<readonly Appended[]> {
-  await access.pace(records.reduce((sum, record) => sum + bytesOf(record), 0))
+  const signal = closedSignal(response)
+  const bytes = records.reduce((sum, record) => sum + bytesOf(record), 0)
+  await access.paceAppend(bytes, signal)
   const deadline = performance.now() + context.settings.appendTimeoutMs
-  const call = { forwarded: false, deadline, signal: closedSignal(response) }
+  const call = { forwarded: false, deadline, signal }
   return appendPlain(context, roundRobin, topic, { records, partition, keyConditions }, call)
 }
 

@@ -35,9 +35,9 @@ export async function appendRoute(route: RouteCall): Promise<void> {
   const body = await readBody(request, LIMITS.recordSetBytesMax, 'recordSetBytesMax')
   // The body may have taken long.
   access.recheck()
-  await access.pace(body.length)
   const key = parameters.key === undefined ? null : Buffer.from(parameters.key)
   const [type, signal] = [header(request, 'content-type'), closedSignal(response)]
+  await access.paceAppend(body.length, signal)
   const atMost = recordsAtMost(type, body)
   const hold = atMost > FEW_VALUES ? await roomForValues(access.held, atMost, signal) : undefined
   const { records: given, many } = await inPieces(requestRecords(type, body, key, Date.now()), signal)

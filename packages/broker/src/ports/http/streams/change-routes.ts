@@ -2,7 +2,7 @@
 import { Permission } from '@millrace/proto'
 import { LIMITS } from '@millrace/record'
 import { schemeOf } from '../../../base/support/connection.ts'
-import { hostOf } from '../../../base/support/node-http.ts'
+import { closedSignal, hostOf } from '../../../base/support/node-http.ts'
 import { splitUrl } from '../query.ts'
 import { checkEncoding, readBody } from '../request-body.ts'
 import type { RouteCall } from '../route-call.ts'
@@ -52,11 +52,11 @@ export async function deleteStreamRoute({ context, topic, id: name, response }: 
   response.end()
 }
 
-async function takeBody({ access, request }: RouteCall): Promise<Uint8Array> {
+async function takeBody({ access, request, response }: RouteCall): Promise<Uint8Array> {
   checkEncoding(request)
   const body = await readBody(request, LIMITS.streamAppendBytesMax, 'streamAppendBytesMax')
   // The body may have taken long.
   access.recheck()
-  if (access.isLimited) await access.pace(body.length)
+  if (access.isLimited) await access.paceAppend(body.length, closedSignal(response))
   return body
 }
