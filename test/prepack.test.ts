@@ -1,5 +1,5 @@
-/** What `npm pack` runs first, with stand-ins for the installation and the build, which take minutes. */
-import { execFileSync } from 'node:child_process'
+/** The scripts that npm runs in a new clone, with stand-ins for the installation and the build, which take minutes. */
+import { execFileSync, spawnSync } from 'node:child_process'
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
@@ -22,4 +22,13 @@ test('a new clone is installed before it is built, and only once', () => {
     execFileSync('sh', ['-c', scripts.prepack], { cwd: clone, env, encoding: 'utf8', stdio: 'pipe' })
   expect([prepack(), prepack()]).toEqual(['', ''])
   expect(readFileSync(join(clone, 'calls'), 'utf8')).toBe('-y pnpm@12 install --frozen-lockfile \n')
+})
+
+test('npm is told which command comes first when it installs a new clone as a folder', () => {
+  const clone = mkdtempSync(join(tmpdir(), 'millrace-prepare-'))
+  onTestFinished(() => rmSync(clone, { recursive: true }))
+  cpSync(join(ROOT, 'release/prepare.mjs'), join(clone, 'release/prepare.mjs'))
+  const env = { npm_config_user_agent: 'npm/11.0.0', npm_command: 'install' }
+  const { status, stderr } = spawnSync(process.execPath, ['release/prepare.mjs'], { cwd: clone, env, encoding: 'utf8' })
+  expect({ status, stderr }).toEqual({ status: 1, stderr: expect.stringContaining(`pnpm@12 install\` in ${clone}`) })
 })
