@@ -61,7 +61,11 @@ test('a pod and a client with credentials append, with the settings of the page'
 })
 
 /** A function of the page, without the lines that import and use the SDK. @param given in place of globals and imports */
-function functionOf<T>(name: string, given: Record<string, unknown>, tokenUrl: string = ''): () => T {
+function functionOf<T>(
+  name: string,
+  given: Record<string, unknown>,
+  tokenUrl: string = '',
+): (refusal?: { refused: string }) => T {
   const block = blocks('ts').find(code => code.includes(`function ${name}(`))!
   const code = block.replace(/^(?:import|await|const \w+ = connect)\b.*$/gm, '').replace(TOKEN_URL, tokenUrl)
   return new Function(...Object.keys(given), `${stripTypeScriptTypes(code)}\nreturn ${name}`)(...Object.values(given))
@@ -74,6 +78,7 @@ test('the token of a pod is read again, but not for every call', () => {
   expect([token(), token()]).toEqual(['token-1', 'token-1'])
   nowMs += 60_000
   expect([token(), token()]).toEqual(['token-2', 'token-2'])
+  expect(token({ refused: 'token-2' })).toBe('token-3')
 })
 
 test('client credentials are renewed at half time, one request at a time, and outlast the provider', async () => {
@@ -107,4 +112,10 @@ test('client credentials are renewed at half time, one request at a time, and ou
   nowMs += 1_000
   expect(await token()).not.toBe(first)
   expect(requests).toBe(4)
+
+  const refused = await token()
+  expect([token({ refused: first }), requests]).toEqual([refused, 4])
+  const [replaced, shared] = await Promise.all([token({ refused }), token({ refused })])
+  expect(replaced).not.toBe(refused)
+  expect([shared, token({ refused: replaced }), requests]).toEqual([replaced, replaced, 5])
 })

@@ -1,7 +1,9 @@
 /**
  * The command line as a whole: which commands there are, and how any of them ends. Runs no command by being imported.
  */
+
 import { readFileSync } from 'node:fs'
+import { withoutTokens } from '@millrace/credentials/secret-text'
 import { Command, CommanderError } from 'commander'
 import { PACKAGE_FILE } from './process/entry-point.ts'
 import { closeLogins } from './sign-in/command-logins.ts'
@@ -97,7 +99,8 @@ export async function runProgram(given: readonly string[], terminal: Terminal): 
     const message = describeError(error).replace(/^error: /, '')
     // The cluster only knows that the token has expired, and the login knows why.
     const why = loginProblem === undefined || loginProblem === message ? '' : `; ${loginProblem}`
-    terminal.note(`millrace: ${message}${why}`)
+    // A mistyped option, or a token in the wrong place, is quoted in the message.
+    terminal.note(withoutTokens(`millrace: ${message}${why}`))
     return error instanceof CommanderError ? EXIT.usage : exitCodeOf(error)
   }
 }

@@ -5,7 +5,7 @@ import { checkOptions, definedOnly, isInRange, MillraceError, type NumberName, r
 import { checkTracing, type Tracing } from './base/tracing.ts'
 import type { Routing } from './cluster/cluster-directory.ts'
 import type { Compression } from './producer/append-batch.ts'
-import { checkedToken } from './transport/client-token.ts'
+import { checkedToken, type TokenRefusal } from './transport/client-token.ts'
 import type { Dial } from './transport/connection.ts'
 
 export interface ClientOptions {
@@ -31,6 +31,8 @@ export interface ClientOptions {
   readonly stallMs?: number | undefined
 }
 
+type FoundToken = string | undefined | PromiseLike<string | undefined>
+
 /** What `connect` takes: the options that have a default, and who the client is. */
 export interface ConnectOptions extends ClientOptions {
   /**
@@ -39,11 +41,12 @@ export interface ConnectOptions extends ClientOptions {
    */
   readonly tls?: TlsSources | undefined
   /**
-   * Who the client is, in clusters that ask. A function is asked at each call, so that a renewed token counts. If it returns a
-   * promise that is rejected, or takes about `attemptTimeoutMs`, the attempt fails with a retryable UNAUTHENTICATED.
-   * To give up instead, reject with a `MillraceError` that is not retryable.
+   * Who the client is, in clusters that ask. A function is asked at each call, so that a renewed token counts, and with
+   * `{ refused }` right after a node has refused a token. If it returns a promise that is rejected, or takes about
+   * `attemptTimeoutMs`, the attempt fails with a retryable UNAUTHENTICATED. To give up instead, reject with a `MillraceError`
+   * that is not retryable.
    */
-  readonly token?: string | (() => string | undefined | PromiseLike<string | undefined>) | undefined
+  readonly token?: string | ((refusal?: TokenRefusal) => FoundToken) | (() => FoundToken) | undefined
   /** Spans around appends and handlers: `openTelemetry()` of `millrace/opentelemetry`. */
   readonly tracing?: Tracing | undefined
 }

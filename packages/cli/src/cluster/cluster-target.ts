@@ -1,8 +1,9 @@
 /** The cluster that a command calls, and what it identifies itself with there. */
 import { Credentials, readMaterial, type TlsSources } from '@millrace/credentials'
+import { plainToken } from '@millrace/credentials/secret-text'
 
-/** A function is asked before each call, so that a renewed token counts. */
-export type TokenSource = string | (() => Promise<string>)
+/** A function is asked before each call, so that a renewed token counts, and is told of a token that a node has refused. */
+export type TokenSource = string | ((refusal?: { readonly refused: string }) => Promise<string>)
 
 /** Who calls, and which CAs the caller trusts. */
 export interface ClusterAccess<Token extends TokenSource = string> {
@@ -34,10 +35,15 @@ export function clusterTarget<Token extends TokenSource = string>(
   }
 }
 
-/** What a call that begins now is made with. */
-export async function currentCredentials({ credentials, clientOptions }: ClusterTarget): Promise<Credentials> {
+/** The credentials for a call that begins now. @param refused those that a node has just refused */
+export async function currentCredentials(
+  { credentials, clientOptions }: ClusterTarget,
+  refused?: Credentials,
+): Promise<Credentials> {
   const { tls, token } = clientOptions
-  return typeof token === 'function' ? credentialsOf(tls, await token()) : credentials
+  const sent = refused?.headers.authorization
+  const refusal = sent === undefined ? undefined : { refused: plainToken(sent) }
+  return typeof token === 'function' ? credentialsOf(tls, await token(refusal)) : credentials
 }
 
 function credentialsOf(tls: TlsSources | undefined, token: string | undefined): Credentials {

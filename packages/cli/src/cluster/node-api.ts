@@ -68,6 +68,8 @@ export interface SignInOffer {
   readonly issuer: string
   readonly clientId: string
   readonly scopes: readonly string[]
+  readonly redirectUri?: string | undefined
+  readonly parameters?: Readonly<Record<string, string>> | undefined
 }
 
 /** @returns undefined if the cluster offers no login. @throws as {@link ask} */
@@ -77,9 +79,9 @@ export function signInOffer(target: ClusterTarget): Promise<SignInOffer | undefi
     // A node of an older version may ask for a token before it looks at the path.
     if (status === 404 || status === 401) return undefined
     const answer = jsonOf(body)
-    const { issuer, clientId, scopes } = (answer ?? {}) as Partial<SignInOffer>
+    const { issuer, clientId, scopes, redirectUri, parameters } = (answer ?? {}) as Partial<SignInOffer>
     if (isOk(status) && typeof issuer === 'string' && typeof clientId === 'string' && Array.isArray(scopes))
-      return { issuer, clientId, scopes }
+      return { issuer, clientId, scopes, redirectUri, parameters }
     throw errorIn(url, status, answer)
   })
 }
@@ -161,7 +163,7 @@ async function withCurrentToken<T>(target: ClusterTarget, make: (credentials: Cr
   } catch (error) {
     const isRefused =
       error instanceof MillraceError && error.code === 'UNAUTHENTICATED' && error.outcome === 'not_stored'
-    const newer = isRefused ? await currentCredentials(target) : sent
+    const newer = isRefused ? await currentCredentials(target, sent) : sent
     if (newer.headers.authorization === sent.headers.authorization) throw error
     return await make(newer)
   }

@@ -83,7 +83,7 @@ export function clusterOf(flags: ClusterFlags): ClusterTarget {
   const access = tls === undefined ? {} : { tls }
   if (flags.token) return clusterTarget(urls, { ...access, token: tokenFrom(flags.token) })
   const login = flags.cert ? undefined : openLoginFor(urls)
-  return clusterTarget(urls, { ...access, ...(login && { token: () => login.token() }) })
+  return clusterTarget(urls, { ...access, ...(login && { token: refusal => login.token(refusal?.refused) }) })
 }
 
 /** Where the cluster is, and the files for connections to it. @throws CliError */

@@ -12,6 +12,8 @@ const WHAT = 'a login with a code'
 
 export interface DeviceFlowOptions {
   readonly scope: string
+  /** Further ones for the provider. */
+  readonly parameters?: Readonly<Record<string, string>> | undefined
   readonly signal: AbortSignal
   readonly show: (page: URL, code: string) => void
   /** Gets each failure after which the polling goes on. */
@@ -27,7 +29,7 @@ export function offersDeviceFlow({ server }: ProviderClient): boolean {
 /** @throws CliError; the reason of `signal` */
 export async function deviceFlow(
   provider: ProviderClient,
-  { scope, signal, show, onProblem, pause = sleep }: DeviceFlowOptions,
+  { scope, parameters, signal, show, onProblem, pause = sleep }: DeviceFlowOptions,
 ): Promise<Tokens> {
   const { server, client, options } = provider
   if (!offersDeviceFlow(provider))
@@ -39,7 +41,7 @@ export async function deviceFlow(
       server,
       client,
       oauth.None(),
-      { scope, ...challenge },
+      { ...parameters, scope, ...challenge },
       options,
     )
     return await oauth.processDeviceAuthorizationResponse(server, client, response)
@@ -48,7 +50,7 @@ export async function deviceFlow(
     throw new CliError(`${error.message}; --no-device uses a browser on this machine`)
   })
   show(providerUrl(device.verification_uri_complete ?? device.verification_uri, provider.provider), device.user_code)
-  const withVerifier = { ...options, additionalParameters: { code_verifier: verifier } }
+  const withVerifier = provider.tokenOptions({ code_verifier: verifier })
   let pauseMs = device.interval === undefined ? PAUSE_MS : device.interval * 1000
   for (;;) {
     await pause(pauseMs, signal)

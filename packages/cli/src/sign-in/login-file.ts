@@ -23,6 +23,8 @@ export interface Provider extends ProviderTrust {
   readonly clientId: string
   readonly tokenUrl: string
   readonly revocationUrl?: string | undefined
+  /** The parameter of RFC 8707, which each request for tokens repeats. */
+  readonly resource?: string | undefined
 }
 
 /** The times are those of this machine's clock. */

@@ -12,6 +12,8 @@ const PATIENCE_MS = 1_000
 /** Timers stand still while the machine sleeps, so the clock is read again this often. */
 const CHECK_EVERY_MS = 30_000
 const RETRY_MIN_MS = 1_000
+/** A cluster that refuses every token, as for a wrong audience, causes one renewal in this time. */
+const REPLACE_EVERY_MS = 10_000
 
 export class OpenLogin {
   readonly #file: string
@@ -20,6 +22,7 @@ export class OpenLogin {
   #renewal: Promise<void> | undefined
   #failure: { readonly reason: string; readonly retryTimeMs: number } | undefined
   #timer: NodeJS.Timeout | undefined
+  #replacedMs = Number.NEGATIVE_INFINITY
 
   /** It is closed when the command ends. */
   constructor({ file, tokens }: StoredLogin) {
@@ -34,10 +37,12 @@ export class OpenLogin {
     return this.#hasEnded() ? this.#failure?.reason : undefined
   }
 
-  /** The best access token that there is. Never rejects. */
-  async token(): Promise<string> {
+  /** The best access token that there is. Never rejects. @param refused one that a node has just refused */
+  async token(refused?: string): Promise<string> {
+    const isRefused = refused === this.#tokens.accessToken
+    if (isRefused) this.#replace(refused)
     const hasStarted = this.#renewIfDue()
-    if (this.#hasEnded()) await this.#renewal
+    if (isRefused || this.#hasEnded()) await this.#renewal
     else if (hasStarted) await this.#waitBriefly()
     return this.#tokens.accessToken
   }
@@ -59,19 +64,29 @@ export class OpenLogin {
 
   /** @returns whether it has started a renewal */
   #renewIfDue(): boolean {
-    if (this.#renewal !== undefined || this.#closing.signal.aborted || wallMs() < this.#dueTimeMs()) return false
-    this.#renewal = this.#renew().finally(() => {
+    return wallMs() >= this.#dueTimeMs() && this.#startRenewal()
+  }
+
+  #replace(refused: string): void {
+    if (this.#tokens.refreshToken === undefined || wallMs() - this.#replacedMs < REPLACE_EVERY_MS) return
+    if (this.#startRenewal(refused)) this.#replacedMs = wallMs()
+  }
+
+  /** @returns false if one is running, or the login is closed */
+  #startRenewal(refused?: string): boolean {
+    if (this.#renewal !== undefined || this.#closing.signal.aborted) return false
+    this.#renewal = this.#renew(refused).finally(() => {
       this.#renewal = undefined
       this.#schedule()
     })
     return true
   }
 
-  async #renew(): Promise<void> {
+  async #renew(refused: string | undefined): Promise<void> {
     try {
       // Most commands end without a renewal, and without the code for it.
       const { renewLogin } = await import('./renewal.ts')
-      this.#tokens = await renewLogin(this.#file, this.#closing.signal)
+      this.#tokens = await renewLogin(this.#file, this.#closing.signal, refused)
       this.#failure = undefined
     } catch (error) {
       const pauseMs = Math.max(RETRY_MIN_MS, (this.#tokens.endTimeMs - wallMs()) / 2)

@@ -43,8 +43,7 @@ export class ProviderClient {
 
   /** @throws CliError */
   static async discover(
-    issuer: string,
-    clientId: string,
+    { issuer, clientId, resource }: Pick<Provider, 'issuer' | 'clientId' | 'resource'>,
     trust: ProviderTrust,
     signal: AbortSignal,
   ): Promise<ProviderClient> {
@@ -55,7 +54,13 @@ export class ProviderClient {
     const { token_endpoint: tokenUrl, revocation_endpoint: revocationUrl } = server
     if (tokenUrl === undefined)
       throw new CliError(`the provider ${issuer} lets nobody log in: it has no token_endpoint`)
-    return new ProviderClient({ ...trust, issuer, clientId, tokenUrl, revocationUrl }, { signal }, server)
+    return new ProviderClient({ ...trust, issuer, clientId, tokenUrl, revocationUrl, resource }, { signal }, server)
+  }
+
+  /** The options of a request for tokens. @param parameters further ones of the grant */
+  tokenOptions(parameters: Readonly<Record<string, string>> = {}): oauth.TokenEndpointRequestOptions {
+    const { resource } = this.provider
+    return { ...this.options, additionalParameters: { ...parameters, ...(resource !== undefined && { resource }) } }
   }
 
   /**
@@ -77,7 +82,7 @@ export class ProviderClient {
   /** @throws as {@link tokens} */
   async refresh(refreshToken: string): Promise<Tokens> {
     const tokens = await this.tokens('to renew the login', () =>
-      oauth.refreshTokenGrantRequest(this.server, this.client, oauth.None(), refreshToken, this.options),
+      oauth.refreshTokenGrantRequest(this.server, this.client, oauth.None(), refreshToken, this.tokenOptions()),
     )
     return { ...tokens, refreshToken: tokens.refreshToken ?? refreshToken }
   }

@@ -13,20 +13,22 @@ const ENDED = 'your login has ended: run millrace login'
 
 /**
  * @param closing gives up while the provider has not got the request
+ * @param refused an access token that is to be replaced before its time
  * @returns the tokens to go on with
  * @throws CliError with what to do
  */
-export async function renewLogin(file: string, closing: AbortSignal): Promise<Tokens> {
+export async function renewLogin(file: string, closing: AbortSignal, refused?: string): Promise<Tokens> {
+  const holds = ({ renewTimeMs, accessToken }: Tokens): boolean => wallMs() < renewTimeMs && accessToken !== refused
   // Without the lock, which a command cannot take where the folder is mounted read-only and renewed from outside.
   const stored = readLogin(file)?.tokens
-  if (stored !== undefined && wallMs() < stored.renewTimeMs) return stored
+  if (stored !== undefined && holds(stored)) return stored
   using stop = deferStop()
   const unlessSent = AbortSignal.any([closing, stop.signal])
   await using _lock = await lockLogin(file, unlessSent)
   const login = readLogin(file)
   if (login === undefined) throw new CliError(ENDED)
   const { provider, tokens } = login
-  if (wallMs() < tokens.renewTimeMs) return tokens
+  if (holds(tokens)) return tokens
   if (tokens.refreshToken === undefined) throw new CliError(ENDED)
   // Whoever cannot store the next refresh token must not use up this one.
   await postponeRenewal(login)

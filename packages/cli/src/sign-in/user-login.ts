@@ -14,18 +14,20 @@ export interface UserLoginOptions {
   readonly trust: ProviderTrust
   /** Whether to show a code. Undefined: where no browser can be opened. */
   readonly device: boolean | undefined
+  /** For the provider's answer to a login with a browser. Undefined: as the cluster says. */
+  readonly port: number | undefined
   readonly signal: AbortSignal
   readonly note: (line: string) => void
 }
 
 /** @throws CliError; the reason of `signal` */
 export async function logInUser(
-  { issuer, clientId, scopes }: SignInOffer,
-  { trust, device, signal, note }: UserLoginOptions,
+  { issuer, clientId, scopes, redirectUri, parameters }: SignInOffer,
+  { trust, device, port, signal, note }: UserLoginOptions,
 ): Promise<UserLogin> {
   providerUrl(issuer, trust)
-  const client = await ProviderClient.discover(issuer, clientId, trust, signal)
-  const scope = scopes.join(' ')
+  const client = await ProviderClient.discover({ issuer, clientId, resource: parameters?.resource }, trust, signal)
+  const common = { scope: scopes.join(' '), parameters, signal }
   const showPage = async (page: URL): Promise<boolean> => {
     const advice = 'open the address yourself, or use --device'
     const isOpen = await openBrowser(browserCommands(), page, problem => note(`${problem}: ${advice}`))
@@ -42,7 +44,8 @@ export async function logInUser(
     note(`  ${page.href}`)
     note(`and enter or confirm the code ${printable(code)}`)
   }
-  const byBrowser = device === true ? undefined : await codeFlow(client, { scope, signal, show: showPage })
-  const tokens = byBrowser ?? (await deviceFlow(client, { scope, signal, show: showCode, onProblem: note }))
+  const byBrowser =
+    device === true ? undefined : await codeFlow(client, { ...common, redirectUri, port, show: showPage })
+  const tokens = byBrowser ?? (await deviceFlow(client, { ...common, show: showCode, onProblem: note }))
   return { provider: client.provider, tokens }
 }

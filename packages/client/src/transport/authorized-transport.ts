@@ -19,7 +19,7 @@ export function authorizedTransport(transport: Transport, tokens: ClientToken): 
         return await send(sent)
       } catch (reason) {
         if (tokens.isFixed || isOfIdentity(sent) || !isTokenRefused(reason)) throw reason
-        const newer = await tokens.get(input, signal)
+        const newer = await tokens.get(input, signal, sent)
         if (newer === sent) throw reason
         return await send(newer)
       }
@@ -34,7 +34,7 @@ export function authorizedTransport(transport: Transport, tokens: ClientToken): 
         isOpen = true
         tokens.noteAccepted()
       }
-      const isCurrent = async (): Promise<boolean> => (await tokens.get(input, signal)) === sent
+      const isCurrent = async (): Promise<boolean> => (await tokens.get(input, signal, sent)) === sent
       const ended = async (reason: unknown): Promise<never> => {
         if (!isTokenRefused(reason) || !(isOpen || tokens.noteRefused(sent))) throw reason
         // If the function fails, the next stream reports why.

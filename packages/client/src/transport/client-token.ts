@@ -9,8 +9,14 @@ import { timeLimit } from '../base/running-clock.ts'
 /** Undefined: calls are made without one. */
 export type Token = string | undefined
 
+/** The function of the option `token` gets this right after a node has refused a token, and no argument otherwise. */
+export interface TokenRefusal {
+  /** The token, as it was sent. If the function still holds it, it should get a new one at once. */
+  readonly refused: string
+}
+
 /** A function is asked at each call, so a renewed token counts at once. */
-export type TokenSource = string | (() => Token | PromiseLike<Token>)
+export type TokenSource = string | ((refusal?: TokenRefusal) => Token | PromiseLike<Token>)
 
 export class ClientToken {
   readonly #source: TokenSource
@@ -32,13 +38,15 @@ export class ClientToken {
   /**
    * The token for a request; a promise only if the function returns one.
    *
+   * @param refused the token with which a node has just refused this request
    * @throws INVALID_ARGUMENT; UNAUTHENTICATED without a cause where the promise is rejected or late, or the signal fires
    */
-  get(request: object, signal: AbortSignal | undefined): Token | Promise<Token> {
+  get(request: object, signal: AbortSignal | undefined, refused?: Token): Token | Promise<Token> {
     const source = this.#source
     let found: ReturnType<Exclude<TokenSource, string>>
     try {
-      found = typeof source === 'string' ? source : source()
+      if (typeof source === 'string') found = source
+      else found = refused === undefined ? source() : source({ refused })
     } catch (error) {
       throw new MillraceError('INVALID_ARGUMENT', `${FUNCTION} throws ${kindOf(error)}`)
     }

@@ -6,6 +6,8 @@ export interface ProviderSettings {
   readonly issuer: string
   readonly clientId: string
   readonly scopes: readonly string[]
+  /** Further parameters of a login. */
+  readonly parameters?: Readonly<Record<string, string>>
   /** Tokens for one of these count at the cluster. */
   readonly audience: readonly string[]
 }
@@ -55,12 +57,13 @@ export function discover(settings: ProviderSettings): Promise<Provider> {
 
 /** Where the user signs in. Needs `crypto.subtle`. */
 export function authorization(provider: Provider, prompt?: Prompt): Promise<{ url: URL; secrets: Secrets }> {
-  const { metadata, clientId, scopes } = provider
+  const { metadata, clientId, scopes, parameters } = provider
   return ask(provider, async () => {
     const state = oauth.generateRandomState()
     const verifier = oauth.generateRandomCodeVerifier()
     const nonce = scopes.includes('openid') ? { nonce: oauth.generateRandomNonce() } : {}
     const url = pageAt(provider, metadata.authorization_endpoint, {
+      ...parameters,
       response_type: 'code',
       client_id: clientId,
       redirect_uri: consoleUrl(),
@@ -69,7 +72,7 @@ export function authorization(provider: Provider, prompt?: Prompt): Promise<{ ur
       code_challenge: await oauth.calculatePKCECodeChallenge(verifier),
       code_challenge_method: 'S256',
       ...nonce,
-      prompt,
+      prompt: prompt ?? parameters?.prompt,
     })
     return { url, secrets: { state, verifier, ...nonce } }
   })
@@ -89,7 +92,7 @@ export function redeem(provider: Provider, answer: URLSearchParams, secrets: Sec
       checked,
       consoleUrl(),
       verifier,
-      options,
+      withResource(provider, options),
     )
     const tokens = await oauth.processAuthorizationCodeResponse(metadata, client, response, { expectedNonce: nonce })
     return withoutUsableIdToken(provider, tokens)
@@ -100,9 +103,21 @@ export function refresh(provider: Provider, refreshToken: string): Promise<Token
   const { metadata } = provider
   const client = clientOf(provider)
   return ask(provider, async options => {
-    const response = await oauth.refreshTokenGrantRequest(metadata, client, oauth.None(), refreshToken, options)
+    const response = await oauth.refreshTokenGrantRequest(
+      metadata,
+      client,
+      oauth.None(),
+      refreshToken,
+      withResource(provider, options),
+    )
     return withoutUsableIdToken(provider, await oauth.processRefreshTokenResponse(metadata, client, response))
   })
+}
+
+/** RFC 8707 repeats `resource` in requests for tokens. */
+function withResource({ parameters }: Provider, options: RequestOptions): oauth.TokenEndpointRequestOptions {
+  const resource = parameters?.resource
+  return resource === undefined ? options : { ...options, additionalParameters: { resource } }
 }
 
 /** Signing out puts the ID token into a URL, and so into histories and logs. One that may count at the cluster is not kept. */

@@ -4,7 +4,7 @@ import type { GrantInfo, IdentityInfo } from '@millrace/topics'
 /** The bearer of a verified token of a provider. Two tokens of one account may differ in all but name and limits. */
 export interface Account {
   readonly type: 'account'
-  /** `ISSUER#SUB`. */
+  /** `ISSUER#SUB`, with the value of `subjectClaim` as SUB. */
   readonly name: string
   readonly issuer: string
   /** For people to read, and never for decisions: its owner may be able to change it. '': the token has none. */
@@ -27,6 +27,8 @@ export interface SignIn {
   readonly issuer: string
   readonly clientId: string
   readonly scopes: readonly string[]
+  readonly redirectUri?: string | undefined
+  readonly parameters?: Readonly<Record<string, string>> | undefined
   /** Tells the console whether an ID token would count here. */
   readonly audience: readonly string[]
   /** Those that the console has to call. */

@@ -31,14 +31,20 @@ function matches(pattern: string, value: string): boolean {
 
 function valuesOf(claims: object, path: string): readonly string[] {
   const claim = claimAt(claims, path)
+  // Zitadel's roles are the names of a map.
+  if (isMap(claim)) return Object.entries(claim).flatMap(([name, value]) => (value ? [name] : []))
   const items: readonly unknown[] =
     typeof claim === 'string' && SPACED_CLAIMS.has(path) ? claim.split(' ') : [claim].flat()
   return items.filter(item => item !== '' && item !== undefined && typeof item !== 'object').map(String)
 }
 
+function isMap(value: unknown): value is object {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
+}
+
 /** A dot may lead into an object or belong to a name, as both do in `kubernetes.io.namespace`. The longest name counts. */
-function claimAt(tree: unknown, path: string): unknown {
-  if (typeof tree !== 'object' || tree === null || Array.isArray(tree)) return undefined
+export function claimAt(tree: unknown, path: string): unknown {
+  if (!isMap(tree)) return undefined
   for (let end = path.length; end > 0; end = path.lastIndexOf('.', end - 1)) {
     const name = path.slice(0, end)
     if (!Object.hasOwn(tree, name)) continue

@@ -109,22 +109,22 @@ export class Providers implements ProvidersView {
 
   get signIn(): SignIn | undefined {
     for (const { config, keys } of this.#providers.values()) {
-      const { issuer, clientId, scopes, audience } = config
+      const { issuer, clientId, scopes, redirectUri, parameters, audience } = config
       if (clientId === undefined) continue
       // A host may have characters that would end a rule of the page's policy.
       const origins = [new URL(issuer).origin, ...keys.origins].filter(origin => /^[\w.:/[\]-]+$/.test(origin))
-      return { issuer, clientId, scopes, audience, origins: [...new Set(origins)] }
+      return { issuer, clientId, scopes, redirectUri, parameters, audience, origins: [...new Set(origins)] }
     }
     return undefined
   }
 
   states(): readonly ProviderState[] {
-    return [...this.#providers.values()].map(({ config: { issuer, audience, permissions }, keys }) => ({
-      issuer,
+    return [...this.#providers.values()].map(({ config, keys }) => ({
+      issuer: config.issuer,
       keys: keys.keys.length,
       awaySinceMs: keys.awaySinceMs,
       reason: keys.reason,
-      digest: hash('sha256', JSON.stringify([audience, permissions])).slice(0, 12),
+      digest: digestOf(config),
     }))
   }
 
@@ -133,6 +133,12 @@ export class Providers implements ProvidersView {
     for (const { keys } of this.#providers.values()) keys.close()
     return this.#kept.settled()
   }
+}
+
+/** Equals the digest of earlier versions while the settings that they lack are not used. */
+function digestOf({ audience, permissions, audienceClaim, subjectClaim }: ProviderConfig): string {
+  const claims = (audienceClaim ?? subjectClaim) === undefined ? [] : [audienceClaim, subjectClaim]
+  return hash('sha256', JSON.stringify([audience, permissions, ...claims])).slice(0, 12)
 }
 
 /** Asks the provider only if no key fits: it may have a new one, also under the same `kid`. */

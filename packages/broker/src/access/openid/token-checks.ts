@@ -4,7 +4,7 @@ import type { ProviderConfig } from '../../base/config/node-config.ts'
 import { type DecodedJwt, isSeconds } from '../../base/support/jwt.ts'
 import { shortened } from '../../base/support/shortened.ts'
 import type { Account } from './account.ts'
-import { grantsFor, mismatchOf } from './claim-grants.ts'
+import { claimAt, grantsFor, mismatchOf } from './claim-grants.ts'
 
 /** Only those with public keys: with a shared secret, anybody who knows the "key" of the provider could sign. */
 export const ALGORITHMS: string[] = [
@@ -38,11 +38,13 @@ export function headerProblem({ alg, typ, crit }: DecodedJwt['header']): string 
  * @returns the account, whose token may have ended; or what is wrong
  */
 export function accountOf(provider: ProviderConfig, claims: Claims, key: string, nowMs: number): Account | string {
-  const { issuer, permissions, limits, clockToleranceMs } = provider
+  const { issuer, permissions, limits, clockToleranceMs, subjectClaim = ['sub'] } = provider
   const problem = useProblem(claims) ?? audienceProblem(provider, claims)
   if (problem !== undefined) return problem
-  const { sub, exp, iat = 0, nbf = 0 } = claims
-  if (!isSubject(sub)) return `its subject (sub) is ${shown(sub)}, and must be text with ${SUBJECT_RULE}`
+  const { exp, iat = 0, nbf = 0 } = claims
+  const sub = subjectClaim.map(path => claimAt(claims, path)).find(value => value !== undefined)
+  if (!isSubject(sub))
+    return `its subject (${subjectClaim.join(', ')}) is ${shown(sub)}, and must be text with ${SUBJECT_RULE}`
   if (!isSeconds(exp) || !isSeconds(iat) || !isSeconds(nbf))
     return 'it needs an end (exp), and its times must be seconds since 1970'
   const earlyMs = Math.max(iat, nbf) * 1_000 - nowMs
@@ -72,10 +74,11 @@ function useProblem({ typ, token_use: use, events, cnf }: Claims): string | unde
   return 'it is bound to a key of its owner (cnf), which this node does not check: the provider must issue a bearer token'
 }
 
-function audienceProblem({ audience }: ProviderConfig, { aud }: Claims): string | undefined {
+function audienceProblem({ audience, audienceClaim = 'aud' }: ProviderConfig, claims: Claims): string | undefined {
+  const aud = claimAt(claims, audienceClaim)
   if ([aud].flat().some(one => typeof one === 'string' && audience.includes(one))) return undefined
   const wanted = audience.map(shown).join(' or ')
-  return `its audience (aud) is ${shown(aud)}, and must include ${wanted}: have the provider add that for this client`
+  return `its audience (${audienceClaim}) is ${shown(aud)}, and must include ${wanted}: have the provider add that for this client`
 }
 
 function usernameOf(claims: Claims): string {

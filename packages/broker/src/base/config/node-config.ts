@@ -41,12 +41,20 @@ export type TlsMode = 'accept' | 'dial' | 'require'
 export interface ProviderConfig {
   /** Exactly as the claim `iss` has it. */
   readonly issuer: string
-  /** The claim `aud` must have one of these. */
+  /** The claim `audienceClaim` must have one of these. */
   readonly audience: readonly string[]
+  /** Default: `aud`. */
+  readonly audienceClaim?: string | undefined
+  /** The first of these claims that a token has names its account. Default: `sub`. */
+  readonly subjectClaim?: readonly string[] | undefined
   readonly permissions: readonly PermissionLine[]
   /** The public client of the console and of the command. */
   readonly clientId?: string | undefined
   readonly scopes: readonly string[]
+  /** The loopback address to which the provider sends the command's login back. Default: any port, and `/callback`. */
+  readonly redirectUri?: string | undefined
+  /** Further parameters of the logins of the console and of the command. */
+  readonly parameters?: Readonly<Record<string, string>> | undefined
   /** File with the CAs to trust in place of those of Node. */
   readonly ca?: string | undefined
   /** Absent: as the provider's discovery document says. */

@@ -48,6 +48,11 @@ test.each(['http://127.0.0.1:8080', 'http://[::1]/a', 'http://localhost'])('%s n
 
 test.each<[unknown, string]>([
   [{ issuer, permissions }, 'auth.openid.audience: is missing'],
+  [{ ...PROVIDER, clientId: 'a', redirectUri: 'http://example.com/callback' }, 'on the machine of the command'],
+  [{ ...PROVIDER, clientId: 'a', redirectUri: 'http://localhost:70000/callback' }, 'a port up to 65535'],
+  [{ ...PROVIDER, clientId: 'a', parameters: { state: 'a' } }, 'is set by the login itself'],
+  [{ ...PROVIDER, clientId: 'a', parameters: ['audience'] }, 'must be a map'],
+  [{ ...PROVIDER, parameters: { audience: 'a' } }, 'are for logins: add clientId'],
   [{ issuer, audience: 'a' }, 'auth.openid.permissions: is missing'],
   [{ ...PROVIDER, audience: [] }, 'auth.openid.audience: must not be empty'],
   [{ ...PROVIDER, clientID: 'a' }, 'auth.openid.clientID: is unknown: did you mean clientId?'],

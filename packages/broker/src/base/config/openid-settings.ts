@@ -48,6 +48,30 @@ const issuer = v.pipe(
   ),
 )
 
+const redirectUri = v.pipe(
+  v.string('must be text'),
+  v.regex(
+    /^http:\/\/(?:127\.0\.0\.1|localhost|\[::1\])(?::[1-9]\d{0,4})?(?:\/[\w./~-]*)?$/,
+    'must be an address on the machine of the command, such as http://127.0.0.1:8250/callback',
+  ),
+  v.check(value => URL.canParse(value), 'must have a port up to 65535'),
+)
+
+/** The login itself sets these, or depends on their absence. */
+const OWN_PARAMETERS = /^(?:client_(?:id|secret)|code_.*|nonce|redirect_uri|request(?:_uri)?|response_.*|scope|state)$/
+
+const parameters: Schema = v.pipe(
+  v.custom(value => !Array.isArray(value), 'must be a map such as { audience: millrace }'),
+  v.record(
+    v.pipe(
+      text,
+      v.check(name => !OWN_PARAMETERS.test(name), 'is set by the login itself, from clientId, scopes and redirectUri'),
+    ),
+    text,
+    'must be a map such as { audience: millrace }',
+  ),
+)
+
 /** YAML would round a long number, and drop the zeros that one begins with. */
 const claimValue: Schema = v.pipe(
   v.union([v.string(), v.boolean()], 'must be text, true or false: put a number in quotes'),
@@ -104,9 +128,13 @@ const provider: Schema = v.pipe(
     {
       issuer,
       audience: oneOrMore(text),
+      audienceClaim: v.optional(text),
+      subjectClaim: v.optional(oneOrMore(text)),
       permissions: oneOrMore(line),
       clientId: v.optional(text),
       scopes: v.optional(oneOrMore(text), ['openid']),
+      redirectUri: v.optional(redirectUri),
+      parameters: v.optional(parameters),
       ca: v.optional(text),
       keysUrl: v.optional(url),
       bearerFile: v.optional(text),
@@ -120,7 +148,10 @@ const provider: Schema = v.pipe(
   rule(providerRule),
 )
 
-function providerRule({ issuer, keysUrl, bearerFile, plaintext }: ProviderConfig): string | undefined {
+function providerRule(config: ProviderConfig): string | undefined {
+  const { issuer, keysUrl, bearerFile, plaintext } = config
+  if (config.clientId === undefined && (config.redirectUri ?? config.parameters) !== undefined)
+    return 'redirectUri and parameters are for logins: add clientId'
   if (bearerFile !== undefined && keysUrl === undefined) return 'bearerFile is sent to keysUrl only: add keysUrl'
   const exposed = [issuer, keysUrl].find(url => url !== undefined && isExposed(url))
   if (exposed === undefined || plaintext) return undefined

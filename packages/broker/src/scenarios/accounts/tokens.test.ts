@@ -1,4 +1,5 @@
 /** What a node answers to good and bad tokens of a provider, over HTTP, Connect and the Kafka port. */
+import { ConsoleService } from '@millrace/proto'
 import { newKey, TestProvider } from '@millrace/test-provider'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { AccountNode, trusting } from '../../testing/account-node.ts'
@@ -149,4 +150,16 @@ describe('in the wrong place', () => {
       node.hides(token, await response.text())
     }
   })
+})
+
+test('audienceClaim and subjectClaim name the claims that count', { tags: ['slow'] }, async () => {
+  const permissions = [{ when: { sub: '*' }, allow: ['administer'] }]
+  const claims = { audience: 'billing', audienceClaim: 'client_id', subjectClaim: ['uid', 'sub'], permissions }
+  await using other = await AccountNode.start(trusting(provider, claims))
+  const identityOf = async (more: object) =>
+    (await other.client(ConsoleService, provider.token({ client_id: 'billing', ...more })).describeCaller({})).identity
+  expect(await identityOf({ aud: undefined, sub: 'ann@example.com', uid: '00u1' })).toBe(`${provider.issuer}#00u1`)
+  expect(await identityOf({ sub: 'billing' })).toBe(`${provider.issuer}#billing`)
+  await other.refuses(provider.token({ aud: 'billing', client_id: 'other' }), 'its audience (client_id) is "other"')
+  await other.refuses(provider.token({ client_id: 'billing', uid: 7 }), 'its subject (uid, sub) is 7')
 })

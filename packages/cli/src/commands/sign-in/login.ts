@@ -22,7 +22,7 @@ import { claimsOf } from '../../sign-in/token-times.ts'
 import type { UserLogin } from '../../sign-in/user-login.ts'
 import { CliError, describeError, exitCodeOf, Interrupted } from '../../terminal/cli-error.ts'
 import { EXIT } from '../../terminal/exit-code.ts'
-import { formatDuration, parseQuantity } from '../../terminal/quantities.ts'
+import { formatDuration, parseCount, parseQuantity } from '../../terminal/quantities.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 import { printCaller } from './whoami.ts'
 
@@ -31,6 +31,7 @@ const TIMEOUT_MS = 600_000
 interface LoginFlags extends AddressFlags {
   /** Undefined: where no browser can be opened. */
   readonly device?: boolean
+  readonly port?: number
   readonly providerCa?: string
   readonly plaintext?: boolean
   readonly timeout: number
@@ -42,6 +43,12 @@ export function loginCommand(terminal: Terminal): Command {
     .description("log in with your company's account; the other commands then need no token")
     .option('--device', 'show a code to enter in a browser on any machine, as where no browser can be opened')
     .option('--no-device', 'use a browser on this machine, also if you have to open it yourself')
+    .addOption(
+      new Option(
+        '--port <PORT>',
+        'port to which the provider sends the browser back (default: that of the cluster, or any)',
+      ).argParser(text => parseCount(text, '--port', 1, 65_535)),
+    )
     .addOption(
       new Option(
         '--provider-ca <FILE>',
@@ -61,6 +68,8 @@ export function loginCommand(terminal: Terminal): Command {
 }
 
 async function login(terminal: Terminal, flags: LoginFlags): Promise<void> {
+  if (flags.device === true && flags.port !== undefined)
+    throw new CliError('--port is for a browser on this machine: leave out --device', EXIT.usage)
   const { urls, tls } = addressOf(flags)
   const address = tls === undefined ? {} : { tls }
   const folder = loginFolder()
@@ -76,7 +85,8 @@ async function login(terminal: Terminal, flags: LoginFlags): Promise<void> {
   const file = await prepareLoginFile(folder, urls)
   const { provider, tokens } = await askUser(terminal, offer, trust, flags)
   if (claimsOf(tokens.accessToken) === undefined) {
-    const remedy = 'let it issue JWTs for this client, or put a scope of the cluster into auth.openid.scopes'
+    const remedy =
+      'let it issue JWTs for this client, or name the cluster in auth.openid.scopes or auth.openid.parameters'
     throw new CliError(`the provider has issued an opaque access token, which no cluster can verify: ${remedy}`)
   }
   // An address has one login.
@@ -114,7 +124,8 @@ async function askUser(
   const timeout = AbortSignal.timeout(flags.timeout)
   try {
     const signal = AbortSignal.any([stop.signal, timeout])
-    return await logInUser(offer, { trust, device: flags.device, signal, note: line => terminal.note(line) })
+    const { device, port } = flags
+    return await logInUser(offer, { trust, device, port, signal, note: line => terminal.note(line) })
   } catch (error) {
     if (stop.signal.aborted) throw new Interrupted()
     if (!timeout.aborted) throw error

@@ -10,6 +10,6 @@ export function signInRoute({ context, response }: RouteCall): void {
       404,
       'people do not sign in at a provider here: that takes a clientId in the setting auth.openid',
     )
-  const { issuer, clientId, scopes, audience } = signIn
-  sendJson(response, 200, { issuer, clientId, scopes, audience })
+  const { issuer, clientId, scopes, audience, redirectUri, parameters } = signIn
+  sendJson(response, 200, { issuer, clientId, scopes, audience, redirectUri, parameters })
 }
