@@ -47,8 +47,8 @@ export class QueuedResults {
   readonly #outbox: GroupOutbox
   #queue = new Fifo<JobResults>()
   #bytes = 0
-  /** Those in the queue and in entries that are under way. */
-  readonly #open = new Set<string>()
+  /** The fences of the results in the queue and in entries that are under way. */
+  readonly #open = new Map<string, number>()
   readonly #refusals = new Map<string, MillraceError>()
 
   constructor(state: ConsumerGroupState, outbox: GroupOutbox) {
@@ -88,8 +88,13 @@ export class QueuedResults {
     return this.#open.has(keyOf(fence, offset))
   }
 
+  /** The members whose results are neither applied nor dropped yet. */
+  senders(): ReadonlySet<number | undefined> {
+    return new Set(Array.from(this.#open.values(), fence => this.#state.handOuts.get(fence)?.member))
+  }
+
   add(job: JobResults): void {
-    this.#open.add(keyOf(job.fence, job.offset))
+    this.#open.set(keyOf(job.fence, job.offset), job.fence)
     this.#queue.push(job)
     this.#bytes += resultBytes(job.results)
   }
