@@ -26,12 +26,16 @@ export interface GroupInTopic {
   readonly group: ConsumerGroupInfo
 }
 
-/** @throws MillraceError INVALID_NAME, UNKNOWN_TOPIC, UNKNOWN_GROUP */
+/**
+ * @param partition as for {@link findTopic}
+ * @throws MillraceError INVALID_NAME, UNKNOWN_TOPIC, UNKNOWN_GROUP
+ */
 export async function findGroup(
   context: BrokerContext,
   { topic: topicName, group: name }: { readonly topic: string; readonly group: string },
+  partition: number = 0,
 ): Promise<GroupInTopic> {
-  const topic = await findTopic(context, topicName)
+  const topic = await findTopic(context, topicName, 0n, partition)
   validateGroupName(name)
   const { consumers } = context.topics
   const known = consumers.find(topic.id, name)

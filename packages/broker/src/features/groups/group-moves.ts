@@ -4,7 +4,7 @@ import { MillraceError, reasonMatcher } from '@millrace/record'
 import type { Partition, TopicInfo } from '@millrace/topics'
 import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
 import { toMillraceError } from '../../base/support/connect-error.ts'
-import { checkPartition, findTopic, findWholeTopic } from '../../core/catalogue/topic-lookup.ts'
+import { catchUp, checkPartition } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { CallOptions, PartitionMethod, RequestOf, Run } from '../../core/cluster/node-call.ts'
 import { fromWirePosition, startOffset } from '../../core/read/start-position.ts'
@@ -159,8 +159,8 @@ async function chosen(
   named: readonly number[],
 ): Promise<{ readonly topic: TopicInfo; readonly partitions: readonly number[] }> {
   const highest = named.reduce((one, other) => Math.max(one, other), 0)
-  await (named.length === 0 ? findWholeTopic(context, request.topic) : findTopic(context, request.topic, 0n, highest))
-  const { topic } = await findGroup(context, request)
+  if (named.length === 0) await catchUp(context)
+  const { topic } = await findGroup(context, request, highest)
   for (const partition of named) checkPartition(topic, partition)
   return {
     topic,

@@ -30,7 +30,7 @@ export async function askOpenKeys(
 
 export const openKeys: PartitionMethod<typeof GroupService.method.openKeys> = {
   split: async (context, request) => {
-    const { topic } = await findGroup(context, request)
+    const { topic } = await findGroup(context, request, request.partition)
     checkPartition(topic, request.partition)
     return { topic, requests: new Map([[request.partition, request]]) }
   },

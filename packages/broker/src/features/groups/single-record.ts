@@ -63,7 +63,7 @@ async function split<R extends RecordRequest>(
   context: BrokerContext,
   request: R,
 ): Promise<{ readonly topic: TopicInfo; readonly requests: ReadonlyMap<number, R> }> {
-  const { topic } = await findGroup(context, request)
+  const { topic } = await findGroup(context, request, request.partition)
   checkPartition(topic, request.partition)
   return { topic, requests: new Map([[request.partition, request]]) }
 }

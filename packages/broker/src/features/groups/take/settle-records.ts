@@ -19,7 +19,7 @@ import { hasResults } from '../settled-results.ts'
 export const settleRecords: PartitionMethod<typeof GroupService.method.settleRecords> = {
   // All of them first: a call with a wrong one settles nothing.
   split: async (context, request) => {
-    const { topic } = await findGroup(context, request)
+    let { topic } = await findGroup(context, request)
     const requests = new Map<number, SettleRecordsRequest>()
     const check = new ResultsCheck(context)
     for (const [at, sent] of request.settlements.entries()) {
@@ -30,6 +30,7 @@ export const settleRecords: PartitionMethod<typeof GroupService.method.settleRec
       if (delayMs !== undefined) checkNumber('delayMs', delayMs)
       checkReport(settlement.report)
       const { partition } = parseReceipt(receipt)
+      if (partition >= topic.partitions.length) topic = (await findGroup(context, request, partition)).topic
       checkPartition(topic, partition)
       const known = requests.get(partition)
       if (known === undefined) requests.set(partition, { ...request, settlements: [settlement] })
