@@ -167,6 +167,14 @@ describe.each([
     await expect(client.topics.list()).rejects.toMatchObject({ code: 'UNAUTHENTICATED', message: 'it has ended' })
   })
 
+  test.each(['throws', 'rejects'])('a function that %s when it gets an argument is asked without one', async how => {
+    const tokens = ['ended', 'first']
+    const next = (scope = 'orders'): string | undefined => (scope.startsWith('orders') ? tokens.shift() : undefined)
+    const ask = how === 'throws' ? next : async (scope?: string) => next(scope)
+    await using client = connectTo(cluster.urls, { ...PATIENT, ...own, token: ask as () => string })
+    expect(await client.topics.list()).toHaveLength(1)
+  })
+
   test('a call that may have had its effect is not repeated', async () => {
     cluster.access = () => new MillraceError('UNAUTHENTICATED', 'too late', { outcome: 'unknown' })
     await expect(open().topics.list()).rejects.toMatchObject({ message: 'too late' })

@@ -46,7 +46,7 @@ export class ClientToken {
     let found: ReturnType<Exclude<TokenSource, string>>
     try {
       if (typeof source === 'string') found = source
-      else found = refused === undefined ? source() : source({ refused })
+      else found = refused === undefined ? source() : renewed(source, refused)
     } catch (error) {
       throw new MillraceError('INVALID_ARGUMENT', `${FUNCTION} throws ${kindOf(error)}`)
     }
@@ -121,6 +121,16 @@ function rejected(reason: unknown): MillraceError {
   if (reason instanceof MillraceError)
     return new MillraceError('UNAUTHENTICATED', withoutTokens(reason.message), { retryable: reason.retryable })
   return new MillraceError('UNAUTHENTICATED', `${FUNCTION} rejects with ${kindOf(reason)}`, { retryable: true })
+}
+
+/** A function with an optional parameter of its own may fail on a {@link TokenRefusal}: it is then asked without one. */
+function renewed(source: Exclude<TokenSource, string>, refused: string): Token | PromiseLike<Token> {
+  try {
+    const found = source({ refused })
+    return isPromise(found) ? Promise.resolve(found).catch(() => source()) : found
+  } catch {
+    return source()
+  }
 }
 
 function isPromise(found: Token | PromiseLike<Token>): found is PromiseLike<Token> {
