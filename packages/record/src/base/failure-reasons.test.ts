@@ -12,6 +12,7 @@ test.each([
   ['Message failed: 550-5.1.1 no such user', 'Message failed: 550-#.#.# no such user'],
   ['no customer: 450', 'no customer: #'],
   ['4500 rows are invalid', '# rows are invalid'],
+  ['120 rows are invalid', '# rows are invalid'],
   ['http://10.0.0.7/a', 'http://#.#.#.#/a'],
 ])('%s is listed as %s, which selects it', (error, reason) => {
   expect([reasonOf(error), reasonOf(reason)]).toEqual([reason, reason])

@@ -5,8 +5,8 @@
 
 /** A number that follows a word for a code. */
 const NAMED_CODE = /(?<=(?:\bhttp(?:\/[\d#.]{1,3})?|smtp|status|code|\berr(?:or|no)|sqlstate)[\s:="'(]{1,4})\d+/
-/** A reply of SMTP, HTTP or FTP, which begins with its code. It may follow the words of a library, as in `failed: 450 …`. */
-const REPLY_CODE = /(?<=^|: )[1-5]\d\d(?=[ -]\S)/
+/** An error reply of SMTP, HTTP or FTP, which begins with its code. It may follow the words of a library, as in `failed: 450 …`. */
+const REPLY_CODE = /(?<=^|: )[45]\d\d(?=[ -]\S)/
 /** A code, or any other number, or the `#` that stands for one. */
 const NUMBERS = new RegExp(`(${NAMED_CODE.source}|${REPLY_CODE.source})|\\d+|#`, 'gi')
 const ANY_NUMBER = /\d+|#/g
