@@ -233,8 +233,10 @@ describe.runIf(hasChromium).each(MODES)('the console (needs Chromium), %s', (_na
   test('a group that somebody else deletes is not shown as it was', async () => {
     await client.groups.ensure('orders', 'passing')
     await seen.open('#/groups/orders/passing')
-    await button('Pause').waitFor()
+    await button('Settings').click()
+    await inDialog('Save').waitFor()
     await client.groups.delete('orders', 'passing')
+    await isClosed()
     await button('Pause').waitFor({ state: 'detached' })
   })
 

@@ -116,8 +116,8 @@ function GroupTitle({ name, polled, missing, children }: GroupTitleProps): VNode
         <a href={link(['topics', topic])}>{topic}</a> <span class="soft">→</span> {group}
       </Title>
       {dialog === 'move' && <MoveDialog name={name} hasKafka={hasKafka} missing={needs} onClose={close} />}
-      {dialog === 'settings' && (
-        <GroupSettingsDialog name={name} described={polled.data!} missing={needs} onClose={close} />
+      {dialog === 'settings' && polled.data !== undefined && (
+        <GroupSettingsDialog name={name} described={polled.data} missing={needs} onClose={close} />
       )}
     </>
   )
