@@ -16,32 +16,25 @@ const ATTEMPT_MS = 1_000
  * The topic as the catalogue has it. Finds every topic whose creation was acknowledged before this call, on any node.
  *
  * @param id the expected id of the topic; 0 accepts any topic of this name
- * @param partition one that the caller knows of, and that may have been added since this node heard of the topic
+ * @param partition one that the caller knows of, and that may have been added since this node heard of the topic. `all` always
+ * catches up: a call about all partitions would otherwise omit those that this node has not heard of
  * @throws MillraceError INVALID_NAME; UNKNOWN_TOPIC; TOPIC_REPLACED; NO_LEADER if this node cannot catch up
  */
 export async function findTopic(
   context: LookupContext,
   name: string,
   id: bigint = 0n,
-  partition: number = 0,
+  partition: number | 'all' = 0,
 ): Promise<TopicInfo> {
   const { topics } = context
   validateTopicName(name)
-  const known = knownTopic(topics, name)
-  // Ids and numbers of partitions only grow: if either is lower than expected, this replica of the catalogue is behind.
-  if (known !== undefined && known.id >= id && partition < known.partitions.length) return withId(known, id)
+  if (partition !== 'all') {
+    const known = knownTopic(topics, name)
+    // Ids and numbers of partitions only grow: if either is lower than expected, this replica of the catalogue is behind.
+    if (known !== undefined && known.id >= id && partition < known.partitions.length) return withId(known, id)
+  }
   await catchUp(context)
   return withId(topics.describe(name), id)
-}
-
-/**
- * As {@link findTopic}, with every partition that was added before this call. A call about all partitions needs this: it would
- * leave out those that this node has not heard of.
- */
-export async function findWholeTopic(context: LookupContext, name: string, id: bigint = 0n): Promise<TopicInfo> {
-  validateTopicName(name)
-  await catchUp(context)
-  return withId(context.topics.describe(name), id)
 }
 
 function withId(topic: TopicInfo, id: bigint): TopicInfo {

@@ -3,7 +3,7 @@ import { create } from '@bufbuild/protobuf'
 import { type LogService, type PartitionOffsets, PartitionOffsetsSchema } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import type { Partition } from '@millrace/topics'
-import { checkPartition, findTopic, findWholeTopic } from '../catalogue/topic-lookup.ts'
+import { checkPartition, findTopic } from '../catalogue/topic-lookup.ts'
 import type { PartitionMethod } from '../cluster/node-call.ts'
 import { endOffset } from '../cluster/serves-reads.ts'
 import { controlIn } from './control-records.ts'
@@ -13,9 +13,8 @@ import { confirmLeadership } from './leader-confirmation.ts'
 export const listOffsets: PartitionMethod<typeof LogService.method.listOffsets> = {
   isRead: true,
   split: async (context, request) => {
-    const topic = await (request.partitions.length === 0
-      ? findWholeTopic(context, request.topic, request.topicId)
-      : findTopic(context, request.topic, request.topicId, Math.max(...request.partitions)))
+    const highest = request.partitions.length === 0 ? 'all' : Math.max(...request.partitions)
+    const topic = await findTopic(context, request.topic, request.topicId, highest)
     const all = topic.partitions.map(({ partition }) => partition)
     const wanted = request.partitions.length === 0 ? all : [...new Set(request.partitions)].sort((a, b) => a - b)
     for (const partition of wanted) checkPartition(topic, partition)

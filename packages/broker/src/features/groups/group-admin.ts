@@ -33,7 +33,7 @@ export interface GroupInTopic {
 export async function findGroup(
   context: BrokerContext,
   { topic: topicName, group: name }: { readonly topic: string; readonly group: string },
-  partition: number = 0,
+  partition: number | 'all' = 0,
 ): Promise<GroupInTopic> {
   const topic = await findTopic(context, topicName, 0n, partition)
   validateGroupName(name)

@@ -4,7 +4,7 @@ import { MillraceError, reasonMatcher } from '@millrace/record'
 import type { Partition, TopicInfo } from '@millrace/topics'
 import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
 import { toMillraceError } from '../../base/support/connect-error.ts'
-import { catchUp, checkPartition } from '../../core/catalogue/topic-lookup.ts'
+import { checkPartition } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { CallOptions, PartitionMethod, RequestOf, Run } from '../../core/cluster/node-call.ts'
 import { fromWirePosition, startOffset } from '../../core/read/start-position.ts'
@@ -158,8 +158,7 @@ async function chosen(
   request: { readonly topic: string; readonly group: string },
   named: readonly number[],
 ): Promise<{ readonly topic: TopicInfo; readonly partitions: readonly number[] }> {
-  const highest = named.reduce((one, other) => Math.max(one, other), 0)
-  if (named.length === 0) await catchUp(context)
+  const highest = named.length === 0 ? 'all' : named.reduce((one, other) => Math.max(one, other), 0)
   const { topic } = await findGroup(context, request, highest)
   for (const partition of named) checkPartition(topic, partition)
   return {

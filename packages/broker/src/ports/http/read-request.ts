@@ -26,19 +26,19 @@ export interface ReadQuery {
 
 const PARAMETERS: readonly string[] = ['from', 'last', 'partition', 'key', 'live', 'max', 'streams']
 
-/** What a request assumes about its topic. */
+/** The topic id and partition that a read request expects to exist. */
 export interface RequestedTopic {
   /** From the start position; 0 if it has none. */
   readonly id: bigint
-  /** The highest partition that the request names; undefined: it reads all partitions. */
-  readonly highestPartition: number | undefined
+  /** The highest partition that the request names, or `all` if it reads every partition. */
+  readonly highestPartition: number | 'all'
 }
 
 export function requestedTopic(text: string, lastEventId: string | undefined): RequestedTopic {
   const query = parseQuery(text, PARAMETERS)
   const { topicId = 0, offsets } = parsePositions(lastEventId ?? query.from ?? '') ?? {}
   const partition = numberParameter(query, 'partition')
-  const highestPartition = partition === undefined ? undefined : Math.max(partition, ...(offsets?.keys() ?? []))
+  const highestPartition = partition === undefined ? 'all' : Math.max(partition, ...(offsets?.keys() ?? []))
   return { id: BigInt(topicId), highestPartition }
 }
 

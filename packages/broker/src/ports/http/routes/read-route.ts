@@ -8,7 +8,7 @@ import type { TopicInfo } from '@millrace/topics'
 import type { CallAccess } from '../../../access/call-access.ts'
 import { closedSignal, header, type NodeRequest, type NodeResponse, writeAll } from '../../../base/support/node-http.ts'
 import { requireKeys } from '../../../core/catalogue/keyed-topic.ts'
-import { findTopic, findWholeTopic } from '../../../core/catalogue/topic-lookup.ts'
+import { findTopic } from '../../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../../core/cluster/broker-context.ts'
 import { addedRecords } from '../../../core/read/added-partitions.ts'
 import { openLeaderRead } from '../../../core/read/leader-read.ts'
@@ -80,11 +80,7 @@ async function findRequested(
   asEvents: boolean,
 ): Promise<{ readonly topic: TopicInfo; readonly replaced?: MillraceError }> {
   try {
-    const found =
-      highestPartition === undefined
-        ? findWholeTopic(context, name, id)
-        : findTopic(context, name, id, highestPartition)
-    return { topic: await found }
+    return { topic: await findTopic(context, name, id, highestPartition) }
   } catch (error) {
     if (!asEvents || !(error instanceof MillraceError) || error.code !== 'TOPIC_REPLACED') throw error
     return { topic: await findTopic(context, name), replaced: error }
