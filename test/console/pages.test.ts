@@ -73,17 +73,22 @@ describe.runIf(hasChromium)('the pages of the console (needs Chromium)', () => {
     await cluster?.[Symbol.asyncDispose]()
   })
 
-  test.each(CHECKED_VIEWS)('%s', async (view, options) => {
-    await using seen: Visit = await visit(browser, cluster, options)
-    const { page } = seen
-    for (const [name, { address, shows, open }] of Object.entries(PAGES)) {
+  describe.for(CHECKED_VIEWS)('%s', ([view, options]) => {
+    let seen: Visit
+    beforeAll(async () => {
+      seen = await visit(browser, cluster, options)
+    })
+    afterAll(() => seen?.[Symbol.asyncDispose]())
+
+    test.for(Object.entries(PAGES))('%s', async ([name, { address, shows, open }]) => {
+      const { page } = seen
       await seen.open(address)
       if (open !== undefined) await page.getByRole('button', { name: open, exact: true }).click()
       await page.getByText(shows).locator('visible=true').first().waitFor()
       await page.waitForTimeout(300)
       await look(page, `${name}-${view}`)
-    }
-    expect(seen.complaints).toEqual([])
+      expect(seen.complaints).toEqual([])
+    })
   })
 
   test('signing in', async () => {

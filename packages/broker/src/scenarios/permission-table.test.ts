@@ -9,7 +9,7 @@ import { request as httpsRequest } from 'node:https'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type ConnectionOptions, connect } from 'node:tls'
-import { create, type DescMethod, type DescService } from '@bufbuild/protobuf'
+import { create, type DescMethod } from '@bufbuild/protobuf'
 import { Code, ConnectError, createClient, type Transport } from '@connectrpc/connect'
 import { createConnectTransport, createGrpcTransport } from '@connectrpc/connect-node'
 import {
@@ -40,7 +40,7 @@ import {
 import { freePorts } from '@millrace/raft-node/testing'
 import { FEATURE_LEVEL } from '@millrace/record'
 import { TestProvider } from '@millrace/test-provider'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { needOf } from '../access/needs.ts'
 import { loadConfig } from '../base/config/load-config.ts'
 import { initNode } from '../node/init-node.ts'
@@ -365,10 +365,14 @@ const NAMES = new Map<Permission, string>(
 )
 const nameOf = (need: Permission): string => NAMES.get(need)!
 
-function rpcRows(services: readonly DescService[], way: (sent: Sent) => Transport): Promise<Row>[] {
-  return services.flatMap(({ methods, name }) =>
-    methods.map(method => row('client', `${name}/${method.name}`, needOf(method), sent => call(method, way(sent)))),
-  )
+const rpcRows = new Map<DescMethod, Promise<Row>>()
+
+/** Measures a method over Connect once for all tests, since each measurement takes 13 TLS handshakes. */
+function rpcRow(method: DescMethod): Promise<Row> {
+  const measure: Measure = sent => call(method, transport(createConnectTransport, sent))
+  const name = `${method.parent.name}/${method.name}`
+  if (!rpcRows.has(method)) rpcRows.set(method, row('client', name, needOf(method), measure))
+  return rpcRows.get(method)!
 }
 
 const SERVICES = [
@@ -383,9 +387,24 @@ const SERVICES = [
   FlowService,
 ]
 
+describe.for([
+  ['gRPC', createGrpcTransport, '2'],
+  ['Connect over HTTP/1.1', createConnectTransport, '1.1'],
+] as const)('calls by %s need the same as by Connect', ([, make, httpVersion]) => {
+  test.for(SERVICES)('$name', async ({ methods }) => {
+    const served = methods.filter(({ methodKind }) => httpVersion === '2' || methodKind !== 'bidi_streaming')
+    const compare = async (method: DescMethod): Promise<void> => {
+      const measure: Measure = sent => call(method, transport(make, sent, node.url, httpVersion))
+      const found = await outcomesOf(CALLERS, ofIdentities, needOf(method), measure)
+      expect(found, method.name).toEqual((await rpcRow(method)).outcomes)
+    }
+    await Promise.all(served.map(compare))
+  })
+})
+
 test('every call and route of every listener', async () => {
   const rows = await Promise.all([
-    ...rpcRows(SERVICES, sent => transport(createConnectTransport, sent)),
+    ...SERVICES.flatMap(({ methods }) => methods.map(rpcRow)),
     ...ROUTES.map(({ method, path, needs, accepts }) => {
       const url = node.url + path.replace('{topic}', TOPIC).replace('{group}', 'group').replace('{stream}', STREAM)
       const name = accepts === undefined ? `${method} ${path}` : `${method} ${path} (${accepts})`
@@ -416,25 +435,6 @@ test('every call and route of every listener', async () => {
   )
   await expect(tableOf(rows)).toMatchFileSnapshot(join(import.meta.dirname, DOCUMENT))
 })
-
-test.each([
-  ['gRPC', createGrpcTransport, '2'],
-  ['Connect over HTTP/1.1', createConnectTransport, '1.1'],
-] as const)(
-  'calls by %s need the same',
-  async (_, make, httpVersion) => {
-    const served = SERVICES.flatMap(({ methods }) => methods).filter(
-      ({ methodKind }) => httpVersion === '2' || methodKind !== 'bidi_streaming',
-    )
-    const measure = async (method: DescMethod, way: (sent: Sent) => Transport) =>
-      [method.name, await outcomesOf(CALLERS, ofIdentities, needOf(method), sent => call(method, way(sent)))] as const
-    const byThis = served.map(method => measure(method, sent => transport(make, sent, node.url, httpVersion)))
-    const byConnect = served.map(method => measure(method, sent => transport(createConnectTransport, sent)))
-    const [found, expected] = await Promise.all([Promise.all(byThis), Promise.all(byConnect)])
-    expect(found).toEqual(expected)
-  },
-  120_000,
-)
 
 const DOCUMENT = '../../../../docs/reference/permission-table.md'
 
