@@ -15,7 +15,7 @@ export const VIEWS = {
 /** axe-core finds nothing, and nothing scrolls sideways. */
 export async function look(page: Page, name: string): Promise<void> {
   await page.evaluate(axe.source)
-  const { violations } = (await page.evaluate('axe.run()')) as AxeResults
+  const { violations } = (await page.evaluate(`axe.run({ resultTypes: ['violations'] })`)) as AxeResults
   const found = violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html.slice(0, 200)}`))
   expect(found, name).toEqual([])
   const isWide = await page.evaluate('document.documentElement.scrollWidth > document.documentElement.clientWidth')

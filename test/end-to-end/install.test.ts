@@ -156,7 +156,9 @@ describe('the package millrace', () => {
     async ({ options, compiler }) => {
       await install()
       writeFileSync(join(project, 'typed.ts'), TYPED)
-      const common = { module: 'nodenext', target: 'es2022', strict: true, skipLibCheck: false, noEmit: true }
+      // The package's declarations are checked, and the compiler's own libraries are not.
+      const libraryChecks = { skipLibCheck: false, skipDefaultLibCheck: true }
+      const common = { module: 'nodenext', target: 'es2022', strict: true, noEmit: true, ...libraryChecks }
       writeFileSync(
         join(project, 'tsconfig.json'),
         JSON.stringify({ compilerOptions: { ...common, ...options }, files: ['typed.ts'] }),
