@@ -42,10 +42,7 @@ function unitTests(name: string, include: string[], isolate: boolean) {
   } satisfies TestProjectInlineConfiguration
 }
 
-/**
- * Long files, in the order in which they start; see `node_modules/.cache/test-times` after a run. The first two end-to-end
- * files occupy two workers for minutes, so the heavy clusters after them run one at a time on the third.
- */
+/** Long files, in the order in which they start; see `node_modules/.cache/test-times` after a run. */
 const LONG = [
   'docs/snippets',
   'streams/conformance',
@@ -117,8 +114,8 @@ export default defineConfig({
           // The program as it is published, which starts in half of the time that its sources take.
           globalSetup: 'test/end-to-end/build.ts',
           setupFiles: 'test/end-to-end/mode.ts',
-          // Each test starts processes of its own, which wait for elections and disks half of the time.
-          maxWorkers: 3,
+          // Each test runs four or more processes. A third worker on two cores slows tests down to their time limits.
+          maxWorkers: 2,
           // Not beside the other projects.
           sequence: { groupOrder: 1 },
           testTimeout: 180_000,
