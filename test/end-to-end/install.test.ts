@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import * as broker from '@millrace/broker'
 import * as client from '@millrace/client'
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { sampleVariants } from '../../packages/log-store/src/testing/sample.ts'
 import { packMillrace } from '../../release/pack.ts'
 import { temporaryFolder } from './testkit.ts'
@@ -76,6 +76,13 @@ function emptyProject(folder: string): string {
   return folder
 }
 
+/** Removed with its test. An installation has thousands of files, and removing one that has reached the disk can take a millisecond. */
+function projectOfTest(): string {
+  const folder = temporaryFolder('install')
+  onTestFinished(() => folder[Symbol.dispose]())
+  return emptyProject(join(folder.path, 'project'))
+}
+
 const NPM = ['install', '--prefer-offline', '--no-audit', '--no-fund'] as const
 
 const FROM_GIT = [
@@ -95,7 +102,6 @@ async function addByPnpm(project: string): Promise<void> {
 describe('the package millrace', () => {
   const folder = temporaryFolder('install')
   const project = join(folder.path, 'project')
-  const inFolder = (name: string): string => emptyProject(join(folder.path, name))
   let tarball: string
   let installed: Promise<string> | undefined
   /** Installs the tarball, once for all tests that use it. */
@@ -197,7 +203,7 @@ describe('the package millrace', () => {
   })
 
   it('is installed by Yarn, with what it needs', async () => {
-    const other = inFolder('yarn')
+    const other = projectOfTest()
     await run(other, 'npx', '-y', 'yarn@1', 'add', tarball)
     expect(await run(other, process.execPath, 'program.js')).toBe('hello\n')
   })
@@ -230,9 +236,9 @@ describe('the package millrace', () => {
   })
 
   // Each variant installs the tools and builds the package, which takes minutes.
-  for (const [at, { how, install }] of sampleVariants(FROM_GIT).entries()) {
+  for (const { how, install } of sampleVariants(FROM_GIT)) {
     it(`is installed from git by ${how}`, { timeout: 600_000 }, async () => {
-      const other = inFolder(`git-${at}`)
+      const other = projectOfTest()
       await install(other)
       expect(await run(other, process.execPath, 'program.js')).toBe('hello\n')
     })
