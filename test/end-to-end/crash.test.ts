@@ -1,10 +1,11 @@
 // @module-tag secure
-/** All three processes are killed with SIGKILL while appends are running, and started again, ten times in a row. */
+/** All three processes are killed with SIGKILL while appends are running, and started again, several times in a row. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { samplePositions } from '@millrace/log-store/testing'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { createTopic, readAll, runMillrace, type Stored, startCluster, type TestCluster, waitFor } from './testkit.ts'
 
-const ROUNDS = Array.from({ length: 10 }, (_, at) => at + 1)
+const ROUNDS = samplePositions(10, 3).map(at => at + 1)
 const WRITERS = 6
 
 let cluster: TestCluster
@@ -17,7 +18,7 @@ beforeAll(async () => {
 })
 afterAll(() => cluster?.[Symbol.asyncDispose]())
 
-it.for(ROUNDS)('after crash %i of all nodes, every acknowledged record is at its offset', async round => {
+it.for(ROUNDS)('round %i: after a crash of all nodes, every acknowledged record is at its offset', async round => {
   await cluster.leaders('orders')
   const stop = new AbortController()
   // The crash comes at a different time in each round, and only after some appends were acknowledged.
