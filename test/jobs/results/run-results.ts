@@ -87,8 +87,8 @@ async function untilUnsettled(client: Client, topic: string, countMax: number): 
 }
 
 /**
- * A new leader waits 45 s for the members that it has inherited, and the next one begins that time again. Leaders do not live
- * so long here, so this does what an operator would. A member that was only slow loses its records, which must be safe too.
+ * A new leader waits 45 s for the members that it has inherited, which would stall the run after most kills. So this does what
+ * an operator would. A member that was only slow loses its records, which must be safe too.
  */
 async function takeBackFromAbsent(client: Client, topic: string): Promise<void> {
   await persist(`absent members of ${topic}`, async () => {

@@ -144,6 +144,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     cancelled: 6,
     commit: 7,
     is_unused: 9,
+    deadlines: 14,
   },
   'millrace.v1alpha1.ConsumerGroupCheckpoint': {
     epoch: 2,
@@ -190,6 +191,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     order: 2,
     start: 2,
     settings: 2,
+    kafka_use_time: 14,
   },
   'millrace.v1alpha1.CreateIdentityCommand': {
     identity: 4,
@@ -349,6 +351,8 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     locks: 2,
     attempts: 2,
     deaths: 2,
+    deadline_ms: 14,
+    is_deadline_final: 14,
   },
   'millrace.v1alpha1.Identity': {
     name: 4,
@@ -404,6 +408,11 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
   'millrace.v1alpha1.LogUsageMark': {
     offset: 2,
     bytes: 2,
+  },
+  'millrace.v1alpha1.MemberDeadline': {
+    member: 14,
+    remaining_ms: 14,
+    is_final: 14,
   },
   'millrace.v1alpha1.MoveReplicasCommand': {
     groups: 3,

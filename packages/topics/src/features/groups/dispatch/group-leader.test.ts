@@ -3,7 +3,8 @@ import type { GroupChange } from '../state/consumer-change.ts'
 import { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { HandOutRecords } from '../state/hand-out-records.ts'
 import { GroupLeader } from './group-leader.ts'
-import { CLOSED_MS, type Credit, SILENT_MS } from './member-table.ts'
+import { CLOSED_MS, SILENT_MS } from './member-deadlines.ts'
+import type { Credit } from './member-table.ts'
 
 const SETTINGS = { attemptsMax: 10, backoffMinMs: 1_000, backoffMaxMs: 1_000, deathsMax: 3, isPaused: false }
 const MEMBER = 7

@@ -3,12 +3,16 @@
  * hear, and who is lost. Only `GroupLeader` has one, and decides what follows from that.
  *
  * A member must never be given up for a time in which this process stood still.
+ *
+ * A member with a stream that comes back is told nothing until its stored deadline is removed. It starts no record before it is
+ * told, so no later leader takes a record by that deadline while the member relies on having it.
  */
 import type { MillraceError } from '@millrace/record'
-import type { HandOutEnd } from '../state/consumer-change.ts'
+import type { HandOutEnd, MemberDeadline } from '../state/consumer-change.ts'
 import type { ConsumerGroupState, HandOut, OpenRecord } from '../state/consumer-group-state.ts'
 import type { Dispatcher } from './dispatcher.ts'
 import type { MemberRoom } from './holders.ts'
+import { CLOSED_MS, inheritedDeadline, SILENT_MS, type Takeover } from './member-deadlines.ts'
 
 /** Who a member is, for people. */
 export interface MemberInfo {
@@ -61,8 +65,12 @@ export interface Member {
   readonly info: MemberInfo | undefined
   readonly leaseMs: number
   readonly credit: Credit
-  /** When it last gave a sign of life; on the clock of {@link MemberTable.nowMs}. */
-  lastActiveMs: number
+  /** When it loses its records unless it gives a sign of life; on the clock of {@link MemberTable.nowMs}. */
+  deadlineMs: number
+  /** Whether a new leader has postponed the deadline. */
+  isDeadlineFinal: boolean
+  /** Messages that wait until the stored deadline is removed; undefined: messages are sent. */
+  withheld: MemberMessage[] | undefined
   /** When it got its last record, or lost one to others; undefined: it never did. */
   servedMs: number | undefined
   /** Records that it has done. */
@@ -73,6 +81,9 @@ export interface Member {
   toldAtGrants: number | undefined
 }
 
+/** The deadlines of a change that is under way. */
+export type ProposedDeadlines = ReadonlyMap<Member, MemberDeadline>
+
 /** A member as operators see it. */
 export interface MemberStatus {
   readonly member: number
@@ -82,27 +93,33 @@ export interface MemberStatus {
   readonly done: number
 }
 
-/** A member whose connection closed may be restarting: its records wait for it. */
-export const CLOSED_MS = 5_000
-/** A member that says nothing for so long, or does not come back after a change of leaders, has lost its records. */
-export const SILENT_MS = 45_000
 /** A longer pause between two ticks was one of this process: it says nothing about the members. */
 const TICK_GAP_MAX_MS = 1_000
 
 export class MemberTable {
   readonly #members = new Map<number, Member>()
   readonly #messages: { readonly member: number; readonly message: MemberMessage }[] = []
+  /** Members whose deadlines a later leader would not know. */
+  readonly #unstored = new Set<number>()
+  readonly #storesDeadlines: () => boolean
+  /** Whether an earlier leader has stored deadlines. This node's feature level may lag behind that leader's. */
+  #hasInheritedDeadlines = false
   #nowMs = 0
   #tickedMs: number | undefined
 
   /**
    * @param handOuts from before this leader
-   * @param awaitedMs for how long their members could have come back to it already
+   * @param storesDeadlines whether the feature level allows that
    */
-  constructor(handOuts: Iterable<HandOut>, awaitedMs: number) {
-    // They have as long to come back as a silent one, from the beginning of the term.
-    for (const { member, leaseMs } of handOuts)
-      this.#members.set(member, { ...newMember(leaseMs, { left: 0 }, 'awaited'), lastActiveMs: -awaitedMs })
+  constructor(handOuts: Iterable<HandOut>, takeover: Takeover, storesDeadlines: () => boolean) {
+    this.#storesDeadlines = storesDeadlines
+    for (const handOut of handOuts) {
+      const { remainingMs, isFinal, isStored } = inheritedDeadline(handOut, takeover)
+      const awaited = newMember(handOut.leaseMs, { left: 0 }, 'awaited')
+      this.#members.set(handOut.member, { ...awaited, deadlineMs: remainingMs, isDeadlineFinal: isFinal })
+      this.#hasInheritedDeadlines ||= handOut.deadline !== undefined
+      if (!isStored) this.#markUnstored(handOut.member)
+    }
   }
 
   /** Time as members see it: it stands still while this process does. */
@@ -149,16 +166,21 @@ export class MemberTable {
   skip(ms: number): void {
     this.#nowMs += ms
     if (this.#tickedMs !== undefined) this.#tickedMs += ms
-    for (const known of this.#members.values()) if (known.connection === 'open') known.lastActiveMs += ms
+    for (const known of this.#members.values()) if (known.connection === 'open') known.deadlineMs += ms
   }
 
   join(member: number, leaseMs: number, credit: Credit, info: MemberInfo | undefined): void {
-    this.#members.set(member, { ...newMember(leaseMs, credit, 'open'), lastActiveMs: this.#nowMs, info })
+    const isBack = leaseMs === 0 && this.#members.has(member) && this.#markUnstored(member)
+    const joined = { ...newMember(leaseMs, credit, 'open'), info, withheld: isBack ? [] : undefined }
+    this.#members.set(member, joined)
+    this.#renew(joined)
   }
 
   noteActivity(member: number): void {
     const known = this.#members.get(member)
-    if (known !== undefined) known.lastActiveMs = this.#nowMs
+    if (known === undefined) return
+    this.#renew(known)
+    if (known.leaseMs > 0) this.#markUnstored(member)
   }
 
   /** @param hasLeft the member does not come back */
@@ -166,12 +188,45 @@ export class MemberTable {
     const known = this.#members.get(member)
     if (known === undefined) return
     known.connection = hasLeft ? 'left' : 'closed'
-    known.lastActiveMs = this.#nowMs
+    known.withheld = undefined
+    this.#renew(known)
+  }
+
+  get hasUnstoredDeadlines(): boolean {
+    return this.#unstored.size > 0
+  }
+
+  /** The deadlines for the next change. {@link deadlinesStored} or {@link deadlinesRefused} must follow. */
+  takeDeadlines(): ProposedDeadlines {
+    const proposed = new Map<Member, MemberDeadline>()
+    if (!this.#storesDeadlines()) return proposed
+    for (const member of this.#unstored) {
+      const known = this.#members.get(member)
+      if (known === undefined) continue
+      proposed.set(known, { member, remainingMs: this.#storedRemainingMs(known), isFinal: known.isDeadlineFinal })
+    }
+    this.#unstored.clear()
+    return proposed
+  }
+
+  deadlinesStored(proposed: ProposedDeadlines): void {
+    for (const [known, { member }] of proposed) {
+      // A member that has joined again since then is another object, and waits for a later change.
+      if (this.#members.get(member) !== known) continue
+      for (const message of known.withheld ?? []) this.#messages.push({ member, message })
+      known.withheld = undefined
+    }
+  }
+
+  deadlinesRefused(proposed: ProposedDeadlines): void {
+    for (const { member } of proposed.values()) this.#unstored.add(member)
   }
 
   /** So many records are planned for one of {@link withRoom}. */
   gave(member: number, records: number): void {
-    this.#members.get(member)!.credit.left -= records
+    const known = this.#members.get(member)!
+    known.credit.left -= records
+    if (known.leaseMs > 0) this.#markUnstored(member)
     this.noteServed(member)
   }
 
@@ -194,7 +249,10 @@ export class MemberTable {
 
   /** A member that is not connected hears nothing. */
   tell(member: number, message: MemberMessage): void {
-    if (this.#members.get(member)?.connection === 'open') this.#messages.push({ member, message })
+    const known = this.#members.get(member)
+    if (known?.connection !== 'open') return
+    if (known.withheld === undefined) this.#messages.push({ member, message })
+    else known.withheld.push(message)
   }
 
   /**
@@ -242,11 +300,28 @@ export class MemberTable {
     return lost
   }
 
-  #isSilent({ connection, lastActiveMs, leaseMs }: Member): boolean {
+  #isSilent({ connection, deadlineMs, leaseMs }: Member): boolean {
     // A call that waits for records says nothing: its lease begins when it ends.
     if (connection === 'open' && leaseMs > 0) return false
-    const allowedMs = leaseMs > 0 ? leaseMs : connection === 'closed' ? CLOSED_MS : SILENT_MS
-    return this.#nowMs - lastActiveMs > allowedMs
+    return this.#nowMs > deadlineMs
+  }
+
+  #renew(known: Member): void {
+    known.deadlineMs = this.#nowMs + (known.leaseMs || (known.connection === 'closed' ? CLOSED_MS : SILENT_MS))
+    known.isDeadlineFinal = false
+  }
+
+  /** @returns false: the cluster stores no deadlines */
+  #markUnstored(member: number): boolean {
+    if (!this.#hasInheritedDeadlines && !this.#storesDeadlines()) return false
+    this.#unstored.add(member)
+    return true
+  }
+
+  #storedRemainingMs({ connection, leaseMs, deadlineMs }: Member): number | undefined {
+    // A node that stops also closes streams, so a closed stream does not shorten the wait of the next leader.
+    if (leaseMs === 0 && connection !== 'awaited') return undefined
+    return connection === 'open' ? leaseMs : Math.max(0, Math.floor(deadlineMs - this.#nowMs))
   }
 }
 
@@ -293,7 +368,9 @@ function newMember(leaseMs: number, credit: Credit, connection: Member['connecti
     info: undefined,
     leaseMs,
     credit,
-    lastActiveMs: 0,
+    deadlineMs: 0,
+    isDeadlineFinal: false,
+    withheld: undefined,
     servedMs: undefined,
     done: 0,
     connection,

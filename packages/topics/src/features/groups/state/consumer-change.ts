@@ -28,6 +28,15 @@ export interface HandOutStart {
   readonly locks: readonly number[]
 }
 
+/** Sets the deadline of all hand-outs of a member, for later leaders. */
+export interface MemberDeadline {
+  readonly member: number
+  /** From the time of the entry. Undefined: the member has a stream, and its hand-outs have no deadline. */
+  readonly remainingMs: number | undefined
+  /** A new leader has postponed the deadline, and no other one may. */
+  readonly isFinal: boolean
+}
+
 /** Parked records that are to be handed out again, or dropped. */
 export interface Release {
   readonly offsets: readonly number[]
@@ -68,6 +77,8 @@ export interface GroupChange {
   readonly cancels?: readonly number[]
   readonly commit?: GroupCommit | undefined
   readonly starts?: readonly HandOutStart[]
+  /** Applied after `starts`. */
+  readonly deadlines?: readonly MemberDeadline[]
 }
 
 /** Where a change stands, and what it may refer to. */
