@@ -22,6 +22,10 @@ export const TOPIC_LIMITS = {
   partitionsMax: 100_000,
   /** Replicated. */
   consumerGroupsPerTopicMax: 1_000,
+  /** At that limit, a group that only Kafka clients have used is deleted for a new one after so long (7 days) without use. Replicated. */
+  kafkaGroupUnusedMs: 604_800_000,
+  /** The catalogue records the use of such a group at most this often. Replicated. */
+  kafkaUsePrecisionMs: 3_600_000,
   /** Replicated. */
   identitiesMax: 10_000,
   grantsPerIdentityMax: 1_000,

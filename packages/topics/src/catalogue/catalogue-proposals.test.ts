@@ -87,3 +87,13 @@ test('a group keeps all changes, and one that is refused holds up no other', asy
   await Promise.allSettled(changes)
   expect(topics.consumers.find(topic.id, 'g')!.attemptsMax).toBe(10)
 })
+
+test('recording the use of a Kafka group does not undo its deletion', async () => {
+  const topics = await start()
+  const { topic } = await topics.create(NEW)
+  const settings = { attemptsMax: 1, backoffMinMs: 1, backoffMaxMs: 1, deathsMax: 3, isPaused: false }
+  const unused = { topicId: topic.id, name: 'g', order: 'key', start: [], kafkaUseMs: 1, ...settings } as const
+  const { group } = await topics.consumers.create(unused)
+  await Promise.all([topics.consumers.delete(group.id), topics.consumers.recordKafkaUse(group)])
+  expect(topics.consumers.list()).toEqual([])
+})

@@ -48,7 +48,11 @@ export async function findGroup(
   })
 }
 
-/** The group, which is created if it does not exist. @throws MillraceError as {@link createGroup} */
+/**
+ * The group, which is created if it does not exist. A group of Kafka clients no longer expires afterwards.
+ *
+ * @throws MillraceError as {@link createGroup}
+ */
 export async function ensureGroup(
   context: BrokerContext,
   topic: TopicInfo,
@@ -56,7 +60,7 @@ export async function ensureGroup(
   options: GroupOptions | undefined,
 ): Promise<ConsumerGroupInfo> {
   const known = context.topics.consumers.find(topic.id, group)
-  if (known !== undefined) return known
+  if (known !== undefined && known.kafkaUseMs === undefined) return known
   const names = { topic: topic.name, group }
   await context.call(GroupService.method.createGroup, { ...names, ...(options !== undefined && { options }) })
   return (await findGroup(context, names)).group
@@ -93,7 +97,7 @@ export async function checkNewGroup(
 export type GroupCreation = ReturnType<Run<Calls['createGroup']>>
 
 /**
- * Asks nobody where the group is known, and once where many callers ask for the same group: workers start together.
+ * Asks nobody where the group is known and cannot expire, and once where many callers ask for the same group: workers start together.
  *
  * @param create asks the leader of the catalogue
  */
@@ -101,8 +105,8 @@ export function createdOnce(create: Run<Calls['createGroup']>): Run<Calls['creat
   return async (context, request, call) => {
     const topic = await findTopic(context, request.topic)
     const known = context.topics.consumers.find(topic.id, request.group)
-    if (known !== undefined) return { group: groupMessage(topic, known), created: false }
-    validateNewGroupName(request.group)
+    if (known === undefined) validateNewGroupName(request.group)
+    else if (known.kafkaUseMs === undefined) return { group: groupMessage(topic, known), created: false }
     if (call.forwarded) return create(context, request, call)
     const key = `${topic.id} ${request.group}`
     const running = context.features.groups.creations

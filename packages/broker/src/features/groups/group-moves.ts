@@ -8,7 +8,7 @@ import { checkPartition } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { CallOptions, PartitionMethod, RequestOf, Run } from '../../core/cluster/node-call.ts'
 import { fromWirePosition, startOffset } from '../../core/read/start-position.ts'
-import { findGroup } from './group-admin.ts'
+import { ensureGroup, findGroup } from './group-admin.ts'
 
 type Calls = typeof GroupService.method
 
@@ -16,6 +16,8 @@ type Calls = typeof GroupService.method
 export const seekGroup: PartitionMethod<Calls['seekGroup']> = {
   split: async (context, request) => {
     const { topic, partitions } = await chosen(context, request, request.partitions)
+    // A position that an operator has chosen must not expire.
+    if (!request.dryRun) await ensureGroup(context, topic, request.group, undefined)
     return {
       topic,
       requests: new Map(partitions.map(partition => [partition, { ...request, partitions: [partition] }])),

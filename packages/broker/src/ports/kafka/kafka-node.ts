@@ -1,8 +1,9 @@
 /** The node as Kafka clients see it. */
-import { performance } from '@millrace/record/real-timers'
+import { clearInterval, performance, setInterval } from '@millrace/record/real-timers'
 import type { NodeConfig } from '../../base/config/node-config.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import { GroupCoordinator } from './group-coordinator.ts'
+import { recordMembers } from './groups/group-use.ts'
 import { KafkaAddresses } from './kafka-addresses.ts'
 import type { KafkaNode } from './kafka-call.ts'
 import { CompressedFrames } from './records/compressed-frames.ts'
@@ -10,6 +11,8 @@ import { CompressedFrames } from './records/compressed-frames.ts'
 const LOG_AGAIN_MS = 60_000
 /** The members of a service start within moments: they share one generation instead of one each. */
 const GATHER_MS = 500
+/** A member that stays for less, and commits nothing, may not count as a use of its group. */
+const RECORD_MEMBERS_MS = 1_000
 
 /** @param port on which this node listens */
 export function kafkaNode(
@@ -21,9 +24,8 @@ export function kafkaNode(
   const isAlone = directory.nodes.length === 1
   const coordinator = new GroupCoordinator(topics, isAlone ? 0 : GATHER_MS)
   topics.consumers.kafkaMembers = (topic, group) => coordinator.consumersOf(topic, group)
-  context.stopping.addEventListener('abort', () => coordinator.close(), { once: true })
   let loggedMs = Number.NEGATIVE_INFINITY
-  return {
+  const node: KafkaNode = {
     context,
     addresses: new KafkaAddresses(context, config, port),
     coordinator,
@@ -36,4 +38,11 @@ export function kafkaNode(
       log.warn(`Kafka clients have to wait: ${reason}`)
     },
   }
+  const timer = setInterval(() => recordMembers(node), RECORD_MEMBERS_MS).unref()
+  const stop = (): void => {
+    clearInterval(timer)
+    coordinator.close()
+  }
+  context.stopping.addEventListener('abort', stop, { once: true })
+  return node
 }

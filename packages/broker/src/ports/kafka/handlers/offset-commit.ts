@@ -6,10 +6,9 @@ import { type APIS, KafkaError, type MessageOf } from '@millrace/kafka'
 import { type GroupPosition, Permission } from '@millrace/proto'
 import { performance } from '@millrace/record/real-timers'
 import { giveWay } from '../../../base/support/give-way.ts'
-import { findTopic } from '../../../core/catalogue/topic-lookup.ts'
 import { keepPositions, positionError } from '../../../features/groups/committed-offsets.ts'
-import { GROUP_DEFAULTS } from '../../../features/groups/group-message.ts'
 import { closedTopic, groupOfMember, refusalOf } from '../groups/group-rights.ts'
+import { useGroup } from '../groups/group-use.ts'
 import { ByPlace, PIECE_POSITIONS, POSITIONS_LIMIT_MS, piecesOf } from '../groups/positions.ts'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { coordinatorError } from '../kafka-error.ts'
@@ -76,7 +75,7 @@ async function keep(call: KafkaCall, request: CommitRequest): Promise<ByPlace<Ka
  * @returns why nothing can be kept there
  */
 async function prepare(
-  { access, node: { context } }: KafkaCall,
+  { access, node }: KafkaCall,
   topic: string,
   group: string,
   closed: string | undefined,
@@ -86,11 +85,7 @@ async function prepare(
     access.require(Permission.CONSUME, topic, group)
     subject = 'group'
     if (closed !== undefined) access.require(Permission.CONSUME, closed, group)
-    const { id: topicId } = await findTopic(context, topic)
-    const { consumers } = context.topics
-    // The coordinator of a group may create it, under the name that it has in Kafka.
-    if (consumers.find(topicId, group) === undefined)
-      await consumers.create({ topicId, name: group, order: 'key', start: [], ...GROUP_DEFAULTS })
+    await useGroup(node, topic, group)
     return undefined
   } catch (error) {
     return coordinatorError(error, subject)

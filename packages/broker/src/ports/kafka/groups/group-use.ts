@@ -1,0 +1,42 @@
+/** Records in the catalogue which consumer groups Kafka clients use. Unused ones make room for new ones at a topic's limit. */
+import { KafkaError } from '@millrace/kafka'
+import { toMillraceError } from '../../../base/support/connect-error.ts'
+import { findTopic, knownTopic } from '../../../core/catalogue/topic-lookup.ts'
+import { GROUP_DEFAULTS } from '../../../features/groups/group-message.ts'
+import type { KafkaNode } from '../kafka-call.ts'
+import { KafkaRefusal } from '../kafka-error.ts'
+
+/**
+ * Records a commit for a group, and creates the group in the topic under the name that it has in Kafka. This node must coordinate.
+ *
+ * @throws KafkaRefusal POLICY_VIOLATION at the topic's limit; MillraceError UNKNOWN_TOPIC, NOT_LEADER
+ */
+export async function useGroup({ context, logWaiting }: KafkaNode, topic: string, name: string): Promise<void> {
+  const { id: topicId } = await findTopic(context, topic)
+  const { consumers } = context.topics
+  const known = consumers.find(topicId, name)
+  if (known !== undefined) return await consumers.recordKafkaUse(known)
+  try {
+    await consumers.createForKafka({ topicId, name, order: 'key', start: [], ...GROUP_DEFAULTS })
+  } catch (error) {
+    const { code, message } = toMillraceError(error)
+    if (code !== 'INVALID_ARGUMENT') throw error
+    // The answer to a commit has no room for a message.
+    logWaiting(`${message}; delete groups of ${topic} that are no longer needed`)
+    throw new KafkaRefusal(KafkaError.POLICY_VIOLATION, message)
+  }
+}
+
+/** Records the use of the groups that have members, since a member of an idle topic may never commit. */
+export function recordMembers({ context: { topics, log }, coordinator }: KafkaNode): void {
+  for (const { name, topics: subscribed } of coordinator.list()) {
+    for (const topic of subscribed) {
+      const group = topics.consumers.find(knownTopic(topics, topic)?.id ?? 0, name)
+      if (group === undefined) continue
+      // The next call, on this node or on the next coordinator, tries again.
+      topics.consumers.recordKafkaUse(group).catch((error: unknown) => {
+        log.debug(`the use of group ${name} was not recorded: ${toMillraceError(error).message}`)
+      })
+    }
+  }
+}
