@@ -187,8 +187,6 @@ export function forkOf(source: string, offset?: string): Headers {
 
 /** Of this process, which the nodes run in: what is still referred to, in the heap and in buffers. */
 export async function usedBytes(): Promise<number> {
-  // Buffers are freed after the collection that finds them.
-  await collectGarbage()
   await collectGarbage()
   const { heapUsed, external } = process.memoryUsage()
   return heapUsed + external

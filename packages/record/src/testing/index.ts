@@ -9,4 +9,6 @@ export async function collectGarbage(): Promise<void> {
   const collect = runInNewContext('gc') as () => void
   await sleep(0)
   collect()
+  // A background thread frees the buffers that a collection has found. The next collection waits for that thread.
+  collect()
 }
