@@ -141,8 +141,12 @@ describe.runIf(hasChromium)('accounts in the console (needs Chromium)', () => {
     const offer = (await (await cluster.fetch('/v1/sign-in')).json()) as object
     if (isSent) await page.route('**/v1/sign-in', route => route.fulfill({ json: { ...offer, audience: [name] } }))
     await signIn()
+    await isSignedIn(page)
+    await page.waitForLoadState()
     const [request] = await Promise.all([
       page.waitForRequest(`${provider.urlOf('logout')}?*`),
+      // Chromium may never close a page that is committing a navigation.
+      page.waitForEvent('load'),
       page.getByRole('button', { name: /sign out/ }).click(),
     ])
     expect(new URL(request.url()).searchParams.has('id_token_hint')).toBe(isSent)
