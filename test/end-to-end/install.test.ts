@@ -26,6 +26,35 @@ await client.close()
 await broker.close()
 `
 
+/** Starts a durable broker, and runs a program of the SDK against it with the Node that is named. */
+const BROKER = `
+import { execFile } from 'node:child_process'
+import { promisify } from 'node:util'
+import { startBroker } from 'millrace/broker'
+
+const broker = await startBroker({ dataDir: 'data', topics: { t: { partitions: 1 } } })
+const { stdout } = await promisify(execFile)(process.argv[2], ['sdk.js', broker.url])
+await broker.close()
+console.log(stdout + 'broker on ' + process.versions.node)
+`
+
+const SDK = `
+import { connect, text } from 'millrace'
+
+const client = connect(process.argv[2])
+const topic = client.topic('t', { value: text })
+await topic.append({ value: 'hello' })
+const handled = Promise.withResolvers()
+const worker = topic.consume({ group: 'g' }).run(({ value }) => handled.resolve(value))
+console.log((await handled.promise) + ' on ' + process.versions.node)
+await worker.stop()
+await client.close()
+`
+
+/** The oldest major version that the SDK supports, and the newest one. */
+const OLD_NODE = '22.24.0'
+const NEW_NODE = '26.15.1'
+
 const VITEST = `
 import { connect, json } from 'millrace'
 import { startBroker } from 'millrace/broker'
@@ -139,6 +168,19 @@ describe('the package millrace', () => {
     expect(await run(project, 'npx', 'millrace', '--version')).toMatch(/^\d+\.\d+\.\d+\n$/)
     writeFileSync(join(project, 'required.cjs'), `console.log(typeof require('millrace').connect)`)
     expect(await run(project, process.execPath, 'required.cjs')).toBe('function\n')
+  })
+
+  it('runs its SDK on Node 22 against a broker on Node 26', async () => {
+    await install()
+    const pathOf = async (version: string): Promise<string> =>
+      (await run(project, 'npx', '-y', `node@${version}`, '-p', 'process.execPath')).trim()
+    const [oldNode, newNode] = [await pathOf(OLD_NODE), await pathOf(NEW_NODE)]
+    writeFileSync(join(project, 'broker.js'), BROKER)
+    writeFileSync(join(project, 'sdk.js'), SDK)
+    expect(await run(project, newNode, 'broker.js', oldNode)).toBe(`hello on ${OLD_NODE}\nbroker on ${NEW_NODE}\n`)
+    // The command sets flags of V8, which reports on standard error those that it does not know.
+    const command = join(project, 'node_modules/millrace/program/main.js')
+    expect(await promisify(execFile)(newNode, [command, '--version'])).toMatchObject({ stderr: '' })
   })
 
   it('runs a broker in a test of Vitest', async () => {
