@@ -97,7 +97,8 @@ export async function checkNewGroup(
 export type GroupCreation = ReturnType<Run<Calls['createGroup']>>
 
 /**
- * Asks nobody where the group is known and cannot expire, and once where many callers ask for the same group: workers start together.
+ * Asks nobody where the group is known and cannot expire, and once where many callers ask for the same group:
+ * workers start together.
  *
  * @param create asks the leader of the catalogue
  */
