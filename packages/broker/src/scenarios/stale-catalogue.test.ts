@@ -2,7 +2,7 @@
 // @module-tag slow
 import { GroupService, LogService } from '@millrace/proto'
 import { FEATURE_LEVEL, keyHash, partitionOf } from '@millrace/record'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { openPartitionRead } from '../core/read/partition-read.ts'
 import { type MemoryNode, startMemoryNodes } from '../testing/memory-nodes.ts'
 
@@ -11,7 +11,8 @@ let first: MemoryNode
 let third: MemoryNode
 
 beforeEach(async () => {
-  nodes = await startMemoryNodes(3, { appendTimeoutMs: '1s' })
+  const quickRetention = { retentionIntervalMs: 20, logStore: { segmentBytesMax: 1 } }
+  nodes = await startMemoryNodes(3, { appendTimeoutMs: '1s' }, quickRetention)
   first = nodes[0]!
   third = nodes[2]!
   await expect.poll(() => nodes.every(({ topics }) => topics.featureLevel === FEATURE_LEVEL)).toBe(true)
@@ -94,6 +95,48 @@ test('calls about all partitions do not leave out the new ones', async () => {
   const [withRecord, both] = [{ value: expect.stringContaining('after') }, { value: { partitions: [{}, {}] } }]
   expect(await calls()).toMatchObject([withRecord, withRecord, both, both])
 })
+
+test('the receipt of an added partition is settled once the node has caught up, and not refused', async () => {
+  await first.context.call(GroupService.method.createGroup, { topic: 'orders', group: 'billing' })
+  await third.topics.waitCatalogue()
+  const heal = silence(0)
+  await addPartition()
+  await expect.poll(() => post(first, 'records?partition=1')).toMatchObject({ offset: 0 })
+  const { records } = await post(first, 'groups/billing/take?waitMs=20000', '')
+  const { receipt } = (records as { receipt: string }[])[0]!
+  const ack = [{ receipt, append: [{ topic: 'orders', partition: 0, value: 'result' }] }]
+  const settle = () => post(third, 'groups/billing/settle', JSON.stringify({ ack }))
+  expect(await settle()).toMatchObject({ error: { code: 'NO_LEADER' } })
+  heal()
+  await expect.poll(settle).toMatchObject({ settled: 1 })
+  await expect.poll(() => first.topics.partition('orders', 0)!.highWatermark).toBe(1)
+})
+
+test.each(['before', 'after'])(
+  'a node that leads from %s a limit was raised removes nothing by the old one',
+  async when => {
+    const limitTo = (retentionBytes: number) =>
+      first.cluster.onLeader(leader => leader.alter('orders', { retentionBytes }))
+    const replica = first.cluster.replica(3, 'orders', 0)!
+    await limitTo(1)
+    if (when === 'before') await first.cluster.lead('orders', 0, 3)
+    await third.topics.waitCatalogue()
+    const heal = silence(0)
+    await limitTo(0)
+    await first.cluster.lead('orders', 0, 3)
+    for (let offset = 0; offset < 3; offset++) expect(await post(third, 'records')).toMatchObject({ offset })
+    // Each pass of retention makes this call.
+    const passes = vi.spyOn(replica.handle.log, 'limitSegmentAge').mock.calls
+    await expect.poll(() => passes.length).toBeGreaterThan(2)
+    heal()
+    await third.topics.waitCatalogue()
+    // A log start that was proposed would be committed before this record.
+    expect(await post(third, 'records')).toMatchObject({ offset: 3 })
+    expect(replica.logStartOffset).toBe(0)
+    await limitTo(1)
+    await expect.poll(() => replica.logStartOffset).toBeGreaterThan(0)
+  },
+)
 
 test('a replica that is behind does not call the position of a reader out of range', async () => {
   const replica = third.topics.partition('orders', 0)!

@@ -55,7 +55,8 @@ export class CatalogueCatchUp {
       }
       if (this.#clock.monotonicMs() >= warnAtMs) {
         warnAtMs = Number.POSITIVE_INFINITY
-        const effect = 'partitions that it has begun to lead hand out no records and take no records with ids'
+        const effect =
+          'its retention waits, and partitions that it has begun to lead hand out no records and take no records with ids'
         this.#log({ level: 'warn', message: `this node cannot catch up with the catalogue, so ${effect}: ${problem}` })
       }
       await new Promise<void>(resolve => {

@@ -88,6 +88,7 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
       hasSpace,
       replicas,
       log,
+      whenCatalogueCurrent: options.whenCatalogueCurrent,
       configOf: replica => this.#topicOf(replica)?.config,
       consumedBefore: replica => replica.groups.doneBefore(topicId(replica)),
       beforeRemoval: (replica, offset) => replica.groups.beginBefore(topicId(replica), offset),
