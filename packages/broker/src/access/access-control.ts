@@ -203,9 +203,10 @@ export class AccessControl {
   }
 
   async #accountOf(providers: Providers, token: string, address: string, onWrong: Sender['onWrong']): Promise<Caller> {
+    const beganMs = performance.now()
     const found = await providers.verify(token)
     if (found.type === 'account') return found
-    if (found.type === 'invalid') await this.#slowDown(address, onWrong)
+    if (found.type === 'invalid') await this.#slowDown(address, onWrong, performance.now() - beganMs)
     return { type: 'unknown', reason: found.reason, isAttempt: true, providerToken: found.type }
   }
 
@@ -223,11 +224,12 @@ export class AccessControl {
     if (this.#isWrong(caller)) await this.#slowDown(address, onWrong)
   }
 
-  async #slowDown(address: string, onWrong: Sender['onWrong']): Promise<void> {
+  /** @param waitedMs counts towards the delay, so that both together end before the SDK gives up */
+  async #slowDown(address: string, onWrong: Sender['onWrong'], waitedMs: number = 0): Promise<void> {
     onWrong?.()
     if (this.#options.identities.isEmpty() || this.#delayed >= DELAYED_MAX) return
     this.#delayed++
-    await sleep(this.#logins.note(address))
+    await sleep(Math.max(0, this.#logins.note(address) - waitedMs))
     this.#delayed--
   }
 

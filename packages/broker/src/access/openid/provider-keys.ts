@@ -27,7 +27,7 @@ export interface KeysTiming {
   readonly remindMs: number
 }
 
-export const KEYS_TIMING: KeysTiming = { pauseMs: 2_000, answerMs: 5_000, retryMs: 10_000, remindMs: 600_000 }
+const KEYS_TIMING: KeysTiming = { pauseMs: 1_000, answerMs: 5_000, retryMs: 10_000, remindMs: 600_000 }
 
 export class ProviderKeys {
   readonly #options: KeysOptions

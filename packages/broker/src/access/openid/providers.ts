@@ -5,7 +5,7 @@
  * the key was withdrawn or the account revoked is checked for each use by `AccessControl`.
  */
 import { hash } from 'node:crypto'
-import { wallMs } from '@millrace/record/real-timers'
+import { performance, wallMs } from '@millrace/record/real-timers'
 import type { NotesFile } from '@millrace/topics'
 import type { Logger } from 'pino'
 import type { ProviderConfig } from '../../base/config/node-config.ts'
@@ -17,7 +17,7 @@ import { VerifiedTokens } from '../../base/support/verified-tokens.ts'
 import type { Account, ProviderState, ProvidersView, SignIn } from './account.ts'
 import { fetchKeys, trustOf } from './fetch-keys.ts'
 import { KeptKeys } from './kept-keys.ts'
-import { KEYS_TIMING, ProviderKeys } from './provider-keys.ts'
+import { ProviderKeys } from './provider-keys.ts'
 import type { SigningKey } from './signing-key.ts'
 import { accountOf, headerProblem, shown } from './token-checks.ts'
 
@@ -38,6 +38,11 @@ type Log = Pick<Logger, 'info' | 'warn'>
 
 /** Calls that wait for the keys of one provider. More are refused at once: each takes memory, also after its caller has left. */
 const WAITING_MAX = 512
+/**
+ * How long one call waits for keys in all; the fetch goes on without it. Longer than the pause between two fetches, and well
+ * below the 3 s for which the SDK waits for an answer: a later one looks like an outage of this node.
+ */
+const WAIT_MS = 2_000
 
 export class Providers implements ProvidersView {
   /** By issuer. */
@@ -145,10 +150,11 @@ function digestOf({ audience, permissions, audienceClaim, subjectClaim }: Provid
 async function keyOf(provider: Provider, token: string, header: DecodedJwt['header']): Promise<SigningKey | NoAccount> {
   const { config, keys } = provider
   const { issuer } = config
-  if (keys.keys.length === 0) await waitFor(provider, keys.started)
+  const deadlineMs = performance.now() + WAIT_MS
+  if (keys.keys.length === 0) await waitFor(provider, keys.started, deadlineMs)
   const known = await signerIn(keys.keys, token, header)
   if (known !== undefined) return known
-  const fetched = await waitFor(provider, keys.refresh())
+  const fetched = await waitFor(provider, keys.refresh(), deadlineMs)
   if (fetched === 'crowded') {
     const reason = `this node does not know the key of the token, and ${WAITING_MAX} calls wait for the keys of ${issuer} already: try again`
     return { type: 'undecided', reason }
@@ -157,19 +163,28 @@ async function keyOf(provider: Provider, token: string, header: DecodedJwt['head
   if (renewed !== undefined) return renewed
   const { kid } = header
   const { awaySinceMs } = keys
-  if (kid !== undefined && keys.keys.some(({ jwk }) => jwk.kid === kid))
+  // A slow provider may be about to send another key under this `kid`.
+  const isSlow = fetched === 'late' && awaySinceMs === undefined
+  if (!isSlow && kid !== undefined && keys.keys.some(({ jwk }) => jwk.kid === kid))
     return invalid(`its signature does not fit key ${shown(kid)} of ${issuer}: the token was changed, or the key was`)
   if (fetched === 'ended' && awaySinceMs === undefined)
     return invalid(`no key of ${issuer} signed it: its key (kid) is ${shown(kid)}, which is unknown or was withdrawn`)
-  const since = awaySinceMs === undefined ? '' : ` since ${new Date(awaySinceMs).toISOString()}`
-  const reason = `this node does not know the key of the token, and gets no keys from ${issuer}${since}: its log says why. Try again, or use another node`
+  const cause =
+    awaySinceMs === undefined
+      ? `still waits for the keys of ${issuer}`
+      : `gets no keys from ${issuer} since ${new Date(awaySinceMs).toISOString()}: its log says why`
+  const reason = `this node does not know the key of the token, and ${cause}. Try again, or use another node`
   return { type: 'undecided', reason }
 }
 
-async function waitFor(provider: Provider, fetch: Promise<void>): Promise<'ended' | 'late' | 'crowded'> {
+async function waitFor(
+  provider: Provider,
+  fetch: Promise<void>,
+  deadlineMs: number,
+): Promise<'ended' | 'late' | 'crowded'> {
   if (provider.waiting >= WAITING_MAX) return 'crowded'
   provider.waiting++
-  const hasEnded = await within(KEYS_TIMING.pauseMs + KEYS_TIMING.answerMs, fetch)
+  const hasEnded = await within(Math.max(0, deadlineMs - performance.now()), fetch)
   provider.waiting--
   return hasEnded ? 'ended' : 'late'
 }
