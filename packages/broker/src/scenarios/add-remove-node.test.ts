@@ -41,7 +41,7 @@ test('a fourth node joins through one address, replaces the first node, and find
   await expect.poll(async () => (await create()).ok, PATIENCE).toBe(true)
   load = new ProducerLoad(urls.slice(1))
   load.start({ orders: 2 })
-  await expect.poll(() => load.acked.length, PATIENCE).toBeGreaterThan(30)
+  await load.acknowledged(10)
 
   await loseAndPrepare(joining, [urls[2]!])
   const serve = () => serveNode(joining, { onFatal: fail, log: pino({ level: 'silent' }) })
@@ -68,8 +68,7 @@ test('a fourth node joins through one address, replaces the first node, and find
 
   await fourth.close()
   fourth = await serve()
-  const acked = load.acked.length
-  await expect.poll(() => load.acked.length, PATIENCE).toBeGreaterThan(acked + 20)
+  await load.acknowledged(10)
   await load.stop()
   for (const node of [cluster.nodes[1]!, cluster.nodes[2]!, fourth]) await expectStoredOnce(node, load.acked)
 
@@ -93,7 +92,7 @@ test('a recovered node gets two new nodes, and each partition three replicas aga
   await expect.poll(async () => (await create()).ok, PATIENCE).toBe(true)
   load = new ProducerLoad(urls)
   load.start({ orders: 2 })
-  await expect.poll(() => load.acked.length, PATIENCE).toBeGreaterThan(30)
+  await load.acknowledged(10)
   await load.stop()
   await expectStoredOnce(cluster.nodes[0]!, load.acked)
   await cluster.close()
@@ -128,8 +127,7 @@ test('a recovered node gets two new nodes, and each partition three replicas aga
 
 /** Reads through a removed node return new records, although its own replicas no longer receive them. */
 async function readsFromOthers(removed: RunningNode): Promise<void> {
-  const acked = load.acked.length
-  await expect.poll(() => load.acked.length, PATIENCE).toBeGreaterThan(acked + 10)
+  await load.acknowledged(10)
   for (const partition of [0, 1]) {
     const last = Math.max(...load.acked.filter(batch => batch.partition === partition).map(({ offset }) => offset))
     const ends: number[] = []

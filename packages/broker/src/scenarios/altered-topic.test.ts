@@ -27,7 +27,7 @@ test('a topic grows under load, its replicas move away from a drained node, and 
   await expect.poll(create, PATIENCE).toBe(true)
   load = new ProducerLoad(urls)
   load.start({ orders: 2 })
-  await expect.poll(() => load.acked.length, PATIENCE).toBeGreaterThan(30)
+  await load.acknowledged(10)
 
   const alter = async () => (await request('PATCH', '/orders', { replication: 3, partitions: 5 })).status
   // The cluster may not have reached its feature level yet.
@@ -46,9 +46,8 @@ test('a topic grows under load, its replicas move away from a drained node, and 
       .replicas()
       .filter(({ handle }) => handle.leading).length
   await expect.poll(leads, PATIENCE).toBe(0)
-  const acked = load.acked.length
   await cluster.stop(2)
-  await expect.poll(() => load.acked.length, PATIENCE).toBeGreaterThan(acked + 20)
+  await load.acknowledged(10)
   await cluster.start(2)
 
   await clusterClient(urls[0]!).drainNode({ node: 2, undo: true })

@@ -47,20 +47,14 @@ async function threeUnderLoad(): Promise<ProducerLoad> {
   await expect.poll(async () => (await create()).ok, PATIENCE).toBe(true)
   load = new ProducerLoad([1, 2, 3].map(urlOf))
   load.start({ orders: PARTITIONS })
-  await acknowledged(30)
+  await load.acknowledged(10)
   return load
-}
-
-/** Waits until this many more batches are acknowledged. */
-async function acknowledged(more: number): Promise<void> {
-  const least = load!.acked.length + more
-  await expect.poll(() => load!.acked.length, PATIENCE).toBeGreaterThan(least)
 }
 
 /** Replaces the lost folder of node 2, and checks that the new one has everything that was acknowledged. */
 async function replaceSecond(): Promise<void> {
   await cluster.stop(2)
-  await acknowledged(30)
+  await load!.acknowledged(10)
   await loseAndPrepare(cluster.configs[1]!, [urlOf(1)])
   await clusterClient(urlOf(3)).admitNode({ node: 2, replace: true })
   await cluster.start(2)
@@ -74,7 +68,7 @@ test('a lost folder is replaced by one command, and has every acknowledged batch
   const producers = await threeUnderLoad()
   const groups = groupsOf(1)
   await cluster.stop(2)
-  await acknowledged(30)
+  await producers.acknowledged(10)
   await loseAndPrepare(cluster.configs[1]!, [urlOf(1)])
   const starting = cluster.start(2)
   // Not before an operator declares the folder lost.
@@ -86,7 +80,7 @@ test('a lost folder is replaced by one command, and has every acknowledged batch
   await clusterClient(urlOf(3)).admitNode({ node: 2, replace: true })
   await starting
   await settled(cluster.nodes, [0, ...groups], ['1', '2:4', '3'])
-  await acknowledged(30)
+  await producers.acknowledged(10)
   await producers.stop()
   for (const node of cluster.nodes) await expectStoredOnce(node!, producers.acked)
 })

@@ -32,13 +32,8 @@ async function underLoad(name: string, partitions: number, replication: number):
   const load = new ProducerLoad(ALL.map(urlOf))
   loads.push(load)
   load.start({ [name]: partitions })
-  await acknowledged(load, 20)
+  await load.acknowledged(10)
   return load
-}
-
-async function acknowledged(load: ProducerLoad, more: number): Promise<void> {
-  const least = load.acked.length + more
-  await expect.poll(() => load.acked.length, PATIENCE).toBeGreaterThan(least)
 }
 
 function leaderOf(topic: string, partition: number): number {
@@ -59,9 +54,9 @@ async function remove(node: number, load: ProducerLoad): Promise<void> {
   }
   const [left, three] = [running().length - 1, { voters: 3, learners: 0 }]
   await expect.poll(members, PATIENCE).toEqual([{ voters: left, learners: 0 }, three, three])
-  await acknowledged(load, 20)
+  await load.acknowledged(10)
   await cluster.stop(node)
-  await acknowledged(load, 20)
+  await load.acknowledged(10)
 }
 
 /** Joins with an empty folder. */
@@ -74,7 +69,7 @@ async function add(node: number, load: ProducerLoad): Promise<void> {
       .get(0)
       ?.voters.some(voter => voter.startsWith(`${node}:`))
   await expect.poll(isVoter, PATIENCE).toBe(true)
-  await acknowledged(load, 20)
+  await load.acknowledged(10)
 }
 
 function groupsOf(topic: string): readonly number[] {

@@ -52,8 +52,7 @@ test('three nodes go from plain to accept, dial and require while appends go on'
       await expect
         .poll(() => NODES.filter(other => other !== node && !context.isConnected(other)), PATIENCE)
         .toEqual([])
-      const before = load.acked.length
-      await expect.poll(() => load.acked.length, PATIENCE).toBeGreaterThan(before + 5)
+      await load.acknowledged(2)
     }
     await load.stop()
     expect(load.failures).toEqual([])

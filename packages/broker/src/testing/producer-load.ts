@@ -1,6 +1,7 @@
 /** Idempotent producers that append to a cluster until they are stopped, and record the acknowledged batches. */
 
 import { randomBytes } from 'node:crypto'
+import { EventEmitter, once } from 'node:events'
 import { type Client, createClient } from '@connectrpc/connect'
 import { createConnectTransport } from '@connectrpc/connect-node'
 import { Credentials } from '@millrace/credentials'
@@ -28,6 +29,9 @@ export class ProducerLoad {
   readonly failures: MillraceError[] = []
   readonly #stop = new AbortController()
   readonly #clients: readonly Client<typeof LogService>[]
+  /** Number of acknowledged batches of each producer. */
+  readonly #counts: number[] = []
+  readonly #events = new EventEmitter()
   #running: Promise<unknown> = Promise.resolve()
 
   constructor(urls: readonly string[], credentials?: Credentials) {
@@ -42,6 +46,12 @@ export class ProducerLoad {
     this.#running = Promise.all(producers)
   }
 
+  /** Resolves when each producer has had `batches` more acknowledged. Only the time limit of the test applies. */
+  async acknowledged(batches: number): Promise<void> {
+    const goals = this.#counts.map(count => count + batches)
+    while (goals.some((goal, producer) => this.#counts[producer]! < goal)) await once(this.#events, 'acknowledged')
+  }
+
   /** Resolves when no append is in flight. */
   async stop(): Promise<void> {
     this.#stop.abort()
@@ -50,6 +60,7 @@ export class ProducerLoad {
 
   async #produce(topic: string, partition: number): Promise<void> {
     const id = randomBytes(16)
+    const index = this.#counts.push(0) - 1
     for (let sequence = 0; !this.#stop.signal.aborted; sequence++) {
       const producer = { id, epoch: 1, sequence }
       const key = Buffer.from(`${topic}-${partition}-${sequence % 7}`)
@@ -60,23 +71,25 @@ export class ProducerLoad {
         { key: null, value, createTime: 5 },
       ]
       const { bytes: recordSet } = encodeRecordSet(records, { codec: 'none' })
-      await this.#append({ topic, partition, recordSet, producer })
+      if (!(await this.#append({ topic, partition, recordSet, producer }))) return
+      this.#counts[index] = sequence + 1
+      this.#events.emit('acknowledged')
       await sleep(PAUSE_MS, this.#stop.signal)
     }
   }
 
-  /** Repeats the batch until it is stored. Its sequence number prevents duplicates. */
-  async #append(batch: Omit<AckedBatch, 'offset' | 'timestamp'>): Promise<void> {
+  /** Repeats the batch until it is stored. Its sequence number prevents duplicates. False if the load was stopped first. */
+  async #append(batch: Omit<AckedBatch, 'offset' | 'timestamp'>): Promise<boolean> {
     for (let attempt = 0; ; attempt++) {
       const client = this.#clients[attempt % this.#clients.length]!
       try {
         this.acked.push({ ...batch, ...(await appendBatch(client, batch, attempt > 0)) })
-        return
+        return true
       } catch (error) {
         const failure = toMillraceError(error)
         if (!failure.retryable && failure.outcome === 'not_stored') this.failures.push(failure)
         // After any error the batch is sent again with the same sequence number, unless the test is over.
-        if (this.#stop.signal.aborted) return
+        if (this.#stop.signal.aborted) return false
         await sleep(20, this.#stop.signal)
       }
     }

@@ -40,7 +40,7 @@ describe('a backup of three nodes under load', { timeout: 90_000 }, () => {
     await createTopics(urlsOf(cluster)[0]!)
     load = new ProducerLoad(urlsOf(cluster))
     load.start(TOPICS)
-    await expect.poll(() => load.acked.length, { timeout: 20_000 }).toBeGreaterThan(60)
+    await load.acknowledged(8)
     out = join(temporaryFolder(), 'backup')
   })
   afterEach(async () => {
@@ -55,7 +55,7 @@ describe('a backup of three nodes under load', { timeout: 90_000 }, () => {
   }, async () => {
     const before = load.acked.length
     const manifest = await createBackup({ urls: urlsOf(cluster).slice(1, 2), out })
-    await expect.poll(() => load.acked.length).toBeGreaterThan(before)
+    await load.acknowledged(1)
     await load.stop()
     await cluster.close()
     expect(await verifyBackup(out)).toMatchObject({ manifest, damage: [], others: [] })

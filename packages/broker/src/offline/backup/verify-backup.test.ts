@@ -26,7 +26,7 @@ describe('a backup', { timeout: 90_000 }, () => {
     const load = new ProducerLoad([running!.url])
     await createTopics(running!.url)
     load.start(TOPICS)
-    await expect.poll(() => load.acked.length, { timeout: 20_000 }).toBeGreaterThan(20)
+    await load.acknowledged(7)
     await load.stop()
     out = join(temporaryFolder(), 'backup')
     manifest = await createBackup({ urls: [running!.url], out })

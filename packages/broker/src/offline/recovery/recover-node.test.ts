@@ -47,9 +47,7 @@ beforeEach(async () => {
   await createTopic(urls()[0]!, { name: 'single', partitions: 3, replication: 1 })
   load = new ProducerLoad(urls())
   load.start({ orders: 2, single: 3 })
-  // Enough batches of the topic that all nodes have.
-  const ofOrders = () => load.acked.filter(({ topic }) => topic === 'orders').length
-  await expect.poll(ofOrders, { timeout: 20_000 }).toBeGreaterThan(60)
+  await load.acknowledged(8)
 })
 afterEach(async () => {
   await load.stop()
