@@ -68,7 +68,7 @@ describe('an offset is refused', () => {
     const end = await chats.create('chat', 'a')
     const [head, place] = end.split('_') as [string, string]
     const madeUp = [
-      ...['0', '-2', 'NaN', '1e3', `${end}0`, `${end}_0`, end.slice(1), 'x'.repeat(4_000)],
+      ...['0', '-2', 'NaN', '1e3', `${end}0`, `${end}_0`, `${end}_7`, end.slice(1), 'x'.repeat(4_000)],
       ...[`${head}_${'9'.repeat(place.length)}`, `${head}_${place.slice(0, -4)}1000`],
       ...[`${'9'.repeat(head.length)}_${place}`, `0001${head.slice(4)}_${place}`],
     ]

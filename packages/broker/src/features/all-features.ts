@@ -2,7 +2,7 @@
 import type { RestoreRule } from '@millrace/topics/offline'
 import type { BrokerContext, FeatureStates } from '../core/cluster/broker-context.ts'
 import { CONSOLE } from './console/feature.ts'
-import type { BrokerFeature, RecoverRule } from './contract/broker-feature.ts'
+import type { BrokerFeature } from './contract/broker-feature.ts'
 import { GROUPS } from './groups/feature.ts'
 import { KEYS } from './keys/feature.ts'
 import { RESULTS } from './results/feature.ts'
@@ -29,9 +29,4 @@ export function createFeatureStates(context: BrokerContext): FeatureStates {
 /** The rules run from the last feature to the first. That order must not change: all replicas have to get the same entries. */
 export function restoreRules(): readonly RestoreRule[] {
   return FEATURES.toReversed().flatMap(({ restore }) => (typeof restore === 'string' ? [] : [restore]))
-}
-
-/** The rules run in the same order as those of a restore. */
-export function recoverRules(): readonly RecoverRule[] {
-  return FEATURES.toReversed().flatMap(({ recover }) => (typeof recover === 'string' ? [] : [recover]))
 }

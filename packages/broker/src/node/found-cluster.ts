@@ -95,7 +95,7 @@ function refused(founding: ClusterFounding, error: FoundingError): StartError {
     if (restoredFrom !== undefined) {
       return new StartError(
         'CONFIG_INVALID',
-        `node ${error.node} was restored into cluster ${clusterId} from another backup, or with other nodes than ${nodes.join(', ')}: empty the folders and restore all nodes from one backup, with the same cluster.nodes. Nothing was changed`,
+        `node ${error.node} was restored into cluster ${clusterId} from another backup, by another version, or with other nodes than ${nodes.join(', ')}: empty the folders and restore all nodes from one backup, with the same cluster.nodes. Nothing was changed`,
         error,
       )
     }

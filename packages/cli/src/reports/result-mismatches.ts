@@ -24,7 +24,7 @@ function lineOf(mismatch: ResultMismatch): string {
       const advice = mismatch.isScheduled
         ? 'it waits although its jobs are no longer counted: finish or cancel it'
         : 'its last record is missing'
-      return `flow ${JSON.stringify(mismatch.id)} of ${mismatch.topic} ended while the backup was made; ${advice}`
+      return `flow ${JSON.stringify(mismatch.id)} of ${mismatch.topic} ended after the last entry that its own partition has; ${advice}`
     }
     case 'flowWithoutJobs':
       return `flow ${JSON.stringify(mismatch.id)} of ${mismatch.topic} waits for jobs of ${mismatch.jobs}, which is not in the backup: finish or cancel it`

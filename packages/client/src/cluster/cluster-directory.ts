@@ -1,9 +1,9 @@
 /**
  * What the client knows about the cluster: its nodes, its topics with their partitions, and the leaders of these. The
  * knowledge comes from any node that answers and from NOT_LEADER errors. It may be stale, which costs a redirect and never
- * correctness. At most one lookup per topic is in flight.
+ * correctness. Callers share one lookup per topic, except those of `current`.
  */
-import type { Partition } from '@millrace/proto'
+import type { DescribeTopicResponse, Partition } from '@millrace/proto'
 import { ERRORS, MillraceError } from '@millrace/record'
 import { toCaller } from '../base/caller-error.ts'
 import { cancelled, untilAborted } from '../base/cancellation.ts'
@@ -14,6 +14,7 @@ import type { Connection, ConnectionPool } from '../transport/connection.ts'
 import { NotProcessedError } from '../transport/not-processed-error.ts'
 import { isRefusal, rpcError, type Sent } from '../transport/rpc-error.ts'
 import { CallQueues } from './call-queues.ts'
+import { ClusterIdentity } from './cluster-identity.ts'
 import { LatestBatches } from './latest-batches.ts'
 import { NodeAddresses, type NodeRoute } from './node-addresses.ts'
 
@@ -50,6 +51,12 @@ export interface DirectoryOptions {
   readonly answered: () => void
 }
 
+/**
+ * How old a description may be. `any`: what a node knows without asking others. `recent`: the node tries to catch up with the
+ * catalogue first. `current`: it has to succeed.
+ */
+type Freshness = 'any' | 'recent' | 'current'
+
 export class ClusterDirectory {
   readonly lookUps: LatestBatches = new LatestBatches(({ topicId, partitions, ...question }, moreKeys, signal) =>
     this.call(
@@ -60,9 +67,8 @@ export class ClusterDirectory {
   )
   readonly #pool: ConnectionPool
   readonly #options: DirectoryOptions
-  readonly #addresses: NodeAddresses
-  /** Set by the first node that answers. */
-  #clusterId = ''
+  #addresses: NodeAddresses
+  readonly #identity: ClusterIdentity
   #hasAnswered = false
   readonly #topics = new Map<string, TopicView>()
   readonly #lookups = new Map<string, Promise<TopicView>>()
@@ -80,6 +86,12 @@ export class ClusterDirectory {
     this.#options = options
     this.#urls = [...options.urls]
     this.#addresses = new NodeAddresses(options.urls, runningMs)
+    this.#identity = new ClusterIdentity(pool, options, () => {
+      this.#topics.clear()
+      this.#replaced.clear()
+      this.#addresses = new NodeAddresses(options.urls, runningMs)
+      this.#urls = [...options.urls]
+    })
   }
 
   get routing(): Routing {
@@ -97,12 +109,17 @@ export class ClusterDirectory {
 
   /** @throws UNKNOWN_TOPIC, UNREACHABLE, CANCELLED */
   async topic(topic: string, signal?: AbortSignal): Promise<TopicView> {
-    return this.#topics.get(topic) ?? (await this.#lookUp(topic, true, signal))
+    return this.#topics.get(topic) ?? (await this.#lookUp(topic, this.#replaced.has(topic) ? 'recent' : 'any', signal))
   }
 
   /** Asks again, even if something is known. */
   refresh(topic: string, signal?: AbortSignal): Promise<TopicView> {
-    return this.#lookUp(topic, false, signal)
+    return this.#lookUp(topic, 'recent', signal)
+  }
+
+  /** Includes every change that was acknowledged before this call. @throws as `topic` */
+  current(topic: string, signal?: AbortSignal): Promise<TopicView> {
+    return untilAborted(this.#describe(topic, 'current'), signal)
   }
 
   forget(topic: string): void {
@@ -194,9 +211,9 @@ export class ClusterDirectory {
     return url === undefined ? '' : this.#addresses.describe(url)
   }
 
-  /** False for a node that says that it belongs to another cluster than the one that we have asked. */
+  /** @see ClusterIdentity.isOurs */
   isOurs(clusterId: string): boolean {
-    return this.#clusterId === '' || clusterId === '' || clusterId === this.#clusterId
+    return this.#identity.isOurs(clusterId)
   }
 
   /** The node at `url` does not lead the partition, or does not answer. `why`: its error, where that was not the first one. */
@@ -311,25 +328,30 @@ export class ClusterDirectory {
     if (this.#urls[0] !== url) this.#urls = [url, ...this.#urls.filter(other => other !== url)]
   }
 
-  /** @param mayLag what a node knows without asking others is enough */
-  #lookUp(topic: string, mayLag: boolean, signal?: AbortSignal): Promise<TopicView> {
+  #lookUp(topic: string, freshness: Freshness, signal?: AbortSignal): Promise<TopicView> {
     let lookup = this.#lookups.get(topic)
     if (lookup === undefined) {
-      lookup = this.#describe(topic, mayLag).finally(() => this.#lookups.delete(topic))
+      lookup = this.#describe(topic, freshness).finally(() => this.#lookups.delete(topic))
       this.#lookups.set(topic, lookup)
     }
     return untilAborted(lookup, signal)
   }
 
-  async #describe(name: string, mayLag: boolean): Promise<TopicView> {
+  async #describe(name: string, freshness: Freshness): Promise<TopicView> {
+    const ask: AnyCall<DescribeTopicResponse> = async ({ topics }, options) => {
+      const answer = await topics.describeTopic({ name, mayLag: freshness === 'any' }, options)
+      if (freshness !== 'current' || !answer.mayBeBehind) return answer
+      throw new MillraceError('NO_LEADER', `the catalogue has no leader, so the partitions of ${name} are not certain`)
+    }
     const [{ topic, featureLevel }] = await Promise.all([
-      this.call(({ topics }, options) => topics.describeTopic({ name, mayLag }, options)),
+      this.call(ask),
       // Needed in any case as long as no node is known.
-      this.#clusterId === '' && this.#options.routing === 'leader' && this.#refreshNodes(),
+      !this.#identity.isKnown && this.#options.routing === 'leader' && this.#refreshNodes(),
     ])
     if (topic === undefined) throw new MillraceError('INTERNAL', `a broker describes ${name} with nothing`)
     const id = Number(topic.id)
-    if (id !== 0 && id <= (this.#replaced.get(name) ?? 0)) {
+    // A lower id is not refused: a restore can bring an earlier topic back.
+    if (id !== 0 && id === this.#replaced.get(name)) {
       throw new MillraceError(
         'REPLICA_BEHIND',
         `a node still has the topic ${name} that was deleted; another one has its name`,
@@ -362,8 +384,8 @@ export class ClusterDirectory {
       url: asked,
       answer: await cluster.describeCluster({}, options),
     }))
-    const { nodes, node, clusterId } = answer
-    if (this.#clusterId === '') this.#clusterId = clusterId
+    const { nodes, node } = answer
+    this.#identity.noteFirst(answer)
     this.#addresses.update(nodes, { node, url })
     // Nodes that moved leave their old address behind.
     const { urls } = this.#addresses

@@ -20,23 +20,31 @@ export async function startsOf(
 ): Promise<readonly PartitionStart[]> {
   const startedAt = context.now()
   const known = context.directory.known(options.topic)
-  const isEnough = known !== undefined && canUse(known, start, partitions)
-  const view = isEnough ? known : await currentView(context, options, startedAt)
+  const isWhole = partitions === undefined && start.others !== null
+  const isEnough = known !== undefined && !isWhole && canUse(known, start, partitions)
+  // A live read finds added partitions later, and the number of partitions of a topic with keys is fixed.
+  const needsAll = isWhole && !options.live && options.key === undefined
+  const view = isEnough ? known : await currentView(context, options, startedAt, needsAll)
   const starts = chosen(view, start, partitions)
   return start.last === 0 ? starts : newest(context, options, startedAt, start.last, starts)
 }
 
 /** Whether what is known of the topic is enough: the number of partitions may have changed since. */
 function canUse({ id, partitions: count }: TopicView, start: ReadStart, partitions?: readonly number[]): boolean {
-  if (partitions === undefined && start.others !== null) return false
   const wanted = partitions ?? [...start.named.keys()]
   return (start.topicId === 0 || start.topicId === id) && wanted.every(partition => partition < count)
 }
 
-async function currentView(context: ReaderContext, options: StreamOptions, startedAt: number): Promise<TopicView> {
+async function currentView(
+  context: ReaderContext,
+  options: StreamOptions,
+  startedAt: number,
+  needsAll: boolean,
+): Promise<TopicView> {
+  const { directory } = context
   const { topic, signal, identity } = options
   return await untilAnswered(context, options, startedAt, async () => {
-    const view = await context.directory.refresh(topic, signal)
+    const view = await (needsAll ? directory.current(topic, signal) : directory.refresh(topic, signal))
     // Without a position of the past, the topic is whichever has the name when its records are read.
     if (identity.id !== 0) identity.check(view.id)
     return view

@@ -54,6 +54,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     note_uses: 5,
     revoke_account: 13,
     readmit_account: 13,
+    start_timeline: 15,
   },
   'millrace.v1alpha1.CatalogueConsumerGroup': {
     id: 2,
@@ -99,6 +100,8 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     next_identity: 4,
     uses_since_time: 5,
     next_revocation: 13,
+    timeline: 15,
+    origin_cluster_id: 15,
   },
   'millrace.v1alpha1.CatalogueTopic': {
     id: 1,
@@ -110,6 +113,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     grown_time: 3,
     grown_from: 3,
     earlier_growths: 5,
+    timelines: 15,
   },
   'millrace.v1alpha1.CheckpointMeta': {
     format: 1,
@@ -309,6 +313,10 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     transition: 1,
     lease_reads: 1,
     last_replica: 1,
+  },
+  'millrace.v1alpha1.GroupEnd': {
+    group: 15,
+    next_offset: 15,
   },
   'millrace.v1alpha1.GroupRange': {
     first: 3,
@@ -587,6 +595,11 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     leaving: 6,
     is_restoring: 6,
   },
+  'millrace.v1alpha1.StartTimelineCommand': {
+    timeline: 15,
+    previous_cluster_id: 15,
+    ends: 15,
+  },
   'millrace.v1alpha1.StepKind': {
     STEP_KIND_UNSPECIFIED: 1,
     STEP_KIND_ADD_VOTER: 1,
@@ -649,6 +662,10 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
   'millrace.v1alpha1.TopicGrowth': {
     partitions: 5,
     time: 5,
+  },
+  'millrace.v1alpha1.TopicTimeline': {
+    id: 15,
+    offsets: 15,
   },
   'millrace.v1alpha1.Transition': {
     TRANSITION_UNSPECIFIED: 1,

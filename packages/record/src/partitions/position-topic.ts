@@ -7,7 +7,11 @@
  * encoded in the numbers of leading zeroes: a number with `d` digits in a field of `w` digits can have 0 to `w - d` of
  * them, which represents one digit of the id in base `w - d + 1`. An id that does not fit (a high id with only one
  * partition) is added as a separate item, `topic:1234`, which older versions refuse by name.
+ *
+ * After a restore, a further item has the timeline of each partition, in their order: `timeline:1z9x4k..0`. An empty or missing
+ * element repeats the one before it. Without this item, all are in the first timeline.
  */
+import { FIRST_TIMELINE } from './timeline.ts'
 
 /** A number, with the colon that follows a partition. */
 const NUMBER = /(\d+)(:?)/g
@@ -16,6 +20,7 @@ const OFFSET_DIGITS = 16
 /** At the end of event ids: how many records the event stream may still send. No part of the position. */
 const LEFT = /,left:\d{1,16}$/
 const NAMED_ID = /,topic:(\d{1,16})$/
+const TIMELINES = /,timeline:([0-9a-z][0-9a-z.]*)$/
 
 /** @param position a non-empty position without leading zeroes */
 export function withTopicId(position: string, topicId: number): string {
@@ -29,12 +34,35 @@ export function withTopicId(position: string, topicId: number): string {
   return rest === 0 ? padded : `${position},topic:${topicId}`
 }
 
+/** @param timelines one for each partition of the position, in its order */
+export function withTimelines(position: string, timelines: readonly number[]): string {
+  if (timelines.every(id => id === FIRST_TIMELINE)) return position
+  const changes = timelines.map((id, i) => (id === timelines[i - 1] ? '' : id.toString(36)))
+  return `${position},timeline:${changes.slice(0, changes.findLastIndex(Boolean) + 1).join('.')}`
+}
+
 /**
- * Separates a position from its topic id. `topicId` is 0 if there is none, because an older version or a person wrote
+ * The timeline of each partition of a position, in its order. Empty for a position without a topic id: a person may have written
+ * it, and means the records that have these offsets now.
+ */
+export function timelinesIn(text: string): readonly number[] {
+  const { position, topicId } = splitTopicId(text)
+  if (topicId === 0) return []
+  const changes = TIMELINES.exec(text.replace(LEFT, ''))?.[1]?.split('.') ?? []
+  let id = FIRST_TIMELINE
+  return position.split(',').map((_, i) => {
+    // An id that no node can have written must still fit into a request, where it is refused.
+    if (changes[i]) id = Math.min(Number.parseInt(changes[i], 36), 0xffff_ffff)
+    return id
+  })
+}
+
+/**
+ * Separates a position from its topic id and timelines. `topicId` is 0 if there is none, because an older version or a person wrote
  * the position.
  */
 export function splitTopicId(text: string): { readonly position: string; readonly topicId: number } {
-  const position = text.replace(LEFT, '')
+  const position = text.replace(LEFT, '').replace(TIMELINES, '')
   const named = NAMED_ID.exec(position)
   if (named !== null) return { position: position.slice(0, named.index), topicId: Number(named[1]) }
   let topicId = 0

@@ -44,6 +44,8 @@ export interface TopicInfo {
   readonly id: number
   readonly config: TopicConfig
   readonly partitions: readonly PartitionInfo[]
+  /** Where each restore or recovery ended the partitions, by partition. Absent if there was none. See `timelinesOf`. */
+  readonly timelines?: readonly { readonly id: number; readonly offsets: readonly number[] }[]
 }
 
 export interface CreateTopic {

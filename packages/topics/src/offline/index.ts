@@ -9,9 +9,13 @@ export { LogContinuation } from './log-continuation.ts'
 export { markText } from './mark-text.ts'
 export { cataloguePlacesOn, placesOn } from './placement.ts'
 export {
+  type CopiedState,
+  type CrossReferences,
   copiedState,
+  type MovedRecord,
   movedIn,
   type OtherCopies,
+  otherCopies,
   type RestoreRule,
   reconcileGroups,
   reconcileResults,

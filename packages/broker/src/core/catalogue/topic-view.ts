@@ -26,9 +26,9 @@ const CATCH_UP_MS = 1_000
 /** @throws MillraceError INVALID_NAME, UNKNOWN_TOPIC */
 export const describeTopic: SharedMethod<Calls['describeTopic']> = {
   handle: async (context, { name, mayLag }) => {
-    if (!mayLag) await within(CATCH_UP_MS, context.topics.waitCatalogue())
+    const mayBeBehind = !mayLag && !(await within(CATCH_UP_MS, context.topics.waitCatalogue()))
     const topic = topicMessage(context.topics, await findTopic(context, name))
-    return create(DescribeTopicResponseSchema, { topic, featureLevel: context.topics.level.current })
+    return create(DescribeTopicResponseSchema, { topic, featureLevel: context.topics.level.current, mayBeBehind })
   },
   others: (context, { topic }) => holdersOfOthers(context, [topic!]),
   join: (context, _, [own, ...others]) => {

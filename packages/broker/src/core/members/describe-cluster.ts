@@ -9,6 +9,7 @@ export function describeCluster(context: BrokerContext): DescribeClusterResponse
   const removed = new Set(members.nodes().flatMap(entry => (entry.removed ? [entry.node] : [])))
   return create(DescribeClusterResponseSchema, {
     clusterId: context.clusterId,
+    originClusterId: context.topics.lineage?.originClusterId ?? context.clusterId,
     node: nodeId,
     nodes: directory.nodes
       .filter(({ node }) => !removed.has(node))

@@ -28,7 +28,7 @@ import { copiedBatchBytesMax, shareBuffer } from './read-buffer.ts'
 import type { ReadOptions } from './read-event.ts'
 import { keptRequest, ReadRoom } from './read-room.ts'
 import { readBatches, readResponse, subscribed } from './read-stream.ts'
-import { fromWirePosition } from './start-position.ts'
+import { checkTimeline, fromWirePosition } from './start-position.ts'
 
 /**
  * @param signal fires when the call is over or the node stops
@@ -134,8 +134,10 @@ async function* readOne(
   index: number,
   options: SharedOptions,
 ) {
-  const { partition, from } = request.partitions[index]!
-  const read = await openRead(context, topic, partition, { ...options, from: fromWirePosition(from) })
+  const { partition, from: wire } = request.partitions[index]!
+  const from = fromWirePosition(wire)
+  checkTimeline(topic, partition, from)
+  const read = await openRead(context, topic, partition, { ...options, from })
   yield readResponse(subscribed(context, read, topic, request))
   const single = { format: request.format, recordsMax: 0n }
   for await (const message of readBatches(context, single, read)) yield readResponse(message)

@@ -22,7 +22,7 @@ import {
   RecordSetReader,
   recordBytes,
 } from '@millrace/record'
-import type { TopicInfo } from '@millrace/topics'
+import { type TopicInfo, timelinesOf } from '@millrace/topics'
 import type { Allowance } from '../../access/allowance.ts'
 import { giveWay } from '../../base/support/give-way.ts'
 import { checkKey, requireKeys } from '../catalogue/keyed-topic.ts'
@@ -36,7 +36,7 @@ import { openPartitionRead } from './partition-read.ts'
 import type { FramesEvent, IdleEvent, OpenRead, ReadOptions, RecordsEvent } from './read-event.ts'
 import { keptRequest, ReadRoom, type SentAs } from './read-room.ts'
 import { decodedBytes } from './record-bytes.ts'
-import { fromWirePosition } from './start-position.ts'
+import { checkTimeline, fromWirePosition } from './start-position.ts'
 
 /** One message of the stream. Frames are sent as stored, by reference; a message has at least one. */
 export type ReadMessage =
@@ -97,6 +97,7 @@ async function open(
       signal,
     }),
   }
+  checkTimeline(topic, request.partition, options.from)
   // The caller did not choose this node for its replicas, so the read may be forwarded.
   if (request.anyReplica) return openRead(context, topic, request.partition, options)
   const partition = await localPartition(context, topic, request.partition)
@@ -140,6 +141,7 @@ export function subscribed(
         highWatermark: BigInt(read.highWatermark),
         topicId: BigInt(topic.id),
         byKey: key !== undefined,
+        timelines: timelinesOf(topic, read.partition).map(({ id, offset }) => ({ id, offset: BigInt(offset) })),
       }),
     },
   })

@@ -1,13 +1,14 @@
 /** Where a read begins, and the offset that this means in a partition. */
 import type { StartPosition as WirePosition } from '@millrace/proto'
-import { MillraceError } from '@millrace/record'
-import type { Partition } from '@millrace/topics'
+import { FIRST_TIMELINE, MillraceError, timelineEnd } from '@millrace/record'
+import { type Partition, type TopicInfo, timelinesOf } from '@millrace/topics'
 
 export type StartPosition =
   | { readonly type: 'earliest' }
   /** Records appended after the subscription. */
   | { readonly type: 'latest' }
-  | { readonly type: 'offset'; readonly offset: number }
+  /** Without `timeline`, the offset means the record that has it now. */
+  | { readonly type: 'offset'; readonly offset: number; readonly timeline?: number | undefined }
   /** The first record appended at or after `timeMs`. */
   | { readonly type: 'time'; readonly timeMs: number }
 
@@ -21,7 +22,7 @@ export function fromWirePosition(wire: WirePosition | undefined): StartPosition 
     case 'latest':
       return { type: 'latest' }
     case 'offset':
-      return { type: 'offset', offset: safe(position.value, 'from.offset') }
+      return { type: 'offset', offset: safe(position.value, 'from.offset'), timeline: wire?.timeline }
     case 'time':
       return { type: 'time', timeMs: safe(position.value, 'from.time') }
   }
@@ -30,6 +31,23 @@ export function fromWirePosition(wire: WirePosition | undefined): StartPosition 
 function safe(value: bigint, name: string): number {
   if (value >= 0n && value <= BigInt(Number.MAX_SAFE_INTEGER)) return Number(value)
   throw new MillraceError('INVALID_ARGUMENT', `${name}: ${value} is not in 0 to 2^53 - 1`)
+}
+
+/** @throws MillraceError OFFSET_OUT_OF_RANGE if a restore or recovery has lost records that the reader has passed */
+export function checkTimeline(topic: TopicInfo, partition: number, from: StartPosition): void {
+  if (from.type !== 'offset' || from.timeline === undefined) return
+  const { offset, timeline } = from
+  const starts = timelinesOf(topic, partition)
+  const end = timelineEnd(starts, timeline)
+  if (offset <= end) return
+  // An unknown timeline has most likely begun at the same backup as one of ours.
+  const restoredEnd = Math.max(end, Math.min(timelineEnd(starts, FIRST_TIMELINE), offset))
+  const where = `${topic.name}/${partition}`
+  throw new MillraceError(
+    'OFFSET_OUT_OF_RANGE',
+    `position ${offset} of ${where} is from before a restore or recovery, which lost its records from offset ${restoredEnd} on. Other records may have these offsets now: continue at offset ${restoredEnd} to miss none of them`,
+    { details: { offset, partition, restoredEnd } },
+  )
 }
 
 /** @throws MillraceError OFFSET_OUT_OF_RANGE naming the valid range; PARTITION_HALTED for an offset that is not reached */

@@ -10,6 +10,7 @@
 import { join } from 'node:path'
 import type { GroupLog } from '@millrace/log-store'
 import type { BootstrapOptions, RaftNode } from '@millrace/raft-node'
+import { FEATURE_LEVEL } from '@millrace/record'
 import { readIfExists, writeDurably } from '../../base/support/durable-file.ts'
 
 const RESTORED_FILE = 'restored'
@@ -17,9 +18,12 @@ const RESTORED_FILE = 'restored'
 /** Larger than any group id that a catalogue assigns. */
 export const RESTORE_GROUP: number = Number.MAX_SAFE_INTEGER
 
-/** Records the backup of a folder, by the checksum of its manifest. Durable when it resolves. */
+/**
+ * Records the backup of a folder, by the checksum of its manifest. The feature level is part of it, because versions may add
+ * different entries to the same backup. Durable when it resolves.
+ */
 export async function writeRestored(dataDir: string, backup: string): Promise<void> {
-  await writeDurably(dataDir, RESTORED_FILE, `${backup}\n`)
+  await writeDurably(dataDir, RESTORED_FILE, `${backup} level ${FEATURE_LEVEL}\n`)
 }
 
 /** The backup that a folder was restored from, if any. */

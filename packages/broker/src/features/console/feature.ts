@@ -51,5 +51,4 @@ export const CONSOLE: BrokerFeature<'console'> = {
   memoryBytes: { history: ({ features }) => features.console.history.bytes, events: 'not measured yet' },
   logBytes: 'holds nothing',
   restore: 'nothing to reconcile',
-  recover: 'nothing to reconcile',
 }

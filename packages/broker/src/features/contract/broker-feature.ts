@@ -2,14 +2,12 @@
  * The questions that every feature of the broker answers. No member is optional, so the compiler asks each of them. A value that
  * ends in `yet` marks a known gap; `all-features.test.ts` lists them all.
  */
-import type { GroupLog } from '@millrace/log-store'
 import type { Topics } from '@millrace/topics'
-import type { LogContinuation, RestoreRule } from '@millrace/topics/offline'
+import type { RestoreRule } from '@millrace/topics/offline'
 import type { Registry } from 'prom-client'
 import type { RequestLimits } from '../../core/calls/core-limits.ts'
 import type { AnyRow } from '../../core/calls/row.ts'
 import type { BrokerContext, FeatureStates } from '../../core/cluster/broker-context.ts'
-import type { Storage } from '../../core/storage/node-storage.ts'
 
 export interface BrokerFeature<Name extends keyof FeatureStates = keyof FeatureStates> {
   /** Creates `context.features[Name]` when a node starts. Must not read `context.features`, and starts no work. */
@@ -22,10 +20,8 @@ export interface BrokerFeature<Name extends keyof FeatureStates = keyof FeatureS
   readonly memoryBytes: Holdings
   /** The feature's share of the logs on the node, apart from ordinary records. */
   readonly logBytes: Holdings
-  /** Runs for each partition in `backup restore`, whose copies were taken at different moments. */
-  readonly restore: Reconciliation<RestoreRule>
-  /** Runs for each partition in `cluster recover`, whose logs may have lost their newest entries. */
-  readonly recover: Reconciliation<RecoverRule>
+  /** Runs for each partition in `backup restore` and in `cluster recover`. In both, the logs end at different moments. */
+  readonly restore: RestoreRule | 'nothing to reconcile' | 'not reconciled yet'
 }
 
 /**
@@ -38,8 +34,3 @@ export type AddMetrics = (registry: Registry, topics: Topics) => () => Promise<s
 export type Holdings =
   | Readonly<Record<string, ((context: BrokerContext) => number) | 'not measured yet'>>
   | 'holds nothing'
-
-type Reconciliation<Rule> = Rule | 'nothing to reconcile' | 'not reconciled yet'
-
-/** Adds entries to a surviving log where it contradicts the other logs in `storage`. An interrupted recovery runs it again. */
-export type RecoverRule = (entries: LogContinuation, log: GroupLog, storage: Storage) => Promise<void>

@@ -114,5 +114,4 @@ export const GROUPS: BrokerFeature<'groups'> = {
     entries: inAllReplicas('otherEntries'),
   },
   restore: reconcileGroups,
-  recover: 'not reconciled yet',
 }

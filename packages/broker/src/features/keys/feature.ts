@@ -30,5 +30,4 @@ export const KEYS: BrokerFeature<'keys'> = {
   logBytes: 'holds nothing',
   // Each replica derives its index from its own log.
   restore: 'nothing to reconcile',
-  recover: 'nothing to reconcile',
 }

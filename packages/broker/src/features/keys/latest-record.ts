@@ -4,7 +4,7 @@
  */
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import type { LatestResponseSchema, LogService } from '@millrace/proto'
-import { recordBytes } from '@millrace/record'
+import { FIRST_TIMELINE, recordBytes } from '@millrace/record'
 import type { Partition } from '@millrace/topics'
 import { giveWay } from '../../base/support/give-way.ts'
 import { messageBytes } from '../../base/support/message-bytes.ts'
@@ -41,13 +41,14 @@ export const latestRecord: LeaderWiseRead<typeof LogService.method.latest> = {
   handle: async (context, partitions, { key, moreKeys, topicId, withControl }) => {
     await confirmLeaderships(context.topics, partitions)
     const keys = [key, ...moreKeys]
+    const timeline = context.topics.lineage?.timeline ?? FIRST_TIMELINE
     const atOnce = Math.ceil(LOOKUPS_AT_ONCE / partitions.length)
     const answers: Answer[] = []
     for (let bytes = 0; answers.length < keys.length && bytes < ANSWER_BYTES; ) {
       if (answers.length > 0) await giveWay()
       const some = keys.slice(answers.length, answers.length + atOnce)
       const found = await Promise.all(some.map(each => newestOf(context, partitions, each, withControl)))
-      answers.push(...found.map(answer => ({ ...answer, topicId })))
+      answers.push(...found.map(answer => ({ ...answer, topicId, timeline })))
       bytes += messageBytes(found)
     }
     return together(answers)
@@ -80,10 +81,10 @@ async function newestOf(
 /** The answers for one or more keys as one message, as far as they fit. */
 function together(answers: readonly Answer[]): Answer {
   let bytes = 0
-  const kept = answers.flatMap(({ record, partition = 0, topicId = 0n }) => {
+  const kept = answers.flatMap(({ record, partition = 0, topicId = 0n, timeline = FIRST_TIMELINE }) => {
     if (bytes >= ANSWER_BYTES) return []
     bytes += messageBytes(record)
-    return [{ partition, topicId, ...(record && { record }) }]
+    return [{ partition, topicId, timeline, ...(record && { record }) }]
   })
   return { ...kept[0], more: kept.slice(1) }
 }

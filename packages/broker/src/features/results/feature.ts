@@ -60,5 +60,4 @@ export const RESULTS: BrokerFeature<'results'> = {
   },
   logBytes: { commands: 'not measured yet' },
   restore: reconcileResults,
-  recover: 'not reconciled yet',
 }

@@ -35,5 +35,4 @@ export const SCHEDULES: BrokerFeature<'schedules'> = {
   memoryBytes: { scheduledRecords: 'not measured yet', recordIds: 'not measured yet' },
   logBytes: { scheduledRecords: inAllReplicas('scheduledRecords') },
   restore: reconcileSchedules,
-  recover: 'not reconciled yet',
 }

@@ -45,5 +45,4 @@ export const STREAMS: BrokerFeature<'streams'> = {
   logBytes: { controlRecords: 'not measured yet' },
   // A fork refers to offsets of its source, which may be in another partition.
   restore: 'not reconciled yet',
-  recover: 'not reconciled yet',
 }

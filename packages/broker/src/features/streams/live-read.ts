@@ -6,15 +6,16 @@
  */
 import { MillraceError } from '@millrace/record'
 import { performance, wallMs } from '@millrace/record/real-timers'
-import { parseStreamOffset, type ReadStart, type StreamState, streamOffset, unknownStream } from '@millrace/topics'
+import { parseStreamOffset, type ReadStart, type StreamState, unknownStream } from '@millrace/topics'
 import type { Hold } from '../../access/allowance.ts'
 import { chunkBytes } from './chunk-bytes.ts'
 import type { FeedListener, HeardRecord, StreamFeed } from './stream-feed.ts'
 import { chunkOf, type FoundChunks, pageOf } from './stream-pages.ts'
-import type { FollowOptions, StreamChunk, StreamFollower, StreamPage } from './streams.ts'
+import { offsetIn } from './stream-timelines.ts'
+import type { FollowOptions, StreamChunk, StreamFollower, StreamPage, StreamRef } from './streams.ts'
 
 export interface LiveReadOptions extends FollowOptions {
-  readonly name: string
+  readonly stream: StreamRef
   readonly from: string
   readonly feed: StreamFeed
   readonly findChunks: (from: ReadStart, bytesMax: number) => Promise<FoundChunks>
@@ -57,7 +58,7 @@ export class LiveRead implements StreamFollower, FeedListener {
   constructor(options: LiveReadOptions) {
     this.#options = options
     this.#offset = options.from
-    options.feed.add(options.name, this)
+    options.feed.add(options.stream.name, this)
   }
 
   async next(): Promise<StreamPage | undefined> {
@@ -81,7 +82,7 @@ export class LiveRead implements StreamFollower, FeedListener {
     this.#isOver = true
     this.#hold?.release()
     this.#waitForRoom?.abort()
-    this.#options.feed.remove(this.#options.name, this)
+    this.#options.feed.remove(this.#options.stream.name, this)
     this.#options.onClose(this)
     this.#wakeUp()
   }
@@ -106,7 +107,7 @@ export class LiveRead implements StreamFollower, FeedListener {
     this.#taken = offset
     this.#state = note.state ?? (value === null ? state : { ...state, end: offset })
     if (value !== null) {
-      this.#chunks.push(chunkOf(state, { offset, timestamp, data: Buffer.from(value), isPacked }))
+      this.#chunks.push(chunkOf(this.#options.stream, state, { offset, timestamp, data: Buffer.from(value), isPacked }))
       this.#bytes += value.length
       // A write is a use.
       this.#checkLater(state)
@@ -149,11 +150,18 @@ export class LiveRead implements StreamFollower, FeedListener {
     const chunks = this.#chunks
     this.#chunks = []
     this.#bytes = 0
-    return { id, contentType, chunks, offset: streamOffset(state, state.end), isUpToDate: true, isClosed }
+    return {
+      id,
+      contentType,
+      chunks,
+      offset: offsetIn(this.#options.stream, state, state.end),
+      isUpToDate: true,
+      isClosed,
+    }
   }
 
   async #catchUp(): Promise<StreamPage | undefined> {
-    const { feed, findChunks, name } = this.#options
+    const { feed, findChunks, stream } = this.#options
     const before = this.#state
     this.#wake = undefined
     await feed.started
@@ -167,12 +175,12 @@ export class LiveRead implements StreamFollower, FeedListener {
       if (this.#isOver) return undefined
       // Its offset was valid, so another stream has the name now.
       const isReplaced = before !== undefined && error instanceof MillraceError && error.code === 'INVALID_ARGUMENT'
-      throw isReplaced ? unknownStream(name) : error
+      throw isReplaced ? unknownStream(stream.name) : error
     } finally {
       hold.release()
     }
     const { state, newest } = found.view
-    if (before !== undefined && before.id !== state.id) throw unknownStream(name)
+    if (before !== undefined && before.id !== state.id) throw unknownStream(stream.name)
     const page = pageOf(found)
     this.#state = state
     this.#taken = newest
@@ -210,9 +218,9 @@ export class LiveRead implements StreamFollower, FeedListener {
 
   /** A reader that does not ask for its next page yet still uses the stream. */
   async #checkWhileBusy(): Promise<void> {
-    const { findChunks, name } = this.#options
+    const { findChunks, stream } = this.#options
     const { state } = (await findChunks('now', 1)).view
-    if (state.id !== this.#state?.id) throw unknownStream(name)
+    if (state.id !== this.#state?.id) throw unknownStream(stream.name)
     this.#checkLater(state)
   }
 

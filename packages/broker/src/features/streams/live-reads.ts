@@ -28,10 +28,10 @@ export class LiveReads {
   }
 
   /** @throws MillraceError THROTTLED, SHUTTING_DOWN */
-  open(stream: StreamRef, options: Omit<LiveReadOptions, 'name' | 'feed' | 'onClose'>): LiveRead {
+  open(stream: StreamRef, options: Omit<LiveReadOptions, 'stream' | 'feed' | 'onClose'>): LiveRead {
     if (this.#context.stopping.aborted) throw this.#stopped()
     const counted = countReads(this.#context, 1)
-    const read = new LiveRead({ ...options, name: stream.name, feed: this.#feedOf(stream), onClose: this.#forget })
+    const read = new LiveRead({ ...options, stream, feed: this.#feedOf(stream), onClose: this.#forget })
     this.#reads.set(read, counted)
     this.#timer ??= setInterval(() => this.#tick(), TICK_MS).unref()
     return read

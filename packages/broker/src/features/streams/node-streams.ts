@@ -13,7 +13,6 @@ import {
   type StreamOrigin,
   type StreamStep,
   type StreamView,
-  streamOffset,
   type TopicInfo,
 } from '@millrace/topics'
 import { requireKeys } from '../../core/catalogue/keyed-topic.ts'
@@ -25,6 +24,7 @@ import { partitionOfStream } from './local-steps.ts'
 import { StepRouter } from './step-router.ts'
 import { askedOrigin, deletedIdIn, planFork, releaseForks } from './stream-forks.ts'
 import { type FoundChunks, findChunks, pageOf, siblingOf } from './stream-pages.ts'
+import { offsetIn } from './stream-timelines.ts'
 import type {
   AppendedToStream,
   FollowOptions,
@@ -80,8 +80,8 @@ export class NodeStreams implements Streams {
         ? this.#run(stream, { ...step, origin }).then(answer => answer.stream!)
         : this.#fork(stream, id, request, origin))
       const isCreated = view.state.id === id
-      const difference = isCreated ? undefined : differenceOf(view, request, origin)
-      if (difference === undefined) return { info: infoOf(view), isCreated }
+      const difference = isCreated ? undefined : differenceOf(stream, view, request, origin)
+      if (difference === undefined) return { info: infoOf(stream, view), isCreated }
       throw new MillraceError('STREAM_CONFLICT', `stream ${stream.name} exists, ${difference}`)
     } catch (cause) {
       if (deletedIdIn(cause) === undefined) throw cause
@@ -116,7 +116,7 @@ export class NodeStreams implements Streams {
     const answer = await this.#run(stream, { type: 'append', contentType, body, closes, producer, order })
     const { state } = answer.stream!
     return {
-      offset: streamOffset(state, state.end),
+      offset: offsetIn(stream, state, state.end),
       isClosed: state.isClosed,
       isDuplicate: answer.stored === 0,
       producerSequence: answer.producerSequence,
@@ -128,7 +128,7 @@ export class NodeStreams implements Streams {
   }
 
   async describe(stream: StreamRef): Promise<StreamInfo> {
-    return infoOf((await this.#run(stream, { type: 'describe' })).stream!)
+    return infoOf(stream, (await this.#run(stream, { type: 'describe' })).stream!)
   }
 
   async read(stream: StreamRef, from: string, bytesMax: number): Promise<StreamPage> {
@@ -185,13 +185,14 @@ function checkKeepsRecords({ name, config }: TopicInfo): void {
 
 /** Undefined: the request would have made such a stream. What a fork leaves to its source is not compared. */
 function differenceOf(
+  stream: StreamRef,
   { state, origin }: StreamView,
   { contentType, ttlSeconds, expireTimeMs, isClosed = false }: NewStream,
   asked: Omit<StreamOrigin, 'parts'> | undefined,
 ): string | undefined {
   if (state.isFork !== (asked !== undefined)) return state.isFork ? 'as a fork' : 'and is no fork'
   if (asked !== undefined && origin !== undefined) {
-    const isSamePlace = asked.offset === '' || asked.offset === (origin.offset || endOf(origin))
+    const isSamePlace = asked.offset === '' || asked.offset === (origin.offset || endOf(stream, origin))
     if (asked.source !== origin.source || !isSamePlace || asked.subOffset !== origin.subOffset)
       return 'as a fork of another stream, or at another offset'
   }
@@ -204,14 +205,14 @@ function differenceOf(
   return undefined
 }
 
-function endOf({ parts }: StreamOrigin): string | undefined {
+function endOf(fork: StreamRef, { parts }: StreamOrigin): string | undefined {
   const last = parts.at(-1)
-  return last && streamOffset({ generation: parts.length - 1, id: last.id }, last.end)
+  return last && offsetIn(siblingOf(fork, last.name), { generation: parts.length - 1, id: last.id }, last.end)
 }
 
-function infoOf({ state, origin, updateTimeMs }: StreamView): StreamInfo {
+function infoOf(stream: StreamRef, { state, origin, updateTimeMs }: StreamView): StreamInfo {
   const { id, contentType, isClosed, ttlSeconds, expireTimeMs, createTimeMs } = state
-  const offset = streamOffset(state, state.end)
+  const offset = offsetIn(stream, state, state.end)
   return {
     id,
     contentType,

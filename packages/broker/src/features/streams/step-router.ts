@@ -11,6 +11,7 @@ import { knownTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import { runLocally } from './local-steps.ts'
 import { StepLink } from './step-link.ts'
+import { withTimeline } from './stream-timelines.ts'
 import type { StreamRef } from './streams.ts'
 
 const TICK_MS = 100
@@ -63,7 +64,7 @@ export class StepRouter {
       try {
         return await this.#attempt(stream, step, deadline)
       } catch (cause) {
-        const error = toMillraceError(cause)
+        const error = withTimeline(stream, toMillraceError(cause))
         const isPassing = ERRORS[error.code].otherNodeMayHelp || error.code === 'REPLICA_BEHIND'
         if (error.outcome === 'unknown' && isPassing) uncertain = error
         const isFinal = !isPassing && error.code !== 'THROTTLED' && error.code !== 'DISK_FULL'

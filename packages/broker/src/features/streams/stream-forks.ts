@@ -47,7 +47,7 @@ export async function planFork(
     const message = `a fork of stream ${source.name} has its content type, ${state.contentType}, not ${contentType}`
     throw new MillraceError('STREAM_CONFLICT', message)
   }
-  const all = partsOf(source.name, view)
+  const all = partsOf(source, view)
   const place = placeIn(source.name, all, from)
   const parts = [...all.slice(0, place.generation), { ...all[place.generation]!, end: place.offset }]
   // Also shows whether there is such a place.

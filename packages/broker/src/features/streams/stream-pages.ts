@@ -8,18 +8,21 @@ import {
   type StreamPart,
   type StreamPlace,
   type StreamView,
-  streamOffset,
 } from '@millrace/topics'
 import { partitionOfStream } from './local-steps.ts'
 import type { StepRouter } from './step-router.ts'
+import { checkTimeline, offsetIn } from './stream-timelines.ts'
 import type { StreamChunk, StreamPage, StreamRef } from './streams.ts'
 
 /** Chunks of one part of a stream. */
 export interface FoundChunks {
+  readonly stream: StreamRef
   readonly view: StreamView
   readonly chunks: readonly StoredChunk[]
   /** The part that they lie in. */
   readonly of: Omit<StreamPlace, 'offset'>
+  /** The stream that has stored them. */
+  readonly owner: StreamRef
   /** Behind the last of them. */
   readonly next: StreamPlace
 }
@@ -38,28 +41,31 @@ export async function findChunks(
   const own = await router.run(stream, { type: 'read', from, bytesMax })
   const view = own.stream!
   const { generation, id, end } = view.state
-  if (own.chunks !== undefined)
-    return {
-      view,
-      chunks: own.chunks,
-      of: view.state,
-      next: { generation, id, offset: own.chunks.at(-1)?.offset ?? end },
-    }
-  const parts = partsOf(stream.name, view)
+  const ownChunks = (chunks: readonly StoredChunk[]): FoundChunks => {
+    const next = { generation, id, offset: chunks.at(-1)?.offset ?? end }
+    return { stream, view, chunks, of: view.state, owner: stream, next }
+  }
+  if (own.chunks !== undefined) {
+    if (typeof from === 'object') checkTimeline(stream.name, stream, from)
+    return ownChunks(own.chunks)
+  }
+  const parts = partsOf(stream, view)
   const start = placeIn(stream.name, parts, from)
+  checkTimeline(stream.name, siblingOf(stream, parts[start.generation]!.name), start)
   for (let at = start.generation; at < parts.length; at++) {
     const part = parts[at]!
     const place = at === start.generation ? start : { generation: at, id: part.id, offset: part.created }
     if (place.offset === part.end) continue
     const step = { type: 'part', from: place, end: part.end, bytesMax } as const
-    const { chunks = [] } = await router.run(siblingOf(stream, part.name), step).catch((error: unknown) => {
+    const owner = siblingOf(stream, part.name)
+    const { chunks = [] } = await router.run(owner, step).catch((error: unknown) => {
       throw asErrorOf(stream.name, place, error)
     })
     const next = { ...place, offset: chunks.at(-1)!.offset }
     const isAll = parts.slice(at + 1).every(later => later.end === later.created) && next.offset === part.end
-    return { view, chunks, of: place, next: isAll ? { generation, id, offset: end } : next }
+    return { stream, view, chunks, of: place, owner, next: isAll ? { generation, id, offset: end } : next }
   }
-  return { view, chunks: [], of: view.state, next: { generation, id, offset: end } }
+  return ownChunks([])
 }
 
 /** The reader of a fork may have no permission for its source, so errors about an inherited part name the fork. */
@@ -70,9 +76,10 @@ function asErrorOf(fork: string, place: StreamPlace, error: unknown): unknown {
 }
 
 /** All that a stream consists of, its own records last. @throws MillraceError STREAM_GONE */
-export function partsOf(name: string, { state, origin }: StreamView): readonly StreamPart[] {
+export function partsOf(stream: StreamRef, { state, origin }: StreamView): readonly StreamPart[] {
+  const { name } = stream
   const { id, created, end, generation } = state
-  if (generation > 0 && origin === undefined) throw removed(name, streamOffset(state, created))
+  if (generation > 0 && origin === undefined) throw removed(name, offsetIn(stream, state, created))
   return [...(origin?.parts ?? []), { name, id, created, end }]
 }
 
@@ -85,19 +92,23 @@ export function placeIn(name: string, parts: readonly StreamPart[], start: ReadS
   return start
 }
 
-export function pageOf({ view: { state }, chunks, next, of }: FoundChunks): StreamPage {
+export function pageOf({ stream, view: { state }, chunks, next, of, owner }: FoundChunks): StreamPage {
   const isUpToDate = next.id === state.id && next.offset === state.end
   return {
     id: state.id,
     contentType: state.contentType,
-    chunks: chunks.map(chunk => chunkOf(of, chunk)),
-    offset: streamOffset(next, next.offset),
+    chunks: chunks.map(chunk => chunkOf(owner, of, chunk)),
+    offset: offsetIn(next.id === state.id ? stream : owner, next, next.offset),
     isUpToDate,
     isClosed: isUpToDate && state.isClosed,
   }
 }
 
-export function chunkOf(part: Omit<StreamPlace, 'offset'>, chunk: Omit<StoredChunk, 'continues'>): StreamChunk {
+export function chunkOf(
+  owner: StreamRef,
+  part: Omit<StreamPlace, 'offset'>,
+  chunk: Omit<StoredChunk, 'continues'>,
+): StreamChunk {
   const { data, isPacked, offset, timestamp } = chunk
-  return { data, isPacked, offset: streamOffset(part, offset), timestamp }
+  return { data, isPacked, offset: offsetIn(owner, part, offset), timestamp }
 }

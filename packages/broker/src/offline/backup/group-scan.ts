@@ -16,6 +16,7 @@ import {
   forgottenIn,
   GroupReplay,
   isReplayable,
+  type MovedRecord,
   movedIn,
   readState,
 } from '@millrace/topics/offline'
@@ -48,13 +49,6 @@ export interface GroupScan extends Pick<BackupGroup, 'frames' | 'state' | 'confi
   readonly moved: readonly MovedRecord[]
   readonly results: CopiedResults | undefined
   readonly forgotten: readonly ForgottenFlow[]
-}
-
-/** A record for later that was moved to the partition that has its key now. */
-export interface MovedRecord {
-  /** Of the partition in which it had waited, under `number`. */
-  readonly group: number
-  readonly number: number
 }
 
 /** @param onBytes called with the number of bytes read since the last call */

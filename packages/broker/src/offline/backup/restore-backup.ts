@@ -60,7 +60,7 @@ export async function restoreBackup(dir: string, config: NodeConfig, options: Re
   if ((await foundingOf(dataDir)).state !== 'none') throw notEmpty(dataDir)
   const { manifest, manifestSha256, mismatches, ...others } = await wholeBackup(dir, options)
   checkOther(manifest, clusterId)
-  const plan = new RestorePlan(manifest, await catalogueIn(dir), nodes, others)
+  const plan = new RestorePlan(manifest, await catalogueIn(dir), { clusterId, nodes }, others)
   const groups = manifest.groups.filter(group => plan.replicaOn(node, group) !== undefined)
   const bytes = groups.reduce((sum, { frames, state }) => sum + frames.bytes + state.bytes, 0)
   await checkFreeSpace(dataDir, bytes + storage.diskReserveBytes)

@@ -1,26 +1,25 @@
 /**
  * Decides on which nodes the groups of a backup are restored. If the new cluster has the same nodes, replicas stay
- * where they were, and the logs end at their points, unless nodes were replaced, added or removed before the backup.
- * Otherwise every group is placed like a new topic, and its log gets an entry with the new configuration.
+ * where they were. Otherwise every group is placed like a new topic, and its log gets an entry with the new configuration.
  *
- * Invariant: the plan depends only on the backup and the set of nodes, so every node derives the same plan and writes
- * the same entries. Before any node serves, all of them check that they had the same backup and nodes.
+ * Invariant: the plan depends only on the backup, the set of nodes and the new cluster id, so every node derives the same
+ * plan and writes the same entries. Before any node serves, all of them check that they had the same backup and nodes.
  */
 
 import { decodeGroupConfiguration, type GroupConfiguration, type ReplicaPlace } from '@millrace/raft-node'
 import {
   type CatalogueContents,
+  type CrossReferences,
   cataloguePlacesOn,
   copiedState,
   LogContinuation,
   type OtherCopies,
+  otherCopies,
   placesOn,
   type StateEntry,
 } from '@millrace/topics/offline'
 import { restoreRules } from '../../features/all-features.ts'
-import type { MovedRecord } from './group-scan.ts'
 import type { BackupGroup, BackupManifest } from './manifest.ts'
-import type { ReadBackup } from './verify-backup.ts'
 
 type PlacedGroups = readonly { readonly group: number; readonly replicas: readonly ReplicaPlace[] }[]
 
@@ -28,26 +27,23 @@ export class RestorePlan {
   readonly #manifest: BackupManifest
   readonly #catalogue: CatalogueContents
   readonly #nodes: readonly number[]
-  readonly #moved: ReadonlyMap<number, readonly MovedRecord[]>
-  readonly #results: ReadBackup['results']
+  readonly #clusterId: string
+  readonly #othersOf: (group: number) => OtherCopies
   /** New places by group; undefined if all replicas stay where they were. */
   readonly #newPlaces: ReadonlyMap<number, readonly ReplicaPlace[]> | undefined
 
-  /**
-   * @param nodes ids of the new cluster's nodes, in any order
-   * @param others what the copies of partitions say about each other
-   */
+  /** @param cluster the new cluster, with the ids of its nodes in any order */
   constructor(
     manifest: BackupManifest,
     catalogue: CatalogueContents,
-    nodes: readonly number[],
-    { moved, results }: Pick<ReadBackup, 'moved' | 'results'> = { moved: [], results: new Map() },
+    { clusterId, nodes }: { readonly clusterId: string; readonly nodes: readonly number[] },
+    references: CrossReferences,
   ) {
     this.#manifest = manifest
     this.#catalogue = catalogue
     this.#nodes = nodes.toSorted((a, b) => a - b)
-    this.#moved = Map.groupBy(moved, ({ group }) => group)
-    this.#results = results
+    this.#clusterId = clusterId
+    this.#othersOf = otherCopies(catalogue, references)
     this.#newPlaces = this.#mayStay() ? undefined : this.#placeAgain()
   }
 
@@ -69,7 +65,7 @@ export class RestorePlan {
     if (places !== undefined) entries.configuration(onPlaces(configurationOf(group), places))
     if (group.group !== 0) {
       const state = copiedState(stored)
-      const others = this.#otherCopies(group)
+      const others = this.#othersOf(group.group)
       for (const rule of restoreRules()) rule(entries, state, others)
       return entries
     }
@@ -77,7 +73,9 @@ export class RestorePlan {
     for (const name of this.#manifest.leftOut) entries.command({ type: 'deleteTopic', name })
     if (this.#newPlaces !== undefined) this.#updateCatalogue(entries, this.#newPlaces)
     else if (this.#hasMembers()) entries.command({ type: 'placeReplicas', groups: this.#asConfigured() })
-    return entries
+    const { clusterId, startedAt, groups } = this.#manifest
+    const ends = new Map(groups.slice(1).map(({ group, point }) => [group, point.nextOffset]))
+    return entries.timeline(`${this.#clusterId} from ${startedAt}`, clusterId, ends)
   }
 
   /** Whether the new nodes are exactly those with the catalogue, and no group is on another node. */
@@ -114,18 +112,6 @@ export class RestorePlan {
     entries.command({ type: 'placeReplicas', groups })
     const gone = this.#catalogue.nodes.map(({ node }) => node).filter(node => !this.#nodes.includes(node))
     if (gone.length > 0) entries.command({ type: 'forgetNodes', nodes: gone })
-  }
-
-  #otherCopies({ group, topic, partition }: BackupGroup): OtherCopies {
-    const { topics, consumerGroups, nextConsumerGroup } = this.#catalogue
-    const topicId = topics.find(({ info }) => info.name === topic)?.info.id
-    return {
-      partition,
-      consumerGroups: consumerGroups.filter(consumers => consumers.topicId === topicId),
-      nextConsumerGroup,
-      moved: (this.#moved.get(group) ?? []).map(({ number }) => number),
-      results: this.#results.get(group),
-    }
   }
 
   #placeAgain(): ReadonlyMap<number, readonly ReplicaPlace[]> {

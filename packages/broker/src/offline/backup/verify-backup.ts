@@ -6,15 +6,16 @@ import { join } from 'node:path'
 import { checkOptions } from '@millrace/record'
 import {
   type CatalogueContents,
-  type ComparedResults,
+  type CrossReferences,
   catalogueOf,
   compareResults,
+  type MovedRecord,
   type PartitionCopy,
   type ResultMismatch,
   readState,
 } from '@millrace/topics/offline'
 import { BackupError } from './backup-error.ts'
-import { type BackupDamage, type GroupScan, type MovedRecord, scanGroup } from './group-scan.ts'
+import { type BackupDamage, type GroupScan, scanGroup } from './group-scan.ts'
 import {
   type BackupGroup,
   type BackupManifest,
@@ -53,10 +54,8 @@ export async function verifyBackup(dir: string, options: VerifyBackupOptions = {
 }
 
 /** A backup of which every byte was read. */
-export interface ReadBackup {
+export interface ReadBackup extends CrossReferences {
   readonly report: BackupReport
-  readonly moved: readonly MovedRecord[]
-  readonly results: ComparedResults['commands']
 }
 
 /** By how much the clocks of two leaders may differ, and still no flow that ended during the backup is missed. */

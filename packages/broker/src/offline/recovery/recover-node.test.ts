@@ -14,11 +14,9 @@ import { openSnapshotFolder } from '@millrace/log-store'
 import { verifyDataFolder } from '@millrace/log-store/offline'
 import { takeSnapshot } from '@millrace/log-store/testing'
 import pino from 'pino'
-import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { NodeConfig } from '../../base/config/node-config.ts'
 import { checkFinished } from '../../core/storage/unfinished.ts'
-import type { RecoverRule } from '../../features/contract/broker-feature.ts'
-import { SCHEDULES } from '../../features/schedules/feature.ts'
 import { initNode } from '../../node/init-node.ts'
 import type { RunningNode } from '../../node/running-node.ts'
 import { serveNode } from '../../node/serve-node.ts'
@@ -290,22 +288,4 @@ test('refuses a catalogue that has lost the topics of existing groups', { tags: 
   await expect(recoverNode(config, { acceptDataLoss: true })).rejects.toThrow(/lost the entries that made them/)
   for (const [name, bytes] of before) if (name.endsWith('.log')) expect(contents(folder).get(name)).toEqual(bytes)
   await checkFinished(config.dataDir)
-})
-
-test('the rule of a feature runs for each surviving partition, and its entries are written', async () => {
-  await loseAll()
-  const config = cluster.configs[0]!
-  const lastIndexes = new Map<number, number>()
-  const rule: RecoverRule = async (entries, { group }) => {
-    entries.partitionCommand({ case: 'cancel', value: { hashes: [] } })
-    lastIndexes.set(group, entries.frames.at(-1)!.header.index)
-  }
-  const { recover } = SCHEDULES
-  onTestFinished(() => void Object.assign(SCHEDULES, { recover }))
-  Object.assign(SCHEDULES, { recover: rule })
-  await recoverNode(config, { acceptDataLoss: true })
-  const { groups } = await recoverNode(config, { acceptDataLoss: false })
-  const partitions = groups.flatMap(one => (one.state === 'log' && one.topic !== '' ? [one] : []))
-  expect(partitions.length).toBeGreaterThan(1)
-  expect(lastIndexes).toEqual(new Map(partitions.map(({ group, lastIndex }) => [group, lastIndex])))
 })

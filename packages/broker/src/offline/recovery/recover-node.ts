@@ -1,7 +1,7 @@
 /**
  * `millrace cluster recover`: starts a new cluster from one surviving data folder, after the majority of nodes is lost
  * permanently. Every log gets an entry at its end, in a new term, which makes this node's replica the only one. The
- * catalogue removes the other nodes, and the folder gets a new cluster id.
+ * partitions are reconciled, the catalogue removes the other nodes and begins a new timeline, and the folder gets a new cluster id.
  *
  * No log is truncated or rewritten: all entries stay, whether they were acknowledged or not. Entries that only the lost
  * nodes had are lost.
@@ -30,15 +30,18 @@ import { lockStorage, type Storage } from '../../core/storage/node-storage.ts'
 import { OfflineLogWriter } from '../../core/storage/offline-log-writer.ts'
 import { RESTORE_GROUP } from '../../core/storage/restored.ts'
 import { beginWork, endWork } from '../../core/storage/unfinished.ts'
-import { recoverRules } from '../../features/all-features.ts'
-import { checkpointOf, examine, newestConfiguration, type Survivor } from './survivor.ts'
+import { comparePartitions, type SurvivingPartitions } from './surviving-partitions.ts'
+import { catalogueOf, checkpointOf, examine, newestConfiguration, type Survivor } from './survivor.ts'
+
+type Findings = Pick<SurvivingPartitions, 'mismatches' | 'unreconciled'>
 
 export interface RecoverOptions {
   /** If false, nothing is changed, and the result describes what could be recovered. */
   readonly acceptDataLoss: boolean
 }
 
-export interface Recovery extends Survivor {
+/** `mismatches` and `unreconciled` are empty if nothing was changed. */
+export interface Recovery extends Survivor, Findings {
   readonly nodeId: number
   readonly oldClusterId: string
   /** Id of the new cluster; undefined if nothing was changed. */
@@ -78,17 +81,16 @@ export async function recoverNode(
   try {
     const survivor = await examine(storage, dataDir)
     const about = { nodeId, oldClusterId, ...survivor }
-    if (!acceptDataLoss) return { ...about, clusterId: undefined, record: undefined }
+    if (!acceptDataLoss) return { ...about, mismatches: [], unreconciled: [], clusterId: undefined, record: undefined }
     const clusterId = randomUUID()
     await beginWork(dataDir, WORK)
-    for (const log of storage.logStore.groups())
-      if (log.group !== RESTORE_GROUP) await makeOnlyReplica(log, storage, survivor, disk)
+    const findings = await continueLogs(storage, survivor, clusterId, disk)
     const record = `recovery-${Date.now()}.json`
-    const done = { recoveredAt: new Date().toISOString(), ...about, clusterId }
+    const done = { recoveredAt: new Date().toISOString(), ...about, ...findings, clusterId }
     await writeDurably(dataDir, record, `${JSON.stringify(done, null, 1)}\n`)
     await folder.moveToCluster(clusterId)
     await endWork(dataDir)
-    return { ...about, clusterId, record }
+    return { ...about, ...findings, clusterId, record }
   } catch (error) {
     throw StartError.from(error, `data folder ${dataDir}`)
   } finally {
@@ -96,22 +98,46 @@ export async function recoverNode(
   }
 }
 
+async function continueLogs(
+  storage: Storage,
+  { groups, otherNodes, removedNodes }: Survivor,
+  clusterId: string,
+  disk: OfflineLogWriter,
+): Promise<Findings> {
+  const states = new Map(groups.map(({ group, state }) => [group, state]))
+  const logs = storage.logStore
+    .groups()
+    .filter(({ group }) => group !== RESTORE_GROUP && states.get(group) !== 'refused')
+  for (const log of logs) await settleState(log, storage)
+  const catalogue = await catalogueOf(logs.find(({ group }) => group === 0)!, storage)
+  // Other logs belong to deleted topics.
+  const partitions = logs.filter(({ group }) => group !== 0 && states.has(group))
+  const ends = new Map(partitions.map(({ group, end }) => [group, end.nextOffset]))
+  const { reconcile, ...findings } = await comparePartitions(catalogue, partitions, storage)
+  for (const log of logs) {
+    await makeOnlyReplica(log, storage, disk, entries => {
+      if (log.group !== 0) return reconcile(log.group, entries)
+      entries.command({ type: 'forgetNodes', nodes: [...otherNodes, ...removedNodes] })
+      entries.timeline(clusterId, storage.identity.clusterId, ends)
+    })
+  }
+  return findings
+}
+
+/** @param addEntries adds what follows the new configuration */
 async function makeOnlyReplica(
   log: GroupLog,
   storage: Storage,
-  survivor: Survivor,
   disk: OfflineLogWriter,
+  addEntries: (entries: LogContinuation) => void,
 ): Promise<void> {
-  if (survivor.groups.some(({ group, state }) => group === log.group && state === 'refused')) return
-  await settleState(log, storage)
   const { recovered, end, group } = log
   const before = newestConfiguration(log)
   const uncertain = recovered.uncertainUntil?.term ?? 0
   const term = Math.max(recovered.ballot.term, end.term, uncertain) + 1
   const entries = new LogContinuation(group, end, term, Math.max(end.timestamp, Date.now()))
   entries.configuration(onlyReplica(before, recovered.replicaId, storage.identity.nodeId))
-  if (group === 0) entries.command({ type: 'forgetNodes', nodes: [...survivor.otherNodes, ...survivor.removedNodes] })
-  else for (const rule of recoverRules()) await rule(entries, log, storage)
+  addEntries(entries)
   const { frames } = entries
   const ballot = { term, vote: recovered.replicaId }
   await disk.write(log, { frames, ballot, commit: end.index + frames.length, clearsUncertain: true })

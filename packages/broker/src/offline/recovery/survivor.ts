@@ -91,7 +91,7 @@ export async function examine(storage: Storage, dataDir: string): Promise<Surviv
 }
 
 /** @throws LogError if the log, checkpoint and snapshots do not determine the catalogue */
-async function catalogueOf(log: GroupLog, storage: Storage): Promise<CatalogueContents> {
+export async function catalogueOf(log: GroupLog, storage: Storage): Promise<CatalogueContents> {
   const { ahead } = await checkpointOf(log, storage)
   if (!ahead) return catalogueAtEnd(log, storage.stateStore, storage.snapshots)
   if (!isReplayable(log.base)) throw new LogError('DAMAGED', AHEAD)

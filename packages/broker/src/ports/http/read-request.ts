@@ -110,7 +110,7 @@ function startOf(
 /** Partitions without an offset in the vector begin at their log start. */
 function fromVector(
   topic: TopicInfo,
-  { offsets }: ParsedPositions,
+  { offsets, timelines }: ParsedPositions,
   isEventId: boolean,
 ): (partition: number) => StartPosition {
   for (const partition of offsets.keys()) {
@@ -120,6 +120,6 @@ function fromVector(
   }
   return partition => {
     const offset = offsets.get(partition)
-    return offset === undefined ? { type: 'earliest' } : { type: 'offset', offset }
+    return offset === undefined ? { type: 'earliest' } : { type: 'offset', offset, timeline: timelines.get(partition) }
   }
 }

@@ -2,6 +2,7 @@
 import type { Recovery } from '@millrace/broker'
 import { Command } from 'commander'
 import { jsonOption } from '../../options/common-options.ts'
+import { mismatchLines } from '../../reports/result-mismatches.ts'
 import { CliError } from '../../terminal/cli-error.ts'
 import { EXIT } from '../../terminal/exit-code.ts'
 import { formatCount } from '../../terminal/quantities.ts'
@@ -49,6 +50,7 @@ function printRecovery(terminal: Terminal, dataDir: string, recovery: Recovery):
   for (const line of groupTable(terminal, recovery)) terminal.print(line)
   terminal.print('')
   for (const line of WHAT_MAY_BE_LOST) terminal.print(line)
+  for (const line of [...mismatchLines(recovery.mismatches), ...unreconciledLines(recovery)]) terminal.print(line)
   if (recovery.clusterId !== undefined) for (const line of nextSteps(recovery)) terminal.print(line)
 }
 
@@ -102,6 +104,12 @@ function damageOf({ goneUpTo, damaged }: Extract<Group, { readonly state: 'log' 
   const gone = goneUpTo === undefined ? [] : [`entries up to ${goneUpTo} were on this disk once and are gone`]
   const ranges = damaged.map(([first, last]) => `entries ${first} to ${last} cannot be read, and stay so`)
   return [...gone, ...ranges].join('; ')
+}
+
+function unreconciledLines({ groups, unreconciled }: Recovery): string[] {
+  return groups
+    .filter(({ group }) => unreconciled.includes(group))
+    .map(({ topic, partition }) => `not reconciled: ${topic}/${partition} has entries that cannot be read or applied`)
 }
 
 function nextSteps({ nodeId, clusterId, record, otherNodes }: Recovery): string[] {

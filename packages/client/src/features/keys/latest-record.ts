@@ -15,13 +15,13 @@ export async function latestRecord<T, K>(
 ): Promise<ReceivedRecord<T, K> | undefined> {
   const question = { topic: source.topic, topicId: 0, key, partitions: [], withControl }
   const limit = { name: 'connectTimeoutMs', ms: connectTimeoutMs, signal }
-  const { record, partition, topicId } = await askLatest(directory, question, limit).catch(toCaller)
+  const { record, partition, topicId, timeline } = await askLatest(directory, question, limit).catch(toCaller)
   // An append under a condition follows, and has to go to the topic that has answered.
   const known = directory.known(source.topic)
   if (known !== undefined && known.id < topicId) directory.forgetReplaced(source.topic, known.id)
   if (record === undefined) return undefined
   const positionAfter = (offset: number): string =>
-    positionToken([[partition, { at: 'offset', offset: offset + 1 }]], 0, Number(topicId))
+    positionToken([[partition, { at: 'offset', offset: offset + 1, timeline }]], 0, Number(topicId))
   const origin = { ...source, partition, positionAfter }
   return new ReceivedRecord(origin, new DecodedColumns([record]), 0, Number(record.offset), Number(record.timestamp))
 }

@@ -1,23 +1,32 @@
 /**
  * Offsets as the Durable Streams protocol has them: `GGGGIIIIIIIIIIII_OOOOOOOOOOOOOOOO` is the generation, the id of the stream,
  * and the offset of a record in its partition. A fork has a higher generation than all that it inherits, so the offsets of one
- * stream sort as texts. The id tells them from those of every other stream.
+ * stream sort as texts. The id tells them from those of every other stream. The offset of a record that was appended after a
+ * restore also ends with `_` and its timeline.
  */
-import { MillraceError } from '@millrace/record'
+import { FIRST_TIMELINE, MillraceError } from '@millrace/record'
 
 /** The place behind a record. */
 export interface StreamPlace {
   readonly generation: number
   readonly id: number
   readonly offset: number
+  /** Only in a place that a caller has given. */
+  readonly timeline?: number
 }
 
 export type ReadStart = StreamPlace | 'beginning' | 'now'
 
 export const STREAM_ID_MAX = 999_999_999_999
 
-export function streamOffset({ generation, id }: Omit<StreamPlace, 'offset'>, offset: number): string {
-  return `${String(generation).padStart(4, '0')}${String(id).padStart(12, '0')}_${String(offset).padStart(16, '0')}`
+/** @param timeline leaders of partitions leave it out; the node that answers the caller adds it */
+export function streamOffset(
+  { generation, id }: Pick<StreamPlace, 'generation' | 'id'>,
+  offset: number,
+  timeline: number = FIRST_TIMELINE,
+): string {
+  const text = `${String(generation).padStart(4, '0')}${String(id).padStart(12, '0')}_${String(offset).padStart(16, '0')}`
+  return timeline === FIRST_TIMELINE ? text : `${text}_${timeline}`
 }
 
 /** @throws MillraceError INVALID_ARGUMENT */
@@ -25,14 +34,14 @@ export function parseStreamOffset(text: string): ReadStart {
   if (text === 'now') return 'now'
   // Clients use the offset of zeroes for the beginning of any stream.
   if (text === '-1' || /^0+_0+$/.test(text)) return 'beginning'
-  const [, generation, id, offset] = /^(\d{4})(\d{12})_(\d{16})$/.exec(text) ?? []
+  const [, generation, id, offset, timeline = '0'] = /^(\d{4})(\d{12})_(\d{16})(?:_([1-9]\d{0,9}))?$/.exec(text) ?? []
   if (Number.isSafeInteger(Number(offset)))
-    return { generation: Number(generation), id: Number(id), offset: Number(offset) }
+    return { generation: Number(generation), id: Number(id), offset: Number(offset), timeline: Number(timeline) }
   const message = `offset ${JSON.stringify(text.slice(0, 64))} is not valid: use one that a node has given for this stream, -1 for its beginning, or now`
   throw new MillraceError('INVALID_ARGUMENT', message)
 }
 
 export function foreignOffset(name: string, place: StreamPlace): MillraceError {
-  const message = `offset ${streamOffset(place, place.offset)} is none of stream ${name}: it belongs to another stream, or to an earlier one with this name. Read from -1 to get all that it holds`
+  const message = `offset ${streamOffset(place, place.offset, place.timeline)} is none of stream ${name}: it belongs to another stream, to an earlier one with this name, or to data that a restore has lost. Read from -1 to get all that it holds`
   return new MillraceError('INVALID_ARGUMENT', message, { details: { stream: name } })
 }

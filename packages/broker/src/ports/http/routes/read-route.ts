@@ -17,6 +17,7 @@ import { countReads, readsFor } from '../../../core/read/open-reads.ts'
 import { formatPositions, type PositionVector } from '../../../core/read/position-vector.ts'
 import { batchBytesMax, shareBuffer } from '../../../core/read/read-buffer.ts'
 import { ReadRoom } from '../../../core/read/read-room.ts'
+import { checkTimeline } from '../../../core/read/start-position.ts'
 import { errorBody } from '../http-error.ts'
 import { type ReadQuery, type RequestedTopic, readQuery, requestedTopic } from '../read-request.ts'
 import { eventQuery, type OpenPartition, openEvents } from '../records/event-start.ts'
@@ -127,8 +128,8 @@ async function answerEvents(
   if (request.method !== 'HEAD') {
     using stream = new EventStream(response, context.settings.readIdleMs)
     let left = asked.max
-    const idOf = (positions: PositionVector, topicId = topic.id) =>
-      formatPositions(positions, topicId, context.topics.featureLevel, left)
+    const idOf = (positions: PositionVector, isOfTopic = true) =>
+      formatPositions(positions, isOfTopic ? topic : undefined, context.topics.featureLevel, left)
     const format: RecordFormat = {
       record: (line, positions) => {
         left--
@@ -136,7 +137,7 @@ async function answerEvents(
       },
       position: positions => `id:${idOf(positions)}\n\n`,
       error: (error, positions) => {
-        const id = isTopicGone(error) ? idOf(atStart(positions), 0) : undefined
+        const id = isTopicGone(error) ? idOf(atStart(positions), false) : undefined
         return `${retryField()}${errorEvent(error, id)}`
       },
       write: text => stream.write(text),
@@ -192,6 +193,7 @@ function opener({ context, access, topic, signal }: ReadCall, asked: ReadQuery):
   const shared = shareBuffer(batchBytesMax(limits), asked.partitions.length)
   const room = new ReadRoom({ held: access.held, sentAs: 'decoded', idleMs: readIdleMs, signal })
   return async (partition, from, ownSignal) => {
+    checkTimeline(topic, partition, from)
     const read = await openLeaderRead(context, topic, partition, {
       ...shared,
       room,

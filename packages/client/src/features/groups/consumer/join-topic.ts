@@ -101,7 +101,8 @@ export function joinTopic<T, K>(
     const sources: Source<T, K>[] = []
     const ended = (): void => member.ended()
     const sourceOf = (partition: MemberPartition): Source<T, K> => ({
-      origin: originOf(topic, reader, partition.partition),
+      origin: originOf(topic, reader, partition.partition, member.timeline),
+      timeline: member.timeline,
       settle(held, outcome, details) {
         partition.settle(held, outcome, details)
         member.settled(held)
@@ -115,7 +116,7 @@ export function joinTopic<T, K>(
       confirmed: held => partition.confirmed(held),
     })
     const start = (held: HandedOutRecord, partition: MemberPartition): void => {
-      sources[partition.partition] ??= sourceOf(partition)
+      if (sources[partition.partition]?.timeline !== member.timeline) sources[partition.partition] = sourceOf(partition)
       const source = sources[partition.partition]!
       const { columns, baseOffset, timestamp } = held.takeRun()
       const record = new ReceivedRecord(source.origin, columns, held.offset - baseOffset, held.offset, timestamp)
@@ -141,12 +142,18 @@ export function joinTopic<T, K>(
 /** The partition of a record. */
 interface Source<T, K> extends RecordHolder {
   readonly origin: RecordOrigin<T, K>
+  readonly timeline: number
 }
 
 /** What the records of one partition share. */
-function originOf<T, K>({ name, value, key }: ConsumedTopic<T, K>, context: ReaderContext, partition: number) {
+function originOf<T, K>(
+  { name, value, key }: ConsumedTopic<T, K>,
+  context: ReaderContext,
+  partition: number,
+  timeline: number,
+) {
   const positionAfter = (offset: number): string => {
-    const position = { at: 'offset', offset: offset + 1 } as const
+    const position = { at: 'offset', offset: offset + 1, timeline } as const
     return positionToken([[partition, position]], context.now(), context.directory.known(name)?.id ?? 0)
   }
   const origin: RecordOrigin<T, K> = { topic: name, partition, valueCodec: value, keyCodec: key, positionAfter }

@@ -60,6 +60,8 @@ const BACKOFF = { backoffMinMs: 20, backoffMaxMs: 2_000 }
 const STEADY_MS = 2_000
 
 export class GroupMember implements PlaceUser, RoomUser {
+  /** Of the cluster, as the last node that the member has joined said. */
+  timeline = 0
   readonly #context: ReaderContext
   readonly #options: GroupMemberOptions
   readonly #id = 1 + Math.floor(Math.random() * (Number.MAX_SAFE_INTEGER - 1))
@@ -360,9 +362,10 @@ export class GroupMember implements PlaceUser, RoomUser {
     const lease = this.#context.connections.read(url)
     this.#check.opening(lease.connection)
     const link: NodeLink = new NodeLink(lease, first, {
-      opened: groupId => {
+      opened: (groupId, timeline) => {
         this.#check.stop()
         this.#groupId = groupId
+        this.timeline = timeline
         if (this.#shared.isPreferred(this)) {
           this.#patience.end()
           this.#awaitRecords()

@@ -27,7 +27,7 @@ import { UnsentResults } from './unsent-results.ts'
 
 /** What the member is told. */
 export interface NodeLinkEvents {
-  opened(groupId: bigint): void
+  opened(groupId: bigint, timeline: number): void
   event(event: ConsumeEvent): void
   /** The node has answered what the member said at `sentMs`, by `elapsedMs`. */
   answered(sentMs: number): void
@@ -328,7 +328,7 @@ export class NodeLink {
   #take(response: ConsumeResponse): void {
     this.#receivedMs = runningMs()
     const { hello, groupId, events, withdrawn, waiting, pong } = response
-    if (hello !== undefined) this.#events.opened(groupId)
+    if (hello !== undefined) this.#events.opened(groupId, hello.timeline)
     if (pong !== 0n) {
       const answered = this.#pings.findLast(({ id }) => id <= pong)
       this.#pings = this.#pings.filter(({ id }) => id > pong)

@@ -18,7 +18,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/state.proto.
  */
 export const file_millrace_v1alpha1_state: GenFile = /*@__PURE__*/
-  fileDesc("Ch1taWxscmFjZS92MWFscGhhMS9zdGF0ZS5wcm90bxIRbWlsbHJhY2UudjFhbHBoYTEijAsKEENhdGFsb2d1ZUNvbW1hbmQSPQoMY3JlYXRlX3RvcGljGAEgASgLMiUubWlsbHJhY2UudjFhbHBoYTEuQ3JlYXRlVG9waWNDb21tYW5kSAASPQoMZGVsZXRlX3RvcGljGAIgASgLMiUubWlsbHJhY2UudjFhbHBoYTEuRGVsZXRlVG9waWNDb21tYW5kSAASOwoLYWx0ZXJfdG9waWMYAyABKAsyJC5taWxscmFjZS52MWFscGhhMS5BbHRlclRvcGljQ29tbWFuZEgAEj8KDXJlZ2lzdGVyX25vZGUYBCABKAsyJi5taWxscmFjZS52MWFscGhhMS5SZWdpc3Rlck5vZGVDb21tYW5kSAASPQoMZm9yZ2V0X25vZGVzGAcgASgLMiUubWlsbHJhY2UudjFhbHBoYTEuRm9yZ2V0Tm9kZXNDb21tYW5kSAASQQoOcGxhY2VfcmVwbGljYXMYCCABKAsyJy5taWxscmFjZS52MWFscGhhMS5QbGFjZVJlcGxpY2FzQ29tbWFuZEgAEjkKCmFkbWl0X25vZGUYCSABKAsyIy5taWxscmFjZS52MWFscGhhMS5BZG1pdE5vZGVDb21tYW5kSAASOQoKY2xhaW1fbm9kZRgKIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkNsYWltTm9kZUNvbW1hbmRIABI7CgtyZW1vdmVfbm9kZRgLIAEoCzIkLm1pbGxyYWNlLnYxYWxwaGExLlJlbW92ZU5vZGVDb21tYW5kSAASSgoTcmFpc2VfZmVhdHVyZV9sZXZlbBgMIAEoCzIrLm1pbGxyYWNlLnYxYWxwaGExLlJhaXNlRmVhdHVyZUxldmVsQ29tbWFuZEgAEk4KFWNyZWF0ZV9jb25zdW1lcl9ncm91cBgNIAEoCzItLm1pbGxyYWNlLnYxYWxwaGExLkNyZWF0ZUNvbnN1bWVyR3JvdXBDb21tYW5kSAASTAoUYWx0ZXJfY29uc3VtZXJfZ3JvdXAYDiABKAsyLC5taWxscmFjZS52MWFscGhhMS5BbHRlckNvbnN1bWVyR3JvdXBDb21tYW5kSAASTgoVZGVsZXRlX2NvbnN1bWVyX2dyb3VwGA8gASgLMi0ubWlsbHJhY2UudjFhbHBoYTEuRGVsZXRlQ29uc3VtZXJHcm91cENvbW1hbmRIABI5CgpkcmFpbl9ub2RlGBAgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuRHJhaW5Ob2RlQ29tbWFuZEgAEj8KDW1vdmVfcmVwbGljYXMYESABKAsyJi5taWxscmFjZS52MWFscGhhMS5Nb3ZlUmVwbGljYXNDb21tYW5kSAASOwoLdXBkYXRlX25vZGUYEiABKAsyJC5taWxscmFjZS52MWFscGhhMS5VcGRhdGVOb2RlQ29tbWFuZEgAEkMKD2NyZWF0ZV9pZGVudGl0eRgTIAEoCzIoLm1pbGxyYWNlLnYxYWxwaGExLkNyZWF0ZUlkZW50aXR5Q29tbWFuZEgAEkMKD3Jldm9rZV9pZGVudGl0eRgUIAEoCzIoLm1pbGxyYWNlLnYxYWxwaGExLlJldm9rZUlkZW50aXR5Q29tbWFuZEgAEjcKCW5vdGVfdXNlcxgVIAEoCzIiLm1pbGxyYWNlLnYxYWxwaGExLk5vdGVVc2VzQ29tbWFuZEgAEkEKDnJldm9rZV9hY2NvdW50GBYgASgLMicubWlsbHJhY2UudjFhbHBoYTEuUmV2b2tlQWNjb3VudENvbW1hbmRIABJDCg9yZWFkbWl0X2FjY291bnQYFyABKAsyKC5taWxscmFjZS52MWFscGhhMS5SZWFkbWl0QWNjb3VudENvbW1hbmRIAEIJCgdjb21tYW5kIngKEkNyZWF0ZVRvcGljQ29tbWFuZBIMCgRuYW1lGAEgASgJEi4KBmNvbmZpZxgCIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLlRvcGljQ29uZmlnEhUKDWlmX25vdF9leGlzdHMYAyABKAgSDQoFbm9kZXMYBCADKA0iIgoSRGVsZXRlVG9waWNDb21tYW5kEgwKBG5hbWUYASABKAkibAoRQWx0ZXJUb3BpY0NvbW1hbmQSDAoEbmFtZRgBIAEoCRIuCgZjb25maWcYAiABKAsyHi5taWxscmFjZS52MWFscGhhMS5Ub3BpY0NvbmZpZxIKCgJpZBgDIAEoBBINCgVub2RlcxgEIAMoDSJrChNSZWdpc3Rlck5vZGVDb21tYW5kEgwKBG5vZGUYASABKA0SEgoKY2xpZW50X3VybBgCIAEoCRIUCgxwZWVyX2FkZHJlc3MYAyABKAkSDAoEcmFjaxgEIAEoCRIOCgZjaG9zZW4YBSABKAgikQEKEVVwZGF0ZU5vZGVDb21tYW5kEgwKBG5vZGUYASABKA0SFwoKY2xpZW50X3VybBgCIAEoCUgAiAEBEhkKDHBlZXJfYWRkcmVzcxgDIAEoCUgBiAEBEhEKBHJhY2sYBCABKAlIAogBAUINCgtfY2xpZW50X3VybEIPCg1fcGVlcl9hZGRyZXNzQgcKBV9yYWNrIiMKEkZvcmdldE5vZGVzQ29tbWFuZBINCgVub2RlcxgBIAMoDSJGChRQbGFjZVJlcGxpY2FzQ29tbWFuZBIuCgZncm91cHMYASADKAsyHi5taWxscmFjZS52MWFscGhhMS5QbGFjZWRHcm91cCJTCgtQbGFjZWRHcm91cBINCgVncm91cBgBIAEoBBI1CghyZXBsaWNhcxgCIAMoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkNhdGFsb2d1ZVJlcGxpY2EiZwoQQWRtaXROb2RlQ29tbWFuZBIMCgRub2RlGAEgASgNEg8KB3JlcGxhY2UYAiABKAgSNAoJY2F0YWxvZ3VlGAMgASgLMiEubWlsbHJhY2UudjFhbHBoYTEuQ2F0YWxvZ3VlR3JvdXAiWgoQQ2xhaW1Ob2RlQ29tbWFuZBIMCgRub2RlGAEgASgNEg4KBmZvbGRlchgCIAEoCRISCgpjbGllbnRfdXJsGAMgASgJEhQKDHBlZXJfYWRkcmVzcxgEIAEoCSJXChFSZW1vdmVOb2RlQ29tbWFuZBIMCgRub2RlGAEgASgNEjQKCWNhdGFsb2d1ZRgCIAEoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkNhdGFsb2d1ZUdyb3VwIi4KEERyYWluTm9kZUNvbW1hbmQSDAoEbm9kZRgBIAEoDRIMCgR1bmRvGAIgASgIIkQKE01vdmVSZXBsaWNhc0NvbW1hbmQSLQoGZ3JvdXBzGAEgAygLMh0ubWlsbHJhY2UudjFhbHBoYTEuTW92ZWRHcm91cCIqCgpNb3ZlZEdyb3VwEg0KBWdyb3VwGAEgASgEEg0KBW5vZGVzGAIgAygNIikKGFJhaXNlRmVhdHVyZUxldmVsQ29tbWFuZBINCgVsZXZlbBgBIAEoDSLoAQoaQ3JlYXRlQ29uc3VtZXJHcm91cENvbW1hbmQSEAoIdG9waWNfaWQYASABKAQSDAoEbmFtZRgCIAEoCRIvCgVvcmRlchgDIAEoDjIgLm1pbGxyYWNlLnYxYWxwaGExLkNvbnN1bWVyT3JkZXISDQoFc3RhcnQYBCADKAQSOgoIc2V0dGluZ3MYBSABKAsyKC5taWxscmFjZS52MWFscGhhMS5Db25zdW1lckdyb3VwU2V0dGluZ3MSGwoOa2Fma2FfdXNlX3RpbWUYBiABKANIAIgBAUIRCg9fa2Fma2FfdXNlX3RpbWUitgIKFUNvbnN1bWVyR3JvdXBTZXR0aW5ncxIUCgxhdHRlbXB0c19tYXgYASABKA0SFgoOYmFja29mZl9taW5fbXMYAiABKA0SFgoOYmFja29mZl9tYXhfbXMYAyABKA0SEQoJaXNfcGF1c2VkGAQgASgIEhcKCmRlYXRoc19tYXgYBSABKA1IAIgBARIcCg9yYXRlX3Blcl9zZWNvbmQYBiABKAFIAYgBARIcCg9rZXlfY29uY3VycmVuY3kYByABKA1IAogBARIgChNrZXlfcmF0ZV9wZXJfc2Vjb25kGAggASgBSAOIAQFCDQoLX2RlYXRoc19tYXhCEgoQX3JhdGVfcGVyX3NlY29uZEISChBfa2V5X2NvbmN1cnJlbmN5QhYKFF9rZXlfcmF0ZV9wZXJfc2Vjb25kImYKGUFsdGVyQ29uc3VtZXJHcm91cENvbW1hbmQSDQoFZ3JvdXAYASABKAQSOgoIc2V0dGluZ3MYAiABKAsyKC5taWxscmFjZS52MWFscGhhMS5Db25zdW1lckdyb3VwU2V0dGluZ3MiKwoaRGVsZXRlQ29uc3VtZXJHcm91cENvbW1hbmQSDQoFZ3JvdXAYASABKAQiYgoWQ2F0YWxvZ3VlQ29uc3VtZXJHcm91cBIKCgJpZBgBIAEoBBI8CgVncm91cBgCIAEoCzItLm1pbGxyYWNlLnYxYWxwaGExLkNyZWF0ZUNvbnN1bWVyR3JvdXBDb21tYW5kIm4KFUNyZWF0ZUlkZW50aXR5Q29tbWFuZBItCghpZGVudGl0eRgBIAEoCzIbLm1pbGxyYWNlLnYxYWxwaGExLklkZW50aXR5EhIKCnRva2VuX2hhc2gYAiABKAwSEgoKb25seV9maXJzdBgDIAEoCCIlChVSZXZva2VJZGVudGl0eUNvbW1hbmQSDAoEbmFtZRgBIAEoCSIyCg9Ob3RlVXNlc0NvbW1hbmQSCwoDZGF5GAEgASgNEhIKCmlkZW50aXRpZXMYAiADKAQiWwoRQ2F0YWxvZ3VlSWRlbnRpdHkSCgoCaWQYASABKAQSOgoIaWRlbnRpdHkYAiABKAsyKC5taWxscmFjZS52MWFscGhhMS5DcmVhdGVJZGVudGl0eUNvbW1hbmQiJAoUUmV2b2tlQWNjb3VudENvbW1hbmQSDAoEbmFtZRgBIAEoCSIlChVSZWFkbWl0QWNjb3VudENvbW1hbmQSDAoEbmFtZRgBIAEoCSJEChNDYXRhbG9ndWVSZXZvY2F0aW9uEgoKAmlkGAEgASgEEgwKBG5hbWUYAiABKAkSEwoLcmV2b2tlX3RpbWUYAyABKAMiXQoOQ2F0YWxvZ3VlR3JvdXASNQoIcmVwbGljYXMYASADKAsyIy5taWxscmFjZS52MWFscGhhMS5DYXRhbG9ndWVSZXBsaWNhEhQKDG5leHRfcmVwbGljYRgCIAEoDSJ2Cg9DYXRhbG9ndWVNZW1iZXISDAoEbm9kZRgBIAEoDRIOCgZmb2xkZXIYAiABKAkSDgoGYWRtaXRzGAMgASgIEg8KB3JlbW92ZWQYBCABKAgSDwoHZHJhaW5lZBgFIAEoCBITCgtmaXJzdF9ncm91cBgGIAEoBCK1AgoOQ2F0YWxvZ3VlU3RhdGUSEgoKbmV4dF9ncm91cBgBIAEoBBIVCg1uZXh0X3RvcGljX2lkGAIgASgEEhoKDWZlYXR1cmVfbGV2ZWwYAyABKA1IAIgBARIgChNuZXh0X2NvbnN1bWVyX2dyb3VwGAQgASgESAGIAQESGgoNbmV4dF9pZGVudGl0eRgFIAEoBEgCiAEBEhwKD3VzZXNfc2luY2VfdGltZRgGIAEoA0gDiAEBEhwKD25leHRfcmV2b2NhdGlvbhgHIAEoBEgEiAEBQhAKDl9mZWF0dXJlX2xldmVsQhYKFF9uZXh0X2NvbnN1bWVyX2dyb3VwQhAKDl9uZXh0X2lkZW50aXR5QhIKEF91c2VzX3NpbmNlX3RpbWVCEgoQX25leHRfcmV2b2NhdGlvbiKVAQoMRGVsZXRlZFRvcGljEgoKAmlkGAEgASgEEgwKBG5hbWUYAiABKAkSEwoLZmlyc3RfZ3JvdXAYAyABKAQSEgoKcGFydGl0aW9ucxgEIAEoDRIUCgxkZWxldGVfaW5kZXgYBSABKAQSLAoFYWRkZWQYBiADKAsyHS5taWxscmFjZS52MWFscGhhMS5Hcm91cFJhbmdlIioKCkdyb3VwUmFuZ2USDQoFZmlyc3QYASABKAQSDQoFY291bnQYAiABKA0ioQIKDkNhdGFsb2d1ZVRvcGljEgoKAmlkGAEgASgEEgwKBG5hbWUYAiABKAkSLgoGY29uZmlnGAMgASgLMh4ubWlsbHJhY2UudjFhbHBoYTEuVG9waWNDb25maWcSOQoKcGFydGl0aW9ucxgEIAMoCzIlLm1pbGxyYWNlLnYxYWxwaGExLkNhdGFsb2d1ZVBhcnRpdGlvbhIUCgxjcmVhdGVfaW5kZXgYBSABKAQSEwoLY3JlYXRlX3RpbWUYBiABKAMSEgoKZ3Jvd25fdGltZRgHIAEoAxISCgpncm93bl9mcm9tGAggASgNEjcKD2VhcmxpZXJfZ3Jvd3RocxgJIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLlRvcGljR3Jvd3RoIi8KC1RvcGljR3Jvd3RoEhIKCnBhcnRpdGlvbnMYASABKA0SDAoEdGltZRgCIAEoAyK6AQoSQ2F0YWxvZ3VlUGFydGl0aW9uEhEKCXBhcnRpdGlvbhgBIAEoDRINCgVncm91cBgCIAEoBBI1CghyZXBsaWNhcxgDIAMoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkNhdGFsb2d1ZVJlcGxpY2ESFAoMbmV4dF9yZXBsaWNhGAQgASgNEjUKCGZvdW5kaW5nGAUgAygLMiMubWlsbHJhY2UudjFhbHBoYTEuQ2F0YWxvZ3VlUmVwbGljYSIxChBDYXRhbG9ndWVSZXBsaWNhEg8KB3JlcGxpY2EYASABKA0SDAoEbm9kZRgCIAEoDSJuCg5DaGVja3BvaW50TWV0YRIOCgZmb3JtYXQYASABKA0SFQoNYXBwbGllZF9pbmRleBgCIAEoBBIUCgxhcHBsaWVkX3Rlcm0YAyABKAQSDwoHZW50cmllcxgEIAEoDRIOCgZkaWdlc3QYBSABKAciKQoNTG9nU3RhcnRFbnRyeRIYChBsb2dfc3RhcnRfb2Zmc2V0GAEgASgEIlUKDlBhcnRpdGlvblN0YXRlEhgKEGxvZ19zdGFydF9vZmZzZXQYASABKAQSEwoLbmV4dF9vZmZzZXQYAiABKAQSFAoMZm9yZ290dGVuX2F0GAMgASgEIkkKDkNvbnN1bWVyc0VudHJ5EjcKB2NoYW5nZXMYASADKAsyJi5taWxscmFjZS52MWFscGhhMS5Db25zdW1lckdyb3VwQ2hhbmdlIrwDChNDb25zdW1lckdyb3VwQ2hhbmdlEg0KBWdyb3VwGAEgASgEEg0KBWVwb2NoGAIgASgNEhEKBG9wZW4YAyABKARIAIgBARIRCgRzZWVrGAQgASgESAGIAQESDQoFY2xvc2UYBSABKAgSKwoEZW5kcxgGIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLkhhbmRPdXRFbmQSNAoIcmVsZWFzZWQYByADKAsyIi5taWxscmFjZS52MWFscGhhMS5SZWxlYXNlZFJlY29yZHMSMgoJaGFuZF9vdXRzGAggAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuSGFuZE91dFN0YXJ0EjAKCWNhbmNlbGxlZBgJIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk9mZnNldFJ1bnMSLgoGY29tbWl0GAogASgLMh4ubWlsbHJhY2UudjFhbHBoYTEuR3JvdXBDb21taXQSEQoJaXNfdW51c2VkGAsgASgIEjQKCWRlYWRsaW5lcxgMIAMoCzIhLm1pbGxyYWNlLnYxYWxwaGExLk1lbWJlckRlYWRsaW5lQgcKBV9vcGVuQgcKBV9zZWVrIl4KDk1lbWJlckRlYWRsaW5lEg4KBm1lbWJlchgBIAEoBBIZCgxyZW1haW5pbmdfbXMYAiABKA1IAIgBARIQCghpc19maW5hbBgDIAEoCEIPCg1fcmVtYWluaW5nX21zIlEKC0dyb3VwQ29tbWl0Eg4KBm9mZnNldBgBIAEoEhIQCghtZXRhZGF0YRgCIAEoCRIMCgR0ZXJtGAMgASgEEhIKCmdlbmVyYXRpb24YBCABKA0ibwoMSGFuZE91dFN0YXJ0Eg4KBm1lbWJlchgBIAEoBBIQCghsZWFzZV9tcxgCIAEoDRIuCgdvZmZzZXRzGAMgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuT2Zmc2V0UnVucxINCgVsb2NrcxgEIAMoByLpAQoKSGFuZE91dEVuZBINCgVmZW5jZRgBIAEoBBIuCgdvZmZzZXRzGAIgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuT2Zmc2V0UnVucxIyCgdvdXRjb21lGAMgASgOMiEubWlsbHJhY2UudjFhbHBoYTEuSGFuZE91dE91dGNvbWUSDwoHd2FpdF9tcxgEIAEoDRINCgVlcnJvchgFIAEoCRISCgprZWVwc190aW1lGAYgASgIEjQKB3Jlc3VsdHMYByADKAsyIy5taWxscmFjZS52MWFscGhhMS5BZGRyZXNzZWRSZWNvcmRzImAKD1JlbGVhc2VkUmVjb3JkcxIuCgdvZmZzZXRzGAEgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuT2Zmc2V0UnVucxIMCgRkcm9wGAIgASgIEg8KB3dhaXRpbmcYAyABKAgi5QIKF0NvbnN1bWVyR3JvdXBDaGVja3BvaW50Eg0KBWVwb2NoGAEgASgNEg8KB3JlbW92ZWQYAiABKAQSEgoKc3RvcHBlZF9hdBgDIAEoBBIOCgZjdXJzb3IYBCABKAQSMQoKcGFzdF9hYm92ZRgFIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk9mZnNldFJ1bnMSMQoJaGFuZF9vdXRzGAYgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuSGVsZFJlY29yZHMSLwoGbGlzdGVkGAcgAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuTGlzdGVkUmVjb3JkEhYKDmlzX2ludGVycnVwdGVkGAggASgIEi4KBmNvbW1pdBgJIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkdyb3VwQ29tbWl0EhQKDGhhc19tb3ZlZF9vbhgKIAEoCBIRCglpc191bnVzZWQYCyABKAgi5AEKC0hlbGRSZWNvcmRzEg0KBWZlbmNlGAEgASgEEg4KBm1lbWJlchgCIAEoBBIQCghsZWFzZV9tcxgDIAEoDRIuCgdvZmZzZXRzGAQgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuT2Zmc2V0UnVucxINCgVsb2NrcxgFIAMoBxIQCghhdHRlbXB0cxgGIAMoDRIOCgZkZWF0aHMYByADKA0SGAoLZGVhZGxpbmVfbXMYCCABKANIAIgBARIZChFpc19kZWFkbGluZV9maW5hbBgJIAEoCEIOCgxfZGVhZGxpbmVfbXMitAEKDExpc3RlZFJlY29yZBIOCgZvZmZzZXQYASABKAQSDAoEbG9jaxgCIAEoBxIQCghhdHRlbXB0cxgDIAEoDRIOCgZkZWF0aHMYBCABKA0SEwoGZHVlX21zGAUgASgDSACIAQESDwoHd2FpdF9tcxgGIAEoDRINCgVlcnJvchgHIAEoCRIWCglwYXJrZWRfbXMYCCABKANIAYgBAUIJCgdfZHVlX21zQgwKCl9wYXJrZWRfbXMiWQoTQ29uc3VtZXJzQ2hlY2twb2ludBISCgpsYXN0X2ZlbmNlGAEgASgEEi4KBXVzYWdlGAIgAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuTG9nVXNhZ2VNYXJrIi0KDExvZ1VzYWdlTWFyaxIOCgZvZmZzZXQYASABKAQSDQoFYnl0ZXMYAiABKAQq4AEKDkhhbmRPdXRPdXRjb21lEiAKHEhBTkRfT1VUX09VVENPTUVfVU5TUEVDSUZJRUQQABIZChVIQU5EX09VVF9PVVRDT01FX0RPTkUQARIaChZIQU5EX09VVF9PVVRDT01FX1JFVFJZEAISGwoXSEFORF9PVVRfT1VUQ09NRV9QQVJLRUQQAxIdChlIQU5EX09VVF9PVVRDT01FX1JFVFVSTkVEEAQSGQoVSEFORF9PVVRfT1VUQ09NRV9ESUVEEAUSHgoaSEFORF9PVVRfT1VUQ09NRV9QT1NUUE9ORUQQBmIGcHJvdG8z", [file_millrace_v1alpha1_access, file_millrace_v1alpha1_groups, file_millrace_v1alpha1_result_state, file_millrace_v1alpha1_topics]);
+  fileDesc("Ch1taWxscmFjZS92MWFscGhhMS9zdGF0ZS5wcm90bxIRbWlsbHJhY2UudjFhbHBoYTEizwsKEENhdGFsb2d1ZUNvbW1hbmQSPQoMY3JlYXRlX3RvcGljGAEgASgLMiUubWlsbHJhY2UudjFhbHBoYTEuQ3JlYXRlVG9waWNDb21tYW5kSAASPQoMZGVsZXRlX3RvcGljGAIgASgLMiUubWlsbHJhY2UudjFhbHBoYTEuRGVsZXRlVG9waWNDb21tYW5kSAASOwoLYWx0ZXJfdG9waWMYAyABKAsyJC5taWxscmFjZS52MWFscGhhMS5BbHRlclRvcGljQ29tbWFuZEgAEj8KDXJlZ2lzdGVyX25vZGUYBCABKAsyJi5taWxscmFjZS52MWFscGhhMS5SZWdpc3Rlck5vZGVDb21tYW5kSAASPQoMZm9yZ2V0X25vZGVzGAcgASgLMiUubWlsbHJhY2UudjFhbHBoYTEuRm9yZ2V0Tm9kZXNDb21tYW5kSAASQQoOcGxhY2VfcmVwbGljYXMYCCABKAsyJy5taWxscmFjZS52MWFscGhhMS5QbGFjZVJlcGxpY2FzQ29tbWFuZEgAEjkKCmFkbWl0X25vZGUYCSABKAsyIy5taWxscmFjZS52MWFscGhhMS5BZG1pdE5vZGVDb21tYW5kSAASOQoKY2xhaW1fbm9kZRgKIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkNsYWltTm9kZUNvbW1hbmRIABI7CgtyZW1vdmVfbm9kZRgLIAEoCzIkLm1pbGxyYWNlLnYxYWxwaGExLlJlbW92ZU5vZGVDb21tYW5kSAASSgoTcmFpc2VfZmVhdHVyZV9sZXZlbBgMIAEoCzIrLm1pbGxyYWNlLnYxYWxwaGExLlJhaXNlRmVhdHVyZUxldmVsQ29tbWFuZEgAEk4KFWNyZWF0ZV9jb25zdW1lcl9ncm91cBgNIAEoCzItLm1pbGxyYWNlLnYxYWxwaGExLkNyZWF0ZUNvbnN1bWVyR3JvdXBDb21tYW5kSAASTAoUYWx0ZXJfY29uc3VtZXJfZ3JvdXAYDiABKAsyLC5taWxscmFjZS52MWFscGhhMS5BbHRlckNvbnN1bWVyR3JvdXBDb21tYW5kSAASTgoVZGVsZXRlX2NvbnN1bWVyX2dyb3VwGA8gASgLMi0ubWlsbHJhY2UudjFhbHBoYTEuRGVsZXRlQ29uc3VtZXJHcm91cENvbW1hbmRIABI5CgpkcmFpbl9ub2RlGBAgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuRHJhaW5Ob2RlQ29tbWFuZEgAEj8KDW1vdmVfcmVwbGljYXMYESABKAsyJi5taWxscmFjZS52MWFscGhhMS5Nb3ZlUmVwbGljYXNDb21tYW5kSAASOwoLdXBkYXRlX25vZGUYEiABKAsyJC5taWxscmFjZS52MWFscGhhMS5VcGRhdGVOb2RlQ29tbWFuZEgAEkMKD2NyZWF0ZV9pZGVudGl0eRgTIAEoCzIoLm1pbGxyYWNlLnYxYWxwaGExLkNyZWF0ZUlkZW50aXR5Q29tbWFuZEgAEkMKD3Jldm9rZV9pZGVudGl0eRgUIAEoCzIoLm1pbGxyYWNlLnYxYWxwaGExLlJldm9rZUlkZW50aXR5Q29tbWFuZEgAEjcKCW5vdGVfdXNlcxgVIAEoCzIiLm1pbGxyYWNlLnYxYWxwaGExLk5vdGVVc2VzQ29tbWFuZEgAEkEKDnJldm9rZV9hY2NvdW50GBYgASgLMicubWlsbHJhY2UudjFhbHBoYTEuUmV2b2tlQWNjb3VudENvbW1hbmRIABJDCg9yZWFkbWl0X2FjY291bnQYFyABKAsyKC5taWxscmFjZS52MWFscGhhMS5SZWFkbWl0QWNjb3VudENvbW1hbmRIABJBCg5zdGFydF90aW1lbGluZRgYIAEoCzInLm1pbGxyYWNlLnYxYWxwaGExLlN0YXJ0VGltZWxpbmVDb21tYW5kSABCCQoHY29tbWFuZCJ4ChJDcmVhdGVUb3BpY0NvbW1hbmQSDAoEbmFtZRgBIAEoCRIuCgZjb25maWcYAiABKAsyHi5taWxscmFjZS52MWFscGhhMS5Ub3BpY0NvbmZpZxIVCg1pZl9ub3RfZXhpc3RzGAMgASgIEg0KBW5vZGVzGAQgAygNIiIKEkRlbGV0ZVRvcGljQ29tbWFuZBIMCgRuYW1lGAEgASgJImwKEUFsdGVyVG9waWNDb21tYW5kEgwKBG5hbWUYASABKAkSLgoGY29uZmlnGAIgASgLMh4ubWlsbHJhY2UudjFhbHBoYTEuVG9waWNDb25maWcSCgoCaWQYAyABKAQSDQoFbm9kZXMYBCADKA0iawoTUmVnaXN0ZXJOb2RlQ29tbWFuZBIMCgRub2RlGAEgASgNEhIKCmNsaWVudF91cmwYAiABKAkSFAoMcGVlcl9hZGRyZXNzGAMgASgJEgwKBHJhY2sYBCABKAkSDgoGY2hvc2VuGAUgASgIIpEBChFVcGRhdGVOb2RlQ29tbWFuZBIMCgRub2RlGAEgASgNEhcKCmNsaWVudF91cmwYAiABKAlIAIgBARIZCgxwZWVyX2FkZHJlc3MYAyABKAlIAYgBARIRCgRyYWNrGAQgASgJSAKIAQFCDQoLX2NsaWVudF91cmxCDwoNX3BlZXJfYWRkcmVzc0IHCgVfcmFjayIjChJGb3JnZXROb2Rlc0NvbW1hbmQSDQoFbm9kZXMYASADKA0iRgoUUGxhY2VSZXBsaWNhc0NvbW1hbmQSLgoGZ3JvdXBzGAEgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuUGxhY2VkR3JvdXAiUwoLUGxhY2VkR3JvdXASDQoFZ3JvdXAYASABKAQSNQoIcmVwbGljYXMYAiADKAsyIy5taWxscmFjZS52MWFscGhhMS5DYXRhbG9ndWVSZXBsaWNhInAKFFN0YXJ0VGltZWxpbmVDb21tYW5kEhAKCHRpbWVsaW5lGAEgASgHEhsKE3ByZXZpb3VzX2NsdXN0ZXJfaWQYAiABKAkSKQoEZW5kcxgDIAMoCzIbLm1pbGxyYWNlLnYxYWxwaGExLkdyb3VwRW5kIi4KCEdyb3VwRW5kEg0KBWdyb3VwGAEgASgEEhMKC25leHRfb2Zmc2V0GAIgASgEImcKEEFkbWl0Tm9kZUNvbW1hbmQSDAoEbm9kZRgBIAEoDRIPCgdyZXBsYWNlGAIgASgIEjQKCWNhdGFsb2d1ZRgDIAEoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkNhdGFsb2d1ZUdyb3VwIloKEENsYWltTm9kZUNvbW1hbmQSDAoEbm9kZRgBIAEoDRIOCgZmb2xkZXIYAiABKAkSEgoKY2xpZW50X3VybBgDIAEoCRIUCgxwZWVyX2FkZHJlc3MYBCABKAkiVwoRUmVtb3ZlTm9kZUNvbW1hbmQSDAoEbm9kZRgBIAEoDRI0CgljYXRhbG9ndWUYAiABKAsyIS5taWxscmFjZS52MWFscGhhMS5DYXRhbG9ndWVHcm91cCIuChBEcmFpbk5vZGVDb21tYW5kEgwKBG5vZGUYASABKA0SDAoEdW5kbxgCIAEoCCJEChNNb3ZlUmVwbGljYXNDb21tYW5kEi0KBmdyb3VwcxgBIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk1vdmVkR3JvdXAiKgoKTW92ZWRHcm91cBINCgVncm91cBgBIAEoBBINCgVub2RlcxgCIAMoDSIpChhSYWlzZUZlYXR1cmVMZXZlbENvbW1hbmQSDQoFbGV2ZWwYASABKA0i6AEKGkNyZWF0ZUNvbnN1bWVyR3JvdXBDb21tYW5kEhAKCHRvcGljX2lkGAEgASgEEgwKBG5hbWUYAiABKAkSLwoFb3JkZXIYAyABKA4yIC5taWxscmFjZS52MWFscGhhMS5Db25zdW1lck9yZGVyEg0KBXN0YXJ0GAQgAygEEjoKCHNldHRpbmdzGAUgASgLMigubWlsbHJhY2UudjFhbHBoYTEuQ29uc3VtZXJHcm91cFNldHRpbmdzEhsKDmthZmthX3VzZV90aW1lGAYgASgDSACIAQFCEQoPX2thZmthX3VzZV90aW1lIrYCChVDb25zdW1lckdyb3VwU2V0dGluZ3MSFAoMYXR0ZW1wdHNfbWF4GAEgASgNEhYKDmJhY2tvZmZfbWluX21zGAIgASgNEhYKDmJhY2tvZmZfbWF4X21zGAMgASgNEhEKCWlzX3BhdXNlZBgEIAEoCBIXCgpkZWF0aHNfbWF4GAUgASgNSACIAQESHAoPcmF0ZV9wZXJfc2Vjb25kGAYgASgBSAGIAQESHAoPa2V5X2NvbmN1cnJlbmN5GAcgASgNSAKIAQESIAoTa2V5X3JhdGVfcGVyX3NlY29uZBgIIAEoAUgDiAEBQg0KC19kZWF0aHNfbWF4QhIKEF9yYXRlX3Blcl9zZWNvbmRCEgoQX2tleV9jb25jdXJyZW5jeUIWChRfa2V5X3JhdGVfcGVyX3NlY29uZCJmChlBbHRlckNvbnN1bWVyR3JvdXBDb21tYW5kEg0KBWdyb3VwGAEgASgEEjoKCHNldHRpbmdzGAIgASgLMigubWlsbHJhY2UudjFhbHBoYTEuQ29uc3VtZXJHcm91cFNldHRpbmdzIisKGkRlbGV0ZUNvbnN1bWVyR3JvdXBDb21tYW5kEg0KBWdyb3VwGAEgASgEImIKFkNhdGFsb2d1ZUNvbnN1bWVyR3JvdXASCgoCaWQYASABKAQSPAoFZ3JvdXAYAiABKAsyLS5taWxscmFjZS52MWFscGhhMS5DcmVhdGVDb25zdW1lckdyb3VwQ29tbWFuZCJuChVDcmVhdGVJZGVudGl0eUNvbW1hbmQSLQoIaWRlbnRpdHkYASABKAsyGy5taWxscmFjZS52MWFscGhhMS5JZGVudGl0eRISCgp0b2tlbl9oYXNoGAIgASgMEhIKCm9ubHlfZmlyc3QYAyABKAgiJQoVUmV2b2tlSWRlbnRpdHlDb21tYW5kEgwKBG5hbWUYASABKAkiMgoPTm90ZVVzZXNDb21tYW5kEgsKA2RheRgBIAEoDRISCgppZGVudGl0aWVzGAIgAygEIlsKEUNhdGFsb2d1ZUlkZW50aXR5EgoKAmlkGAEgASgEEjoKCGlkZW50aXR5GAIgASgLMigubWlsbHJhY2UudjFhbHBoYTEuQ3JlYXRlSWRlbnRpdHlDb21tYW5kIiQKFFJldm9rZUFjY291bnRDb21tYW5kEgwKBG5hbWUYASABKAkiJQoVUmVhZG1pdEFjY291bnRDb21tYW5kEgwKBG5hbWUYASABKAkiRAoTQ2F0YWxvZ3VlUmV2b2NhdGlvbhIKCgJpZBgBIAEoBBIMCgRuYW1lGAIgASgJEhMKC3Jldm9rZV90aW1lGAMgASgDIl0KDkNhdGFsb2d1ZUdyb3VwEjUKCHJlcGxpY2FzGAEgAygLMiMubWlsbHJhY2UudjFhbHBoYTEuQ2F0YWxvZ3VlUmVwbGljYRIUCgxuZXh0X3JlcGxpY2EYAiABKA0idgoPQ2F0YWxvZ3VlTWVtYmVyEgwKBG5vZGUYASABKA0SDgoGZm9sZGVyGAIgASgJEg4KBmFkbWl0cxgDIAEoCBIPCgdyZW1vdmVkGAQgASgIEg8KB2RyYWluZWQYBSABKAgSEwoLZmlyc3RfZ3JvdXAYBiABKAQi4gIKDkNhdGFsb2d1ZVN0YXRlEhIKCm5leHRfZ3JvdXAYASABKAQSFQoNbmV4dF90b3BpY19pZBgCIAEoBBIaCg1mZWF0dXJlX2xldmVsGAMgASgNSACIAQESIAoTbmV4dF9jb25zdW1lcl9ncm91cBgEIAEoBEgBiAEBEhoKDW5leHRfaWRlbnRpdHkYBSABKARIAogBARIcCg91c2VzX3NpbmNlX3RpbWUYBiABKANIA4gBARIcCg9uZXh0X3Jldm9jYXRpb24YByABKARIBIgBARIQCgh0aW1lbGluZRgIIAEoBxIZChFvcmlnaW5fY2x1c3Rlcl9pZBgJIAEoCUIQCg5fZmVhdHVyZV9sZXZlbEIWChRfbmV4dF9jb25zdW1lcl9ncm91cEIQCg5fbmV4dF9pZGVudGl0eUISChBfdXNlc19zaW5jZV90aW1lQhIKEF9uZXh0X3Jldm9jYXRpb24ilQEKDERlbGV0ZWRUb3BpYxIKCgJpZBgBIAEoBBIMCgRuYW1lGAIgASgJEhMKC2ZpcnN0X2dyb3VwGAMgASgEEhIKCnBhcnRpdGlvbnMYBCABKA0SFAoMZGVsZXRlX2luZGV4GAUgASgEEiwKBWFkZGVkGAYgAygLMh0ubWlsbHJhY2UudjFhbHBoYTEuR3JvdXBSYW5nZSIqCgpHcm91cFJhbmdlEg0KBWZpcnN0GAEgASgEEg0KBWNvdW50GAIgASgNItYCCg5DYXRhbG9ndWVUb3BpYxIKCgJpZBgBIAEoBBIMCgRuYW1lGAIgASgJEi4KBmNvbmZpZxgDIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLlRvcGljQ29uZmlnEjkKCnBhcnRpdGlvbnMYBCADKAsyJS5taWxscmFjZS52MWFscGhhMS5DYXRhbG9ndWVQYXJ0aXRpb24SFAoMY3JlYXRlX2luZGV4GAUgASgEEhMKC2NyZWF0ZV90aW1lGAYgASgDEhIKCmdyb3duX3RpbWUYByABKAMSEgoKZ3Jvd25fZnJvbRgIIAEoDRI3Cg9lYXJsaWVyX2dyb3d0aHMYCSADKAsyHi5taWxscmFjZS52MWFscGhhMS5Ub3BpY0dyb3d0aBIzCgl0aW1lbGluZXMYCiADKAsyIC5taWxscmFjZS52MWFscGhhMS5Ub3BpY1RpbWVsaW5lIiwKDVRvcGljVGltZWxpbmUSCgoCaWQYASABKAcSDwoHb2Zmc2V0cxgCIAMoBCIvCgtUb3BpY0dyb3d0aBISCgpwYXJ0aXRpb25zGAEgASgNEgwKBHRpbWUYAiABKAMiugEKEkNhdGFsb2d1ZVBhcnRpdGlvbhIRCglwYXJ0aXRpb24YASABKA0SDQoFZ3JvdXAYAiABKAQSNQoIcmVwbGljYXMYAyADKAsyIy5taWxscmFjZS52MWFscGhhMS5DYXRhbG9ndWVSZXBsaWNhEhQKDG5leHRfcmVwbGljYRgEIAEoDRI1Cghmb3VuZGluZxgFIAMoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkNhdGFsb2d1ZVJlcGxpY2EiMQoQQ2F0YWxvZ3VlUmVwbGljYRIPCgdyZXBsaWNhGAEgASgNEgwKBG5vZGUYAiABKA0ibgoOQ2hlY2twb2ludE1ldGESDgoGZm9ybWF0GAEgASgNEhUKDWFwcGxpZWRfaW5kZXgYAiABKAQSFAoMYXBwbGllZF90ZXJtGAMgASgEEg8KB2VudHJpZXMYBCABKA0SDgoGZGlnZXN0GAUgASgHIikKDUxvZ1N0YXJ0RW50cnkSGAoQbG9nX3N0YXJ0X29mZnNldBgBIAEoBCJVCg5QYXJ0aXRpb25TdGF0ZRIYChBsb2dfc3RhcnRfb2Zmc2V0GAEgASgEEhMKC25leHRfb2Zmc2V0GAIgASgEEhQKDGZvcmdvdHRlbl9hdBgDIAEoBCJJCg5Db25zdW1lcnNFbnRyeRI3CgdjaGFuZ2VzGAEgAygLMiYubWlsbHJhY2UudjFhbHBoYTEuQ29uc3VtZXJHcm91cENoYW5nZSK8AwoTQ29uc3VtZXJHcm91cENoYW5nZRINCgVncm91cBgBIAEoBBINCgVlcG9jaBgCIAEoDRIRCgRvcGVuGAMgASgESACIAQESEQoEc2VlaxgEIAEoBEgBiAEBEg0KBWNsb3NlGAUgASgIEisKBGVuZHMYBiADKAsyHS5taWxscmFjZS52MWFscGhhMS5IYW5kT3V0RW5kEjQKCHJlbGVhc2VkGAcgAygLMiIubWlsbHJhY2UudjFhbHBoYTEuUmVsZWFzZWRSZWNvcmRzEjIKCWhhbmRfb3V0cxgIIAMoCzIfLm1pbGxyYWNlLnYxYWxwaGExLkhhbmRPdXRTdGFydBIwCgljYW5jZWxsZWQYCSABKAsyHS5taWxscmFjZS52MWFscGhhMS5PZmZzZXRSdW5zEi4KBmNvbW1pdBgKIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkdyb3VwQ29tbWl0EhEKCWlzX3VudXNlZBgLIAEoCBI0CglkZWFkbGluZXMYDCADKAsyIS5taWxscmFjZS52MWFscGhhMS5NZW1iZXJEZWFkbGluZUIHCgVfb3BlbkIHCgVfc2VlayJeCg5NZW1iZXJEZWFkbGluZRIOCgZtZW1iZXIYASABKAQSGQoMcmVtYWluaW5nX21zGAIgASgNSACIAQESEAoIaXNfZmluYWwYAyABKAhCDwoNX3JlbWFpbmluZ19tcyJRCgtHcm91cENvbW1pdBIOCgZvZmZzZXQYASABKBISEAoIbWV0YWRhdGEYAiABKAkSDAoEdGVybRgDIAEoBBISCgpnZW5lcmF0aW9uGAQgASgNIm8KDEhhbmRPdXRTdGFydBIOCgZtZW1iZXIYASABKAQSEAoIbGVhc2VfbXMYAiABKA0SLgoHb2Zmc2V0cxgDIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk9mZnNldFJ1bnMSDQoFbG9ja3MYBCADKAci6QEKCkhhbmRPdXRFbmQSDQoFZmVuY2UYASABKAQSLgoHb2Zmc2V0cxgCIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk9mZnNldFJ1bnMSMgoHb3V0Y29tZRgDIAEoDjIhLm1pbGxyYWNlLnYxYWxwaGExLkhhbmRPdXRPdXRjb21lEg8KB3dhaXRfbXMYBCABKA0SDQoFZXJyb3IYBSABKAkSEgoKa2VlcHNfdGltZRgGIAEoCBI0CgdyZXN1bHRzGAcgAygLMiMubWlsbHJhY2UudjFhbHBoYTEuQWRkcmVzc2VkUmVjb3JkcyJgCg9SZWxlYXNlZFJlY29yZHMSLgoHb2Zmc2V0cxgBIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk9mZnNldFJ1bnMSDAoEZHJvcBgCIAEoCBIPCgd3YWl0aW5nGAMgASgIIuUCChdDb25zdW1lckdyb3VwQ2hlY2twb2ludBINCgVlcG9jaBgBIAEoDRIPCgdyZW1vdmVkGAIgASgEEhIKCnN0b3BwZWRfYXQYAyABKAQSDgoGY3Vyc29yGAQgASgEEjEKCnBhc3RfYWJvdmUYBSABKAsyHS5taWxscmFjZS52MWFscGhhMS5PZmZzZXRSdW5zEjEKCWhhbmRfb3V0cxgGIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkhlbGRSZWNvcmRzEi8KBmxpc3RlZBgHIAMoCzIfLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RlZFJlY29yZBIWCg5pc19pbnRlcnJ1cHRlZBgIIAEoCBIuCgZjb21taXQYCSABKAsyHi5taWxscmFjZS52MWFscGhhMS5Hcm91cENvbW1pdBIUCgxoYXNfbW92ZWRfb24YCiABKAgSEQoJaXNfdW51c2VkGAsgASgIIuQBCgtIZWxkUmVjb3JkcxINCgVmZW5jZRgBIAEoBBIOCgZtZW1iZXIYAiABKAQSEAoIbGVhc2VfbXMYAyABKA0SLgoHb2Zmc2V0cxgEIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk9mZnNldFJ1bnMSDQoFbG9ja3MYBSADKAcSEAoIYXR0ZW1wdHMYBiADKA0SDgoGZGVhdGhzGAcgAygNEhgKC2RlYWRsaW5lX21zGAggASgDSACIAQESGQoRaXNfZGVhZGxpbmVfZmluYWwYCSABKAhCDgoMX2RlYWRsaW5lX21zIrQBCgxMaXN0ZWRSZWNvcmQSDgoGb2Zmc2V0GAEgASgEEgwKBGxvY2sYAiABKAcSEAoIYXR0ZW1wdHMYAyABKA0SDgoGZGVhdGhzGAQgASgNEhMKBmR1ZV9tcxgFIAEoA0gAiAEBEg8KB3dhaXRfbXMYBiABKA0SDQoFZXJyb3IYByABKAkSFgoJcGFya2VkX21zGAggASgDSAGIAQFCCQoHX2R1ZV9tc0IMCgpfcGFya2VkX21zIlkKE0NvbnN1bWVyc0NoZWNrcG9pbnQSEgoKbGFzdF9mZW5jZRgBIAEoBBIuCgV1c2FnZRgCIAMoCzIfLm1pbGxyYWNlLnYxYWxwaGExLkxvZ1VzYWdlTWFyayItCgxMb2dVc2FnZU1hcmsSDgoGb2Zmc2V0GAEgASgEEg0KBWJ5dGVzGAIgASgEKuABCg5IYW5kT3V0T3V0Y29tZRIgChxIQU5EX09VVF9PVVRDT01FX1VOU1BFQ0lGSUVEEAASGQoVSEFORF9PVVRfT1VUQ09NRV9ET05FEAESGgoWSEFORF9PVVRfT1VUQ09NRV9SRVRSWRACEhsKF0hBTkRfT1VUX09VVENPTUVfUEFSS0VEEAMSHQoZSEFORF9PVVRfT1VUQ09NRV9SRVRVUk5FRBAEEhkKFUhBTkRfT1VUX09VVENPTUVfRElFRBAFEh4KGkhBTkRfT1VUX09VVENPTUVfUE9TVFBPTkVEEAZiBnByb3RvMw", [file_millrace_v1alpha1_access, file_millrace_v1alpha1_groups, file_millrace_v1alpha1_result_state, file_millrace_v1alpha1_topics]);
 
 /**
  * Payload of a `command` frame in group 0.
@@ -155,6 +155,12 @@ export type CatalogueCommand = Message<"millrace.v1alpha1.CatalogueCommand"> & {
      */
     value: ReadmitAccountCommand;
     case: "readmitAccount";
+  } | {
+    /**
+     * @generated from field: millrace.v1alpha1.StartTimelineCommand start_timeline = 24;
+     */
+    value: StartTimelineCommand;
+    case: "startTimeline";
   } | { case: undefined; value?: undefined };
 };
 
@@ -392,6 +398,57 @@ export const PlacedGroupSchema: GenMessage<PlacedGroup> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_state, 8);
 
 /**
+ * Written by a restore or recovery, after which lost offsets are assigned again.
+ *
+ * @generated from message millrace.v1alpha1.StartTimelineCommand
+ */
+export type StartTimelineCommand = Message<"millrace.v1alpha1.StartTimelineCommand"> & {
+  /**
+   * @generated from field: fixed32 timeline = 1;
+   */
+  timeline: number;
+
+  /**
+   * @generated from field: string previous_cluster_id = 2;
+   */
+  previousClusterId: string;
+
+  /**
+   * @generated from field: repeated millrace.v1alpha1.GroupEnd ends = 3;
+   */
+  ends: GroupEnd[];
+};
+
+/**
+ * Describes the message millrace.v1alpha1.StartTimelineCommand.
+ * Use `create(StartTimelineCommandSchema)` to create a new message.
+ */
+export const StartTimelineCommandSchema: GenMessage<StartTimelineCommand> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_state, 9);
+
+/**
+ * @generated from message millrace.v1alpha1.GroupEnd
+ */
+export type GroupEnd = Message<"millrace.v1alpha1.GroupEnd"> & {
+  /**
+   * @generated from field: uint64 group = 1;
+   */
+  group: bigint;
+
+  /**
+   * @generated from field: uint64 next_offset = 2;
+   */
+  nextOffset: bigint;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.GroupEnd.
+ * Use `create(GroupEndSchema)` to create a new message.
+ */
+export const GroupEndSchema: GenMessage<GroupEnd> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_state, 10);
+
+/**
  * From now on one new data folder may claim to be the node: for a node that comes, or whose folder was lost.
  *
  * @generated from message millrace.v1alpha1.AdmitNodeCommand
@@ -422,7 +479,7 @@ export type AdmitNodeCommand = Message<"millrace.v1alpha1.AdmitNodeCommand"> & {
  * Use `create(AdmitNodeCommandSchema)` to create a new message.
  */
 export const AdmitNodeCommandSchema: GenMessage<AdmitNodeCommand> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 9);
+  messageDesc(file_millrace_v1alpha1_state, 11);
 
 /**
  * A data folder takes the node that was admitted, and with it new replica ids in every group that the node belongs to.
@@ -458,7 +515,7 @@ export type ClaimNodeCommand = Message<"millrace.v1alpha1.ClaimNodeCommand"> & {
  * Use `create(ClaimNodeCommandSchema)` to create a new message.
  */
 export const ClaimNodeCommandSchema: GenMessage<ClaimNodeCommand> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 10);
+  messageDesc(file_millrace_v1alpha1_state, 12);
 
 /**
  * The node's replicas go to other nodes, under new ids, and the node is none of the cluster any more.
@@ -484,7 +541,7 @@ export type RemoveNodeCommand = Message<"millrace.v1alpha1.RemoveNodeCommand"> &
  * Use `create(RemoveNodeCommandSchema)` to create a new message.
  */
 export const RemoveNodeCommandSchema: GenMessage<RemoveNodeCommand> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 11);
+  messageDesc(file_millrace_v1alpha1_state, 13);
 
 /**
  * The node leads nothing and gets nothing new, and its replicas go to other nodes where there is one for them.
@@ -510,7 +567,7 @@ export type DrainNodeCommand = Message<"millrace.v1alpha1.DrainNodeCommand"> & {
  * Use `create(DrainNodeCommandSchema)` to create a new message.
  */
 export const DrainNodeCommandSchema: GenMessage<DrainNodeCommand> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 12);
+  messageDesc(file_millrace_v1alpha1_state, 14);
 
 /**
  * Groups whose replicas belong on these nodes from now on.
@@ -529,7 +586,7 @@ export type MoveReplicasCommand = Message<"millrace.v1alpha1.MoveReplicasCommand
  * Use `create(MoveReplicasCommandSchema)` to create a new message.
  */
 export const MoveReplicasCommandSchema: GenMessage<MoveReplicasCommand> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 13);
+  messageDesc(file_millrace_v1alpha1_state, 15);
 
 /**
  * @generated from message millrace.v1alpha1.MovedGroup
@@ -553,7 +610,7 @@ export type MovedGroup = Message<"millrace.v1alpha1.MovedGroup"> & {
  * Use `create(MovedGroupSchema)` to create a new message.
  */
 export const MovedGroupSchema: GenMessage<MovedGroup> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 14);
+  messageDesc(file_millrace_v1alpha1_state, 16);
 
 /**
  * From this entry on the logs and states of the cluster may hold what software of this feature level knows. Never lowered.
@@ -572,7 +629,7 @@ export type RaiseFeatureLevelCommand = Message<"millrace.v1alpha1.RaiseFeatureLe
  * Use `create(RaiseFeatureLevelCommandSchema)` to create a new message.
  */
 export const RaiseFeatureLevelCommandSchema: GenMessage<RaiseFeatureLevelCommand> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 15);
+  messageDesc(file_millrace_v1alpha1_state, 17);
 
 /**
  * @generated from message millrace.v1alpha1.CreateConsumerGroupCommand
@@ -619,7 +676,7 @@ export type CreateConsumerGroupCommand = Message<"millrace.v1alpha1.CreateConsum
  * Use `create(CreateConsumerGroupCommandSchema)` to create a new message.
  */
 export const CreateConsumerGroupCommandSchema: GenMessage<CreateConsumerGroupCommand> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 16);
+  messageDesc(file_millrace_v1alpha1_state, 18);
 
 /**
  * @generated from message millrace.v1alpha1.ConsumerGroupSettings
@@ -677,7 +734,7 @@ export type ConsumerGroupSettings = Message<"millrace.v1alpha1.ConsumerGroupSett
  * Use `create(ConsumerGroupSettingsSchema)` to create a new message.
  */
 export const ConsumerGroupSettingsSchema: GenMessage<ConsumerGroupSettings> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 17);
+  messageDesc(file_millrace_v1alpha1_state, 19);
 
 /**
  * @generated from message millrace.v1alpha1.AlterConsumerGroupCommand
@@ -699,7 +756,7 @@ export type AlterConsumerGroupCommand = Message<"millrace.v1alpha1.AlterConsumer
  * Use `create(AlterConsumerGroupCommandSchema)` to create a new message.
  */
 export const AlterConsumerGroupCommandSchema: GenMessage<AlterConsumerGroupCommand> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 18);
+  messageDesc(file_millrace_v1alpha1_state, 20);
 
 /**
  * @generated from message millrace.v1alpha1.DeleteConsumerGroupCommand
@@ -716,7 +773,7 @@ export type DeleteConsumerGroupCommand = Message<"millrace.v1alpha1.DeleteConsum
  * Use `create(DeleteConsumerGroupCommandSchema)` to create a new message.
  */
 export const DeleteConsumerGroupCommandSchema: GenMessage<DeleteConsumerGroupCommand> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 19);
+  messageDesc(file_millrace_v1alpha1_state, 21);
 
 /**
  * A consumer group in the checkpoint of the catalogue.
@@ -742,7 +799,7 @@ export type CatalogueConsumerGroup = Message<"millrace.v1alpha1.CatalogueConsume
  * Use `create(CatalogueConsumerGroupSchema)` to create a new message.
  */
 export const CatalogueConsumerGroupSchema: GenMessage<CatalogueConsumerGroup> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 20);
+  messageDesc(file_millrace_v1alpha1_state, 22);
 
 /**
  * @generated from message millrace.v1alpha1.CreateIdentityCommand
@@ -771,7 +828,7 @@ export type CreateIdentityCommand = Message<"millrace.v1alpha1.CreateIdentityCom
  * Use `create(CreateIdentityCommandSchema)` to create a new message.
  */
 export const CreateIdentityCommandSchema: GenMessage<CreateIdentityCommand> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 21);
+  messageDesc(file_millrace_v1alpha1_state, 23);
 
 /**
  * @generated from message millrace.v1alpha1.RevokeIdentityCommand
@@ -788,7 +845,7 @@ export type RevokeIdentityCommand = Message<"millrace.v1alpha1.RevokeIdentityCom
  * Use `create(RevokeIdentityCommandSchema)` to create a new message.
  */
 export const RevokeIdentityCommandSchema: GenMessage<RevokeIdentityCommand> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 22);
+  messageDesc(file_millrace_v1alpha1_state, 24);
 
 /**
  * Identities that nodes accepted on a day. At most one for each of them and day.
@@ -814,7 +871,7 @@ export type NoteUsesCommand = Message<"millrace.v1alpha1.NoteUsesCommand"> & {
  * Use `create(NoteUsesCommandSchema)` to create a new message.
  */
 export const NoteUsesCommandSchema: GenMessage<NoteUsesCommand> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 23);
+  messageDesc(file_millrace_v1alpha1_state, 25);
 
 /**
  * An identity in the checkpoint of the catalogue.
@@ -840,7 +897,7 @@ export type CatalogueIdentity = Message<"millrace.v1alpha1.CatalogueIdentity"> &
  * Use `create(CatalogueIdentitySchema)` to create a new message.
  */
 export const CatalogueIdentitySchema: GenMessage<CatalogueIdentity> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 24);
+  messageDesc(file_millrace_v1alpha1_state, 26);
 
 /**
  * Changes nothing if the account is revoked already.
@@ -861,7 +918,7 @@ export type RevokeAccountCommand = Message<"millrace.v1alpha1.RevokeAccountComma
  * Use `create(RevokeAccountCommandSchema)` to create a new message.
  */
 export const RevokeAccountCommandSchema: GenMessage<RevokeAccountCommand> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 25);
+  messageDesc(file_millrace_v1alpha1_state, 27);
 
 /**
  * @generated from message millrace.v1alpha1.ReadmitAccountCommand
@@ -878,7 +935,7 @@ export type ReadmitAccountCommand = Message<"millrace.v1alpha1.ReadmitAccountCom
  * Use `create(ReadmitAccountCommandSchema)` to create a new message.
  */
 export const ReadmitAccountCommandSchema: GenMessage<ReadmitAccountCommand> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 26);
+  messageDesc(file_millrace_v1alpha1_state, 28);
 
 /**
  * A revoked account in the checkpoint of the catalogue.
@@ -911,7 +968,7 @@ export type CatalogueRevocation = Message<"millrace.v1alpha1.CatalogueRevocation
  * Use `create(CatalogueRevocationSchema)` to create a new message.
  */
 export const CatalogueRevocationSchema: GenMessage<CatalogueRevocation> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 27);
+  messageDesc(file_millrace_v1alpha1_state, 29);
 
 /**
  * The wish for group 0, which belongs to no topic; and in commands.
@@ -935,7 +992,7 @@ export type CatalogueGroup = Message<"millrace.v1alpha1.CatalogueGroup"> & {
  * Use `create(CatalogueGroupSchema)` to create a new message.
  */
 export const CatalogueGroupSchema: GenMessage<CatalogueGroup> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 28);
+  messageDesc(file_millrace_v1alpha1_state, 30);
 
 /**
  * A node of which more is known than its addresses: one whose folder claimed it, or may, or that was removed.
@@ -985,7 +1042,7 @@ export type CatalogueMember = Message<"millrace.v1alpha1.CatalogueMember"> & {
  * Use `create(CatalogueMemberSchema)` to create a new message.
  */
 export const CatalogueMemberSchema: GenMessage<CatalogueMember> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 29);
+  messageDesc(file_millrace_v1alpha1_state, 31);
 
 /**
  * The catalogue's counters, as checkpointed. Topics, nodes and deleted topics are entries of their own beside it.
@@ -1037,6 +1094,18 @@ export type CatalogueState = Message<"millrace.v1alpha1.CatalogueState"> & {
    * @generated from field: optional uint64 next_revocation = 7;
    */
   nextRevocation?: bigint | undefined;
+
+  /**
+   * Both are empty until the first restore or recovery.
+   *
+   * @generated from field: fixed32 timeline = 8;
+   */
+  timeline: number;
+
+  /**
+   * @generated from field: string origin_cluster_id = 9;
+   */
+  originClusterId: string;
 };
 
 /**
@@ -1044,7 +1113,7 @@ export type CatalogueState = Message<"millrace.v1alpha1.CatalogueState"> & {
  * Use `create(CatalogueStateSchema)` to create a new message.
  */
 export const CatalogueStateSchema: GenMessage<CatalogueState> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 30);
+  messageDesc(file_millrace_v1alpha1_state, 32);
 
 /**
  * What stays of a deleted topic: the proof that its groups may be removed. Groups are never removed for any other reason.
@@ -1092,7 +1161,7 @@ export type DeletedTopic = Message<"millrace.v1alpha1.DeletedTopic"> & {
  * Use `create(DeletedTopicSchema)` to create a new message.
  */
 export const DeletedTopicSchema: GenMessage<DeletedTopic> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 31);
+  messageDesc(file_millrace_v1alpha1_state, 33);
 
 /**
  * Groups [first, first + count).
@@ -1116,7 +1185,7 @@ export type GroupRange = Message<"millrace.v1alpha1.GroupRange"> & {
  * Use `create(GroupRangeSchema)` to create a new message.
  */
 export const GroupRangeSchema: GenMessage<GroupRange> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 32);
+  messageDesc(file_millrace_v1alpha1_state, 34);
 
 /**
  * @generated from message millrace.v1alpha1.CatalogueTopic
@@ -1172,6 +1241,13 @@ export type CatalogueTopic = Message<"millrace.v1alpha1.CatalogueTopic"> & {
    * @generated from field: repeated millrace.v1alpha1.TopicGrowth earlier_growths = 9;
    */
   earlierGrowths: TopicGrowth[];
+
+  /**
+   * In the order of the restores.
+   *
+   * @generated from field: repeated millrace.v1alpha1.TopicTimeline timelines = 10;
+   */
+  timelines: TopicTimeline[];
 };
 
 /**
@@ -1179,7 +1255,31 @@ export type CatalogueTopic = Message<"millrace.v1alpha1.CatalogueTopic"> & {
  * Use `create(CatalogueTopicSchema)` to create a new message.
  */
 export const CatalogueTopicSchema: GenMessage<CatalogueTopic> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 33);
+  messageDesc(file_millrace_v1alpha1_state, 35);
+
+/**
+ * @generated from message millrace.v1alpha1.TopicTimeline
+ */
+export type TopicTimeline = Message<"millrace.v1alpha1.TopicTimeline"> & {
+  /**
+   * @generated from field: fixed32 id = 1;
+   */
+  id: number;
+
+  /**
+   * Where it begins in each partition. Partitions beyond the list were added later, and begin in it at 0.
+   *
+   * @generated from field: repeated uint64 offsets = 2;
+   */
+  offsets: bigint[];
+};
+
+/**
+ * Describes the message millrace.v1alpha1.TopicTimeline.
+ * Use `create(TopicTimelineSchema)` to create a new message.
+ */
+export const TopicTimelineSchema: GenMessage<TopicTimeline> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_state, 36);
 
 /**
  * @generated from message millrace.v1alpha1.TopicGrowth
@@ -1201,7 +1301,7 @@ export type TopicGrowth = Message<"millrace.v1alpha1.TopicGrowth"> & {
  * Use `create(TopicGrowthSchema)` to create a new message.
  */
 export const TopicGrowthSchema: GenMessage<TopicGrowth> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 34);
+  messageDesc(file_millrace_v1alpha1_state, 37);
 
 /**
  * @generated from message millrace.v1alpha1.CataloguePartition
@@ -1244,7 +1344,7 @@ export type CataloguePartition = Message<"millrace.v1alpha1.CataloguePartition">
  * Use `create(CataloguePartitionSchema)` to create a new message.
  */
 export const CataloguePartitionSchema: GenMessage<CataloguePartition> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 35);
+  messageDesc(file_millrace_v1alpha1_state, 38);
 
 /**
  * @generated from message millrace.v1alpha1.CatalogueReplica
@@ -1266,7 +1366,7 @@ export type CatalogueReplica = Message<"millrace.v1alpha1.CatalogueReplica"> & {
  * Use `create(CatalogueReplicaSchema)` to create a new message.
  */
 export const CatalogueReplicaSchema: GenMessage<CatalogueReplica> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 36);
+  messageDesc(file_millrace_v1alpha1_state, 39);
 
 /**
  * What every checkpoint of a group says about itself; written in the same transaction as the entries it describes.
@@ -1311,7 +1411,7 @@ export type CheckpointMeta = Message<"millrace.v1alpha1.CheckpointMeta"> & {
  * Use `create(CheckpointMetaSchema)` to create a new message.
  */
 export const CheckpointMetaSchema: GenMessage<CheckpointMeta> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 37);
+  messageDesc(file_millrace_v1alpha1_state, 40);
 
 /**
  * Payload of a `log start` frame of a partition: records below the offset are gone, on every replica.
@@ -1330,7 +1430,7 @@ export type LogStartEntry = Message<"millrace.v1alpha1.LogStartEntry"> & {
  * Use `create(LogStartEntrySchema)` to create a new message.
  */
 export const LogStartEntrySchema: GenMessage<LogStartEntry> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 38);
+  messageDesc(file_millrace_v1alpha1_state, 41);
 
 /**
  * A partition's checkpoint, apart from its producers, which have a fixed form (docs/internals/state-machines.md).
@@ -1361,7 +1461,7 @@ export type PartitionState = Message<"millrace.v1alpha1.PartitionState"> & {
  * Use `create(PartitionStateSchema)` to create a new message.
  */
 export const PartitionStateSchema: GenMessage<PartitionState> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 39);
+  messageDesc(file_millrace_v1alpha1_state, 42);
 
 /**
  * Payload of a `cursor` frame of a partition: what happened to the consumer groups that read it.
@@ -1380,7 +1480,7 @@ export type ConsumersEntry = Message<"millrace.v1alpha1.ConsumersEntry"> & {
  * Use `create(ConsumersEntrySchema)` to create a new message.
  */
 export const ConsumersEntrySchema: GenMessage<ConsumersEntry> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 40);
+  messageDesc(file_millrace_v1alpha1_state, 43);
 
 /**
  * Changes of one consumer group, in the order of the fields.
@@ -1472,7 +1572,7 @@ export type ConsumerGroupChange = Message<"millrace.v1alpha1.ConsumerGroupChange
  * Use `create(ConsumerGroupChangeSchema)` to create a new message.
  */
 export const ConsumerGroupChangeSchema: GenMessage<ConsumerGroupChange> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 41);
+  messageDesc(file_millrace_v1alpha1_state, 44);
 
 /**
  * Sets the deadline of all hand-outs of a member, for later leaders.
@@ -1505,7 +1605,7 @@ export type MemberDeadline = Message<"millrace.v1alpha1.MemberDeadline"> & {
  * Use `create(MemberDeadlineSchema)` to create a new message.
  */
 export const MemberDeadlineSchema: GenMessage<MemberDeadline> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 42);
+  messageDesc(file_millrace_v1alpha1_state, 45);
 
 /**
  * How far a member of a Kafka group is.
@@ -1543,7 +1643,7 @@ export type GroupCommit = Message<"millrace.v1alpha1.GroupCommit"> & {
  * Use `create(GroupCommitSchema)` to create a new message.
  */
 export const GroupCommitSchema: GenMessage<GroupCommit> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 43);
+  messageDesc(file_millrace_v1alpha1_state, 46);
 
 /**
  * Records go to a member. Their fence is given when the entry is applied.
@@ -1581,7 +1681,7 @@ export type HandOutStart = Message<"millrace.v1alpha1.HandOutStart"> & {
  * Use `create(HandOutStartSchema)` to create a new message.
  */
 export const HandOutStartSchema: GenMessage<HandOutStart> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 44);
+  messageDesc(file_millrace_v1alpha1_state, 47);
 
 /**
  * @generated from message millrace.v1alpha1.HandOutEnd
@@ -1634,7 +1734,7 @@ export type HandOutEnd = Message<"millrace.v1alpha1.HandOutEnd"> & {
  * Use `create(HandOutEndSchema)` to create a new message.
  */
 export const HandOutEndSchema: GenMessage<HandOutEnd> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 45);
+  messageDesc(file_millrace_v1alpha1_state, 48);
 
 /**
  * Parked records that are sent again, or dropped.
@@ -1665,7 +1765,7 @@ export type ReleasedRecords = Message<"millrace.v1alpha1.ReleasedRecords"> & {
  * Use `create(ReleasedRecordsSchema)` to create a new message.
  */
 export const ReleasedRecordsSchema: GenMessage<ReleasedRecords> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 46);
+  messageDesc(file_millrace_v1alpha1_state, 49);
 
 /**
  * A consumer group in the checkpoint of a partition.
@@ -1748,7 +1848,7 @@ export type ConsumerGroupCheckpoint = Message<"millrace.v1alpha1.ConsumerGroupCh
  * Use `create(ConsumerGroupCheckpointSchema)` to create a new message.
  */
 export const ConsumerGroupCheckpointSchema: GenMessage<ConsumerGroupCheckpoint> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 47);
+  messageDesc(file_millrace_v1alpha1_state, 50);
 
 /**
  * Records that a member holds. The lists have a single value where all are equal.
@@ -1809,7 +1909,7 @@ export type HeldRecords = Message<"millrace.v1alpha1.HeldRecords"> & {
  * Use `create(HeldRecordsSchema)` to create a new message.
  */
 export const HeldRecordsSchema: GenMessage<HeldRecords> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 48);
+  messageDesc(file_millrace_v1alpha1_state, 51);
 
 /**
  * A record that waits for another attempt, or is parked.
@@ -1867,7 +1967,7 @@ export type ListedRecord = Message<"millrace.v1alpha1.ListedRecord"> & {
  * Use `create(ListedRecordSchema)` to create a new message.
  */
 export const ListedRecordSchema: GenMessage<ListedRecord> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 49);
+  messageDesc(file_millrace_v1alpha1_state, 52);
 
 /**
  * What the checkpoint of a partition holds for all its consumer groups.
@@ -1895,7 +1995,7 @@ export type ConsumersCheckpoint = Message<"millrace.v1alpha1.ConsumersCheckpoint
  * Use `create(ConsumersCheckpointSchema)` to create a new message.
  */
 export const ConsumersCheckpointSchema: GenMessage<ConsumersCheckpoint> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 50);
+  messageDesc(file_millrace_v1alpha1_state, 53);
 
 /**
  * @generated from message millrace.v1alpha1.LogUsageMark
@@ -1921,7 +2021,7 @@ export type LogUsageMark = Message<"millrace.v1alpha1.LogUsageMark"> & {
  * Use `create(LogUsageMarkSchema)` to create a new message.
  */
 export const LogUsageMarkSchema: GenMessage<LogUsageMark> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_state, 51);
+  messageDesc(file_millrace_v1alpha1_state, 54);
 
 /**
  * @generated from enum millrace.v1alpha1.HandOutOutcome

@@ -1,0 +1,34 @@
+/**
+ * Adds timelines to the stream offsets that callers get, and checks those that they give. Leaders of partitions know nothing of
+ * timelines. In a fork, the timeline of inherited data is that in the partition of its source.
+ */
+import { MillraceError, timelineAt, timelineEnd } from '@millrace/record'
+import { foreignOffset, parseStreamOffset, type StreamPlace, streamOffset, timelinesOf } from '@millrace/topics'
+import type { StreamRef } from './streams.ts'
+
+/** @param owner the stream that has stored the record at `offset` */
+export function offsetIn(owner: StreamRef, part: Pick<StreamPlace, 'generation' | 'id'>, offset: number): string {
+  return streamOffset(part, offset, timelineAt(timelinesOf(owner.topic, owner.partition), offset + 1))
+}
+
+/**
+ * @param name of the stream that the caller reads
+ * @throws MillraceError INVALID_ARGUMENT if a restore or recovery has lost the record before `place`
+ */
+export function checkTimeline(name: string, owner: StreamRef, place: StreamPlace): void {
+  const { offset, timeline } = place
+  if (timeline !== undefined && offset >= timelineEnd(timelinesOf(owner.topic, owner.partition), timeline))
+    throw foreignOffset(name, place)
+}
+
+/** Adds the timeline to the offset in a leader's error, since callers continue there. */
+export function withTimeline(owner: StreamRef, error: MillraceError): MillraceError {
+  const { code, message, details, outcome, retryable } = error
+  if (owner.topic.timelines === undefined || details.stream === undefined || typeof details.offset !== 'string')
+    return error
+  const place = parseStreamOffset(details.offset)
+  if (typeof place === 'string') return error
+  const offset = offsetIn(owner, place, place.offset)
+  const options = { details: { ...details, offset }, outcome, retryable }
+  return new MillraceError(code, message.replace(details.offset, offset), options)
+}

@@ -1,0 +1,89 @@
+/**
+ * Reconciles the partitions of a survivor. It may have been further behind in one than in another, so their logs end at different
+ * moments, like the copies in a backup. The same rules apply.
+ */
+import { type GroupLog, LogError } from '@millrace/log-store'
+import { InvariantError, StateStoreError } from '@millrace/topics'
+import {
+  type CatalogueContents,
+  type CopiedState,
+  compareResults,
+  copiedResults,
+  copiedState,
+  type ForgottenFlow,
+  forgottenIn,
+  framesOf,
+  type LogContinuation,
+  type MovedRecord,
+  movedIn,
+  otherCopies,
+  type PartitionCopy,
+  partitionAtEnd,
+  type ResultMismatch,
+} from '@millrace/topics/offline'
+import type { Storage } from '../../core/storage/node-storage.ts'
+import { restoreRules } from '../../features/all-features.ts'
+
+export interface SurvivingPartitions {
+  /** Results and flows that the recovery cannot bring in line. */
+  readonly mismatches: readonly ResultMismatch[]
+  /** Raft groups whose state cannot be derived, since entries are damaged or cannot be applied. They get no entries. */
+  readonly unreconciled: readonly number[]
+  /** Adds the entries for one Raft group. */
+  reconcile(group: number, entries: LogContinuation): void
+}
+
+interface ReadPartition {
+  readonly state: CopiedState
+  readonly copy: PartitionCopy
+  readonly moved: readonly MovedRecord[]
+}
+
+/** @param logs of partitions whose stored states are not ahead of them */
+export async function comparePartitions(
+  catalogue: CatalogueContents,
+  logs: readonly GroupLog[],
+  storage: Storage,
+): Promise<SurvivingPartitions> {
+  const read = new Map<number, ReadPartition>()
+  const unreconciled: number[] = []
+  for (const log of logs) {
+    try {
+      read.set(log.group, await readPartition(log, storage))
+    } catch (error) {
+      if (!(error instanceof LogError || error instanceof StateStoreError || error instanceof InvariantError))
+        throw error
+      unreconciled.push(log.group)
+    }
+  }
+  const partitions = [...read.values()]
+  const copies = partitions.map(({ copy }) => copy)
+  const { commands, mismatches } = compareResults(catalogue, copies)
+  const othersOf = otherCopies(catalogue, { moved: partitions.flatMap(({ moved }) => moved), results: commands })
+  return {
+    // These two kinds are about topics that a backup leaves out. A partition that is lost here is reported as such.
+    mismatches: mismatches.filter(({ kind }) => kind !== 'dropped' && kind !== 'flowWithoutJobs'),
+    unreconciled,
+    reconcile(group, entries) {
+      const state = read.get(group)?.state
+      if (state !== undefined) for (const rule of restoreRules()) rule(entries, state, othersOf(group))
+    },
+  }
+}
+
+async function readPartition(log: GroupLog, { stateStore, snapshots }: Storage): Promise<ReadPartition> {
+  const stored = await partitionAtEnd(log, stateStore, snapshots)
+  const state = copiedState(stored)
+  const results = copiedResults(stored)
+  const moved: MovedRecord[] = []
+  const forgotten: ForgottenFlow[] = []
+  // Only these features refer to other partitions, and other logs can be very long.
+  if (results !== undefined || state.parts.schedules.length > 0) {
+    for await (const frames of framesOf(log, log.base.index + 1)) {
+      moved.push(...frames.flatMap(movedIn))
+      forgotten.push(...frames.flatMap(forgottenIn))
+    }
+  }
+  const { timestamp: timeMs, nextOffset } = log.end
+  return { state, moved, copy: { group: log.group, timeMs, nextOffset, results, forgotten } }
+}

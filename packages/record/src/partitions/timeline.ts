@@ -1,0 +1,30 @@
+/**
+ * Timelines tell apart records that had the same offset. A restore or recovery loses the end of each partition, and assigns those
+ * offsets again. So it begins a new timeline, and a position names the timeline in which it was made.
+ */
+
+/** The timeline of a cluster that was never restored or recovered. */
+export const FIRST_TIMELINE = 0
+
+/** The beginning of a later timeline in one partition. Lists of these are in the order of the restores. */
+export interface TimelineStart {
+  /** An unsigned 32-bit number other than {@link FIRST_TIMELINE}. Ids have no order. */
+  readonly id: number
+  /** The partition's next offset at the restore. */
+  readonly offset: number
+}
+
+/** The timeline of the record before `offset`. Later restores that keep the record do not change it. */
+export function timelineAt(starts: readonly TimelineStart[], offset: number): number {
+  return starts.findLast(start => start.offset < offset)?.id ?? FIRST_TIMELINE
+}
+
+/**
+ * The offset up to which the partition still has the records of a timeline: `Infinity` for the current one. An unknown timeline
+ * belongs to another restore of the same cluster. Its start is unknown, so none of its positions is valid.
+ */
+export function timelineEnd(starts: readonly TimelineStart[], timeline: number): number {
+  const next = starts.findLastIndex(({ id }) => id === timeline) + 1
+  if (next === 0 && timeline !== FIRST_TIMELINE) return 0
+  return Math.min(...starts.slice(next).map(({ offset }) => offset))
+}
