@@ -61,6 +61,8 @@ const LONG = [
   'console/scale',
   'end-to-end/growing-cluster',
   'end-to-end/jobs',
+  'end-to-end/memory-limit',
+  'end-to-end/memory-sizes',
   'console/causes',
   'end-to-end/kv-linearizable',
   'console/pages',

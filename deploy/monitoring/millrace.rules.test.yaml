@@ -37,6 +37,21 @@ tests:
               summary: 'The disk of a is full: appends are refused'
               description: 'Shorten the retention of a large topic, or make room. With cleanupPolicy compact, retention does not count.'
   - interval: 1m
+    name: state that fills the memory
+    input_series:
+      - { series: 'millrace_state_memory_bytes{job="millrace",instance="a",kind="flowJobs"}', values: '100x9 550x10' }
+      - { series: 'millrace_state_memory_bytes{job="millrace",instance="a",kind="recordIds"}', values: '400x20' }
+      - { series: 'millrace_state_memory_limit_bytes{job="millrace",instance="a"}', values: '1000x20' }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: MillraceStateMemoryFull, exp_alerts: [] }
+      - eval_time: 16m
+        alertname: MillraceStateMemoryFull
+        exp_alerts:
+          - exp_labels: { severity: page, job: millrace, instance: a }
+            exp_annotations:
+              summary: 'a has used 95% of limits.stateBytesMax'
+              description: 'At the limit, new flows, scheduled records, ids and groups are refused. millrace_state_memory_bytes shows what takes the memory.'
+  - interval: 1m
     name: a disk that fills up
     input_series:
       - { series: 'millrace_disk_free_bytes{job="millrace",instance="a"}', values: '1800-2x70' }

@@ -76,6 +76,13 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: 'The disk of {{ $labels.instance }} will be full within a day'
+      - alert: MillraceStateMemoryFull
+        expr: sum without (kind) (millrace_state_memory_bytes) / millrace_state_memory_limit_bytes > 0.9
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: '{{ $labels.instance }} has used {{ $value | humanizePercentage }} of limits.stateBytesMax'
+          description: 'At the limit, new flows, scheduled records, ids and groups are refused. millrace_state_memory_bytes shows what takes the memory.'
       - alert: MillraceLogDamaged
         expr: millrace_log_holes > 0
         for: 15m

@@ -30,7 +30,7 @@ test('so does the dashboard, which is as its program makes it', () => {
 test('no alert and no panel mixes clusters', () => {
   const { groups } = documentsIn('monitoring/millrace.rules.yaml')[0]
   for (const { expr } of groups.flatMap(({ rules }: { rules: readonly { readonly expr: string }[] }) => rules))
-    expect(expr).not.toMatch(/\b(?:sum|max|min|avg|count)\b(?! without \(instance, pod, node, zone)/)
+    expect(expr).not.toMatch(/\b(?:sum|max|min|avg|count)\b(?! without \((?:kind\)|instance, pod, node, zone))/)
   const { panels } = JSON.parse(textOf('monitoring/dashboard.json'))
   for (const { expr } of panels.flatMap(({ targets = [] }) => targets))
     expect(expr).not.toMatch(/\{(?!job="\$job",cluster="\$cluster",namespace="\$namespace")/)

@@ -9,10 +9,10 @@ async function reportsAt(level: string): Promise<readonly unknown[]> {
   return lines.filter(line => line.includes('bytes held by features')).map(line => JSON.parse(line))
 }
 
-test('a node logs the bytes of its features at the level debug, and names what is not measured', async () => {
+test('a node logs the bytes of its features at the level debug', async () => {
   expect(await reportsAt('debug')).toMatchObject([
     {
-      memoryBytes: { 'results.outboxes': 0, 'keys.indexes': 'not measured yet' },
+      memoryBytes: { outboxes: 0, readers: 0 },
       logBytes: { 'schedules.scheduledRecords': 0 },
     },
   ])

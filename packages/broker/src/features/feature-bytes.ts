@@ -1,16 +1,27 @@
 /** Reports how many bytes each feature holds on a node, in memory and in the logs. */
 import { clearInterval, setInterval } from '@millrace/record/real-timers'
 import type { BrokerContext } from '../core/cluster/broker-context.ts'
+import { readerBytes } from '../core/read/open-reads.ts'
 import { FEATURES_BY_NAME } from './all-features.ts'
 
 const LOG_INTERVAL_MS = 60_000
 
-/** Returns the bytes of each kind of data under a name such as `results.outboxes`. An unmeasured kind says so. */
-function measure(context: BrokerContext, where: 'memoryBytes' | 'logBytes'): Record<string, number | string> {
-  const kinds = Object.entries(FEATURES_BY_NAME).flatMap(([name, { [where]: holdings }]) =>
-    Object.entries(holdings === 'holds nothing' ? {} : holdings).map(([kind, bytes]) => [
+/** Adds what is kept outside of replicas to the node's memory account. */
+export function accountForMemory(context: BrokerContext): void {
+  const { memory } = context.topics
+  memory.count('readers', () => readerBytes(context))
+  for (const { memoryBytes } of Object.values(FEATURES_BY_NAME)) {
+    if (typeof memoryBytes === 'string') continue
+    for (const [kind, bytes] of Object.entries(memoryBytes)) memory.count(kind, () => bytes(context))
+  }
+}
+
+/** Returns the bytes of each kind of data under a name such as `groups.entries`. */
+function measureLogs(context: BrokerContext): Record<string, number> {
+  const kinds = Object.entries(FEATURES_BY_NAME).flatMap(([name, { logBytes }]) =>
+    Object.entries(typeof logBytes === 'string' ? {} : logBytes).map(([kind, bytes]) => [
       `${name}.${kind}`,
-      typeof bytes === 'string' ? bytes : bytes(context),
+      bytes(context),
     ]),
   )
   return Object.fromEntries(kinds)
@@ -21,7 +32,7 @@ export function logFeatureBytes(context: BrokerContext): void {
   const { log, stopping } = context
   if (log.level !== 'debug' && log.level !== 'trace') return
   const report = (): void => {
-    const bytes = { memoryBytes: measure(context, 'memoryBytes'), logBytes: measure(context, 'logBytes') }
+    const bytes = { memoryBytes: Object.fromEntries(context.topics.memory.measure()), logBytes: measureLogs(context) }
     log.debug(bytes, 'bytes held by features')
   }
   const timer = setInterval(report, LOG_INTERVAL_MS).unref()

@@ -15,6 +15,7 @@ import { OpenWrites } from '../core/cluster/open-writes.ts'
 import { Readiness } from '../core/cluster/readiness.ts'
 import { StopNotice } from '../core/cluster/stop-notice.ts'
 import { createFeatureStates } from '../features/all-features.ts'
+import { accountForMemory } from '../features/feature-bytes.ts'
 import { partitionPeers } from '../node/partition-peers.ts'
 import { clientPortHandler } from '../ports/server/client-port.ts'
 import { type Listener, listenHttp } from '../ports/server/http-listener.ts'
@@ -81,6 +82,7 @@ export async function serveTopics(
     },
   }
   const features = createFeatureStates(context)
+  accountForMemory(context)
   let forwarder: Forwarder | undefined
   Object.assign(
     topics.peers,

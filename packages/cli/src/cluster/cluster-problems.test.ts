@@ -47,7 +47,7 @@ test('what a node knows of itself counts', () => {
   expect(problemsOf(summarize(nodes), expected())).toEqual(['node 2: its clock is a day ahead'])
 })
 
-test.each(['CERTIFICATE_ENDS', 'PROVIDER_AWAY'])('%s is a warning, and no problem', code => {
+test.each(['CERTIFICATE_ENDS', 'PROVIDER_AWAY', 'MEMORY_FULL'])('%s is a warning, and no problem', code => {
   const problems = [{ code, message: 'look at it' }]
   const summary = summarize([WHOLE[0]!, report(2, { problems }), report(3)])
   expect(problemsOf(summary, expected())).toEqual([])

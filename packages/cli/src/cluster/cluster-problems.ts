@@ -6,7 +6,8 @@ import type { NodeStatusResponse, Topic } from '@millrace/proto'
 import type { ClusterSummary, NodeReport, PartitionSummary } from './cluster-summary.ts'
 import { lagText } from './lag-text.ts'
 
-const WARNINGS: readonly string[] = ['CERTIFICATE_ENDS', 'PROVIDER_AWAY']
+/** `--wait` does not wait for these. A rolling restart may be what ends them. */
+const WARNINGS: readonly string[] = ['CERTIFICATE_ENDS', 'PROVIDER_AWAY', 'MEMORY_FULL', 'MEMORY_EXHAUSTED']
 
 /** A node that another one cannot reach. */
 export interface UnreachableNode {

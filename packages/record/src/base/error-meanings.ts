@@ -32,7 +32,7 @@ export const ERROR_MEANINGS: Readonly<Record<ErrorCode, string>> = {
   THROTTLED: 'A queue of the node has reached its limit.',
   DISK_FULL: 'Free space is below the disk reserve; appends are refused until there is more.',
   BUFFER_FULL: "The client's buffer is full.",
-  SCHEDULE_FULL: 'The node has as many waiting records as it may; see limits.scheduledRecordsMax.',
+  SCHEDULE_FULL: 'A node has as many waiting records or flows as it may; the message names the limit.',
   CLOCK_IN_DOUBT: 'The clocks of the cluster disagree, so that a delay cannot be counted.',
   PRODUCER_FENCED: 'A producer with the same id and a newer epoch has written.',
   PRODUCER_SEQUENCE_GAP: 'An earlier batch of this producer is missing.',

@@ -60,8 +60,6 @@ export const TOPIC_LIMITS = {
   newPartitionsKnownMs: 120_000,
   /** Waiting records of a node, in all its replicas. */
   scheduledRecordsMax: 1_500_000,
-  /** Ids of records that a node remembers, in all its replicas. Above it appends with ids are THROTTLED. */
-  recordIdsMax: 1_500_000,
   /** Segments are kept open at least this long, however short `retentionMs` is. */
   segmentAgeMinMs: 10_000,
   /**

@@ -4,6 +4,7 @@
  */
 import type { Clock, GroupHandle, NodeEvent } from '@millrace/raft-node'
 import type { ClusterLevel } from '../base/cluster-level.ts'
+import { MemoryAccount } from '../base/memory-account.ts'
 import type { TopicInfo } from '../base/topic-config.ts'
 import { TOPIC_LIMITS } from '../base/topic-limits.ts'
 import type { CatalogueMachine } from '../catalogue/catalogue-machine.ts'
@@ -20,6 +21,7 @@ import type { KeyStore } from './keys/key-store.ts'
 import { NodeKeys } from './keys/node-keys.ts'
 import { PartitionMachine } from './partition-machine.ts'
 import type { PartitionPeers } from './partition-peers.ts'
+import { REPLICA_MEMORY } from './replica-memory.ts'
 import { Results } from './results/leader/results.ts'
 import { Schedules } from './schedules/leader/schedules.ts'
 
@@ -41,6 +43,8 @@ export interface NodeFeaturesOptions {
   readonly replicas: () => readonly HostedReplica[]
   /** False while this node refuses appends for lack of disk space. */
   readonly hasSpace: () => boolean
+  /** Default: an account without a limit. */
+  readonly memory?: MemoryAccount
   readonly retention: Pick<RetentionOptions, 'timing' | 'peerSkewsMs' | 'groups'>
   /** Scheduled records that this node may hold, in all replicas. Default 1,500,000. */
   readonly scheduledRecordsMax?: number | undefined
@@ -65,19 +69,24 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
   /** The owner starts and stops it. */
   readonly retention: Retention<HostedReplica>
   readonly #keys: NodeKeys
+  readonly #memory: MemoryAccount
   readonly #options: NodeFeaturesOptions
 
   constructor(options: NodeFeaturesOptions) {
     const { clock, time, ages, machine, proposals, level, peers, replicas, hasSpace, log } = options
+    const { memory = new MemoryAccount(clock) } = options
     const shared = { clock, machine, peers, replicas, log }
     const timeMs = (): number => time.wallMs()
     const hasRoomForResults = (): boolean => this.results.hasRoom
     const recordsMax = options.scheduledRecordsMax ?? TOPIC_LIMITS.scheduledRecordsMax
     this.#options = options
+    this.#memory = memory
+    for (const [kind, bytesOf] of Object.entries(REPLICA_MEMORY))
+      memory.count(kind, () => replicas().reduce((sum, replica) => sum + bytesOf(replica), 0))
     this.#keys = new NodeKeys(options.keys, clock, log)
-    this.consumers = new ConsumerGroups({ ...shared, timeMs, proposals, hasSpace, hasRoomForResults })
+    this.consumers = new ConsumerGroups({ ...shared, timeMs, proposals, hasSpace, hasRoomForResults, memory })
     this.schedules = new Schedules({ ...shared, time, level, hasSpace, recordsMax })
-    this.results = new Results({ ...shared, timeMs, onStored: options.onResultsStored })
+    this.results = new Results({ ...shared, timeMs, memory, onStored: options.onResultsStored })
     // Retention only asks about replicas for which `configOf` has just found the topic.
     const topicId = (replica: HostedReplica): number => this.#topicOf(replica)!.id
     this.retention = new Retention({
@@ -103,12 +112,14 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
   newReplica({ topic, partition }: PartitionName, machine: PartitionMachine, handle: GroupHandle): HostedReplica {
     const { clock, time, replicaTimeMs = () => time.wallMs(), ages, level, peers } = this.#options
     const { consumers, schedules, results } = this
-    const replica = new HostedReplica(topic, partition, machine, handle, {
+    const replica: HostedReplica = new HostedReplica(topic, partition, machine, handle, {
       nowMs: () => clock.monotonicMs(),
       timeMs: replicaTimeMs,
       ages,
       level,
       keys: this.#keys,
+      memory: this.#memory,
+      nodes: () => this.#topicOf(replica)?.partitions[partition]?.replicas.map(({ node }) => node) ?? [],
       whenCatalogueCurrent: this.#options.whenCatalogueCurrent,
       others: {
         placesOf: topic => schedules.placesOfIds(topic),

@@ -47,6 +47,7 @@ export function topicsOptions(own: Pick<TopicsOptions, Own> & Partial<TopicsOpti
     peers: noPeers(),
     peerSkewsMs: async () => [],
     peerHasRoom: async () => true,
+    peerMemoryLevel: async () => 'free',
     groupMembers: async () => new Map(),
     ...own,
   }

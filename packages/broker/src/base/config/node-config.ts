@@ -15,6 +15,8 @@ export interface ClusterNodeConfig {
 export interface LimitsConfig {
   /** 0: by the memory of the process. */
   readonly heldBytesMax: number
+  /** 0: see `stateBytesMax()`. */
+  readonly stateBytesMax: number
   readonly streamInflightBytesMax: number
   readonly readBufferBytesMax: number
   readonly connectionsMax: number

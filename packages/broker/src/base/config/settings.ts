@@ -172,6 +172,13 @@ export const SETTINGS: readonly Setting[] = [
     0,
     'Bytes that calls may make this node hold; one caller gets a quarter. 0: a quarter of the memory that the process may use.',
   ),
+  row(
+    'limits.stateBytesMax',
+    'size',
+    size(0),
+    0,
+    'Memory for flows, scheduled records, ids, groups and readers, in all replicas of this node. 0: a quarter of the heap.',
+  ),
   row('limits.streamInflightBytesMax', 'size', size(2 * MIB), 8 * MIB, 'Unanswered bytes of one append stream.'),
   row('limits.readBufferBytesMax', 'size', size(65_536), MIB, 'Bytes that one read stream holds for its reader.'),
   row(
@@ -202,7 +209,7 @@ export const SETTINGS: readonly Setting[] = [
     'number',
     integer(1, 100_000_000),
     1_500_000,
-    'Scheduled records that wait on this node, in all its replicas. Each takes about 75 bytes of memory.',
+    'Scheduled records that wait on this node, in all its replicas.',
   ),
   row(
     'appendTimeoutMs',

@@ -180,13 +180,11 @@ function expectation(wire: WireExpectation | undefined): Expectation | undefined
 /**
  * Also before a batch is passed on: an older leader would store it without what it does not know.
  *
- * @throws MillraceError UNSUPPORTED where nodes that cannot read the batch may get it, THROTTLED where
- *   this node has no room for more ids
+ * @throws MillraceError UNSUPPORTED where nodes that cannot read the batch may get it
  */
 export function checkSupported({ topics }: Pick<BrokerContext, 'topics'>, batch: AppendBatch): void {
   const refusal = batchRefusal(batch, topics.level)
   if (refusal !== undefined) throw refusal
-  if (batch.notes?.ids !== undefined) topics.schedules.assertRoomForIds(batch.notes.ids.length)
 }
 
 type CountingContext = Pick<BrokerContext, 'counters' | 'directory' | 'topics'>

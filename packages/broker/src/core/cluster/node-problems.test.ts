@@ -6,7 +6,7 @@ test('reports a clock that differs from other nodes, until it is correct', () =>
   let clockDoubt: string | undefined = 'is off by 86400 s from the clocks of the cluster'
   const retention = () => ({ trims: 0, recordsTrimmed: 0, isClockInDoubt: clockDoubt !== undefined, clockDoubt })
   const context = {
-    topics: { retention, replicas: () => [], schedules: { progress: () => [] } },
+    topics: { retention, replicas: () => [], memory: { level: 'free' }, schedules: { progress: () => [] } },
     failedReplicas: () => [],
     members: { nodes: () => [] },
   } as unknown as BrokerContext
@@ -23,6 +23,7 @@ test('reports a certificate that ends soon', () => {
     topics: {
       retention: () => ({ isClockInDoubt: false }),
       replicas: () => [],
+      memory: { level: 'free' },
       schedules: { progress: () => [] },
     },
     failedReplicas: () => [],
@@ -35,7 +36,12 @@ test('reports a certificate that ends soon', () => {
 test('reports a disk that hangs, and not one that is slow', () => {
   const of = (stuckMs: number): BrokerContext =>
     ({
-      topics: { retention: () => ({}), replicas: () => [], schedules: { progress: () => [] } },
+      topics: {
+        retention: () => ({}),
+        replicas: () => [],
+        memory: { level: 'free' },
+        schedules: { progress: () => [] },
+      },
       failedReplicas: () => [],
       members: { nodes: () => [] },
       logStore: { stats: () => ({ stuckMs }) },
@@ -50,6 +56,7 @@ test('reports records that are late, and why', () => {
       topics: {
         retention: () => ({ isClockInDoubt: false }),
         replicas: () => [],
+        memory: { level: 'free' },
         schedules: {
           progress: () => [
             { topic: 'mails', partition: 1, waiting: 2, bytes: 9, lateMs: 9_000 },

@@ -20,6 +20,7 @@ const SOURCES: readonly ProblemSource[] = [
   refusedReplicas,
   unreadableRecords,
   stuckDisk,
+  fullMemory,
   outOfTouch,
   providersAway,
   certificateEnds,
@@ -64,6 +65,14 @@ function stuckDisk({ logStore }: BrokerContext): readonly NodeProblem[] {
   if (stuckMs < STUCK_MS) return []
   const message = `its disk has not finished a write for ${Math.round(stuckMs / 1_000)} s, so its replicas store nothing: check the disk`
   return [{ code: 'DISK_STUCK', message }]
+}
+
+/** The leaders of this node's replicas read these codes; see `peerMemoryLevel`. */
+function fullMemory({ topics: { memory } }: BrokerContext): readonly NodeProblem[] {
+  const { level } = memory
+  if (level === 'free') return []
+  const { message } = memory.refusal('new flows, scheduled records, ids or groups')
+  return [{ code: level === 'full' ? 'MEMORY_FULL' : 'MEMORY_EXHAUSTED', message }]
 }
 
 function outOfTouch({ isOutOfTouch }: BrokerContext): readonly NodeProblem[] {

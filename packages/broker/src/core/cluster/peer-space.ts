@@ -1,4 +1,5 @@
-/** Whether another node has disk space to lead more partitions. */
+/** Whether another node has disk space to lead more partitions, and memory for more state. */
+import type { MemoryLevel } from '@millrace/topics'
 import type { NodeDirectory } from './node-directory.ts'
 
 const ANSWER_TIMEOUT_MS = 2_000
@@ -11,4 +12,11 @@ export async function peerHasRoom(directory: Pick<NodeDirectory, 'clients'>, nod
   // A node in memory has no disk that could fill up.
   if (disk === undefined) return true
   return disk.acceptsAppends && Number(disk.freeBytes) >= FREE_PER_RESERVE * Number(disk.reserveBytes)
+}
+
+/** A node of an earlier version reports neither problem. @throws as {@link peerHasRoom} */
+export async function peerMemoryLevel(directory: Pick<NodeDirectory, 'clients'>, node: number): Promise<MemoryLevel> {
+  const { problems } = await directory.clients(node).cluster.nodeStatus({}, { timeoutMs: ANSWER_TIMEOUT_MS })
+  if (problems.some(({ code }) => code === 'MEMORY_EXHAUSTED')) return 'exhausted'
+  return problems.some(({ code }) => code === 'MEMORY_FULL') ? 'full' : 'free'
 }

@@ -6,6 +6,14 @@ import type { BrokerContext } from '../cluster/broker-context.ts'
 /** A partition that is read by key has no timer, and seldom a batch. So many of them take about as much as one stream. */
 const KEY_PARTITIONS_PER_READ = 16
 
+/** The memory of one open read, without the records that it holds. `test/end-to-end/memory-sizes.test.ts` measures it. */
+const READ_BYTES = 23_000
+
+/** The memory of all open reads, live reads of streams and streams of members included. */
+export function readerBytes({ counters }: Pick<BrokerContext, 'counters'>): number {
+  return counters.readStreams * READ_BYTES
+}
+
 /** As how many reads a call for some partitions counts. */
 export function readsFor({
   partitions,
@@ -23,7 +31,7 @@ export function readsFor({
  * @throws MillraceError THROTTLED
  */
 export function countReads(
-  { counters, settings, nodeId }: Pick<BrokerContext, 'counters' | 'settings' | 'nodeId'>,
+  { counters, settings, nodeId, topics }: Pick<BrokerContext, 'counters' | 'settings' | 'nodeId' | 'topics'>,
   count: number,
 ): Disposable {
   const max = readStreamsMax(settings.limits)
@@ -32,6 +40,7 @@ export function countReads(
       details: { limit: 'limits.readStreamsMax', max },
     })
   }
+  if (topics.memory.isOverShare('readers')) throw topics.memory.refusal('further reads')
   counters.readStreams += count
   return {
     [Symbol.dispose]: () => {

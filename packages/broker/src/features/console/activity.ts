@@ -17,6 +17,8 @@ export interface Happening {
 type Watched = Pick<BrokerContext, 'members' | 'nodeId' | 'isConnected' | 'topics'>
 
 const HAPPENINGS_MAX = 1_000
+/** With its texts. */
+const HAPPENING_BYTES = 300
 
 /** What a request says about which of two things its method does. */
 interface Choices {
@@ -43,6 +45,11 @@ export class Activity {
   /** The oldest first. */
   get list(): readonly Happening[] {
     return this.#happenings
+  }
+
+  /** In memory. */
+  get bytes(): number {
+    return this.#happenings.length * HAPPENING_BYTES
   }
 
   add(happening: Omit<Happening, 'timeMs'>): void {

@@ -48,7 +48,7 @@ export const CONSOLE: BrokerFeature<'console'> = {
     longTexts: {},
   },
   metrics: 'no metrics',
-  memoryBytes: { history: ({ features }) => features.console.history.bytes, events: 'not measured yet' },
+  memoryBytes: { console: ({ features }) => features.console.history.bytes + features.console.activity.bytes },
   logBytes: 'holds nothing',
   restore: 'nothing to reconcile',
 }

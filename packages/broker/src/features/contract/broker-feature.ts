@@ -16,10 +16,13 @@ export interface BrokerFeature<Name extends keyof FeatureStates = keyof FeatureS
   readonly calls: readonly AnyRow[]
   readonly requestLimits: RequestLimits
   readonly metrics: AddMetrics | 'no metrics'
-  /** The memory that the feature keeps between calls. Memory that a call holds counts towards `limits.heldBytesMax`. */
-  readonly memoryBytes: Holdings
+  /**
+   * The memory that the feature keeps between calls, for the node's `MemoryAccount`. What its replicas keep is listed in
+   * `REPLICA_MEMORY` of the package topics. Memory that a call holds counts towards `limits.heldBytesMax`.
+   */
+  readonly memoryBytes: Holdings | 'only in its replicas'
   /** The feature's share of the logs on the node, apart from ordinary records. */
-  readonly logBytes: Holdings
+  readonly logBytes: Holdings | 'holds nothing'
   /** Runs for each partition in `backup restore` and in `cluster recover`. In both, the logs end at different moments. */
   readonly restore: RestoreRule | 'nothing to reconcile' | 'not reconciled yet'
 }
@@ -30,7 +33,5 @@ export interface BrokerFeature<Name extends keyof FeatureStates = keyof FeatureS
  */
 export type AddMetrics = (registry: Registry, topics: Topics) => () => Promise<string> | string
 
-/** Each kind of data that a feature holds, by name, with a function that returns its bytes on a node. See `logFeatureBytes`. */
-export type Holdings =
-  | Readonly<Record<string, ((context: BrokerContext) => number) | 'not measured yet'>>
-  | 'holds nothing'
+/** Each kind of data that a feature holds, by name, with a function that returns its bytes on a node. */
+export type Holdings = Readonly<Record<string, (context: BrokerContext) => number>>

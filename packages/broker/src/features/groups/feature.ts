@@ -108,7 +108,7 @@ export const GROUPS: BrokerFeature<'groups'> = {
     },
   },
   metrics: addGroupMetrics,
-  memoryBytes: { openRecords: 'not measured yet', members: 'not measured yet' },
+  memoryBytes: 'only in its replicas',
   logBytes: {
     // Partitions count the commands of schedules and results together with the entries of groups.
     entries: inAllReplicas('otherEntries'),

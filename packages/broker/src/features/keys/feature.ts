@@ -26,7 +26,7 @@ export const KEYS: BrokerFeature<'keys'> = {
     longTexts: {},
   },
   metrics: 'no metrics',
-  memoryBytes: { indexes: 'not measured yet' },
+  memoryBytes: 'only in its replicas',
   logBytes: 'holds nothing',
   // Each replica derives its index from its own log.
   restore: 'nothing to reconcile',

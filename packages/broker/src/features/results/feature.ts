@@ -7,7 +7,6 @@ import { reconcileResults } from '@millrace/topics/offline'
 import { onPartitionLeaders } from '../../core/calls/places.ts'
 import { onThisNode } from '../../core/calls/row.ts'
 import type { BrokerFeature } from '../contract/broker-feature.ts'
-import { inAllReplicas } from '../contract/replica-bytes.ts'
 import { appendAll, withCaller } from './append-all.ts'
 import { asPage, describeFlow, endFlow, listFlows, shown, startFlow, withCancels } from './flow-calls.ts'
 import { describeOutbox, reportJobs, transfer } from './outbox-calls.ts'
@@ -51,13 +50,8 @@ export const RESULTS: BrokerFeature<'results'> = {
     longTexts: {},
   },
   metrics: addResultMetrics,
-  memoryBytes: {
-    outboxes: inAllReplicas('outbox'),
-    waitingFlows: inAllReplicas('waitingFlows'),
-    flowJobs: inAllReplicas('flowJobs'),
-    endedFlows: 'not measured yet',
-    callers: 'not measured yet',
-  },
-  logBytes: { commands: 'not measured yet' },
+  memoryBytes: 'only in its replicas',
+  // Its commands are counted with the entries of groups.
+  logBytes: 'holds nothing',
   restore: reconcileResults,
 }

@@ -32,7 +32,7 @@ export const SCHEDULES: BrokerFeature<'schedules'> = {
     longTexts: { 'CancelScheduledRequest.id': 'record' },
   },
   metrics: addScheduleMetrics,
-  memoryBytes: { scheduledRecords: 'not measured yet', recordIds: 'not measured yet' },
+  memoryBytes: 'only in its replicas',
   logBytes: { scheduledRecords: inAllReplicas('scheduledRecords') },
   restore: reconcileSchedules,
 }

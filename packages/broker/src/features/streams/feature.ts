@@ -41,8 +41,10 @@ export const STREAMS: BrokerFeature<'streams'> = {
     longTexts: {},
   },
   metrics: 'no metrics',
-  memoryBytes: { leaderStates: 'not measured yet', liveReads: 'not measured yet' },
-  logBytes: { controlRecords: 'not measured yet' },
+  // Live reads are counted with all other reads.
+  memoryBytes: 'only in its replicas',
+  // Control records are ordinary records to the log.
+  logBytes: 'holds nothing',
   // A fork refers to offsets of its source, which may be in another partition.
   restore: 'not reconciled yet',
 }

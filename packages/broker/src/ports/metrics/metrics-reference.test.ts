@@ -32,6 +32,7 @@ async function page(oldNames: boolean): Promise<string> {
     topics: {
       schedules: { progress: () => [], released: new Map([['mails', 4]]) },
       results: { progress: () => [], dropped: new Map() },
+      memory: { bytesMax: 100, measure: () => new Map([['groups', 10]]) },
       contradictions: new Map([['schedules', 1]]),
       list: () => [{ name: 'mails', partitions: [], config: {} }],
       replicas: () => [],

@@ -110,6 +110,7 @@ const GAUGES: readonly (readonly [string, string, (sources: MetricSources) => nu
     s => Number(s.topics.retention().isClockInDoubt),
   ],
   ['millrace_held_bytes', 'Bytes that calls make this node hold.', s => s.access?.held.bytes ?? 0],
+  ['millrace_state_memory_limit_bytes', 'The value of `limits.stateBytesMax`.', s => s.topics.memory.bytesMax],
   ['millrace_read_streams', 'Open reads.', s => s.counters.readStreams],
   ['millrace_append_streams', 'Open append streams.', s => s.counters.appendStreams],
   ['millrace_connections', 'Open connections to the client port.', s => s.counters.connections],
@@ -208,6 +209,7 @@ export function createMetrics(sources: MetricSources, oldNames: boolean): Metric
   addReplicaMetrics(registry, seen)
   addPartitionMetrics(registry, { ...sources, seen })
   const features = FEATURES.flatMap(({ metrics }) => (metrics === 'no metrics' ? [] : [metrics(registry, topics)]))
+  addStateMemory(registry, topics)
   addProcessMetrics(registry)
   if (sources.providers !== undefined) addProviderMetrics(registry, sources.providers)
   if (tls !== undefined) {
@@ -242,6 +244,18 @@ export function createMetrics(sources: MetricSources, oldNames: boolean): Metric
       registry.clear()
     },
   }
+}
+
+function addStateMemory(registry: Registry, { memory }: Topics): void {
+  new Gauge({
+    name: 'millrace_state_memory_bytes',
+    help: 'Memory that counts towards `limits.stateBytesMax`, by `kind`.',
+    labelNames: ['kind'],
+    registers: [registry],
+    collect() {
+      for (const [kind, bytes] of memory.measure()) this.set({ kind }, bytes)
+    },
+  })
 }
 
 function addProcessMetrics(registry: Registry): void {

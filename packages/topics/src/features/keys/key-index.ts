@@ -64,6 +64,11 @@ export class KeyIndex {
     return this.#committed
   }
 
+  get memoryBytes(): number {
+    const entries = this.#young.memoryBytes + (this.#sealed?.keys.memoryBytes ?? 0)
+    return this.#tables.all.reduce((sum, { memoryBytes }) => sum + memoryBytes, entries)
+  }
+
   /** Takes in the record set that begins at `next`, before it is committed. */
   accept(payload: Uint8Array, count: number): void {
     const young = this.#young

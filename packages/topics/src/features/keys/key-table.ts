@@ -68,6 +68,10 @@ export class KeyTable implements TableRange {
     return new KeyTable(file, tag, trailer, lists)
   }
 
+  get memoryBytes(): number {
+    return this.#fences.byteLength + this.#filter.words.byteLength
+  }
+
   /** False: certainly no record of the table has the hash. */
   mayHave(hash: number): boolean {
     return this.trailer.pages > 0 && this.#filter.has(hash)

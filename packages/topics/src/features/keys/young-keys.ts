@@ -28,6 +28,10 @@ export class YoungKeys {
     return this.#count
   }
 
+  get memoryBytes(): number {
+    return this.#hashes.byteLength + this.#offsets.byteLength + this.#older.byteLength + this.#buckets.byteLength
+  }
+
   add(hash: number, offset: number): void {
     if (this.#count === this.#hashes.length) this.#grow()
     const at = this.#count++

@@ -24,6 +24,11 @@ export class PartitionStreams {
     return this.#leader?.size ?? 0
   }
 
+  /** @see StreamLeader.forgetUnused */
+  forgetUnused(): void {
+    this.#leader?.forgetUnused()
+  }
+
   /** @see Partition.runStreamStep */
   async run(name: string, step: StreamStep): Promise<StepAnswer> {
     const partition = this.#partition

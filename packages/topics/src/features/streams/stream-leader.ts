@@ -91,6 +91,11 @@ export class StreamLeader {
     })
   }
 
+  /** Sweeps before it is time, to free memory. A stream that is needed again is read from the log. */
+  forgetUnused(): void {
+    this.#known.sweep()
+  }
+
   /** Steps that are not proposed yet fail. */
   end(): void {
     this.#isOver = true

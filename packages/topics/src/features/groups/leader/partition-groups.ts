@@ -6,6 +6,7 @@ import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { fenceTimeMs } from '../state/partition-consumers.ts'
 import { ConsumerHost, type ConsumerHostOptions } from './consumer-host.ts'
 import { firstOffset } from './first-offset.ts'
+import { openMax } from './open-max.ts'
 
 /** A consumer group in one partition. */
 export interface GroupProgress {
@@ -59,6 +60,12 @@ export class PartitionGroups {
   /** Undefined until {@link host} was used. */
   get startedHost(): ConsumerHost | undefined {
     return this.#host
+  }
+
+  /** How many groups the topic has. */
+  get size(): number {
+    const { state } = this.#catalogue
+    return state.consumers.countOf(state.topic(this.#replica.topic)?.info.id ?? 0)
   }
 
   /** All groups of the topic have done the records below this offset; undefined: the topic has no groups. */
@@ -132,7 +139,8 @@ export class PartitionGroups {
       isPaused: info.isPaused,
       highWatermark,
       isStopped,
-      isHeldBack: isStopped || (state !== undefined && state.roomForNew <= 0),
+      isHeldBack:
+        isStopped || (state !== undefined && state.handedOut + state.listed.size >= openMax(this.#options.memory)),
       members: members.flatMap(({ member, connection }) => (connection === 'open' ? [member] : [])),
     }
   }

@@ -24,6 +24,11 @@ export class OffsetMap {
     return this.#size
   }
 
+  /** The memory of its blocks. */
+  get bytes(): number {
+    return (this.#blocks.size + Number(this.#spare !== undefined)) * BLOCK_OFFSETS * Float64Array.BYTES_PER_ELEMENT
+  }
+
   has(offset: number): boolean {
     return this.get(offset) !== undefined
   }

@@ -30,6 +30,8 @@ const RETRY_MS = 500
 /** Reports about flows that were not scheduled are kept for so long after the last one, for so many flows. */
 const UNSCHEDULED_MS = 300_000
 const UNSCHEDULED_MAX = 200_000
+/** Expired flows wait so long for an entry that ends others, before they get one of their own. */
+const FORGET_DELAY_MS = 60_000
 /** Counts in one entry. */
 const CONDITIONS_AT_ONCE = 4_096
 
@@ -62,9 +64,18 @@ export class FlowLeader {
     const { flows, outbox } = term.tables
     // Last records go into the outbox also when it is full, and keep their room here while they wait there.
     const bytes = flows.bytes + Math.max(0, outbox.bytes - RESULT_LIMITS.outboxBytes)
-    if (bytes >= RESULT_LIMITS.flowBytes && (known === undefined || flowBytes(flow) > flowBytes(known)))
+    const growth = flowBytes(id, flow) - (known === undefined ? 0 : flowBytes(id, known))
+    if (bytes >= RESULT_LIMITS.flowBytes && growth > 0)
       throw new MillraceError('SCHEDULE_FULL', `as many flows wait in ${term.name} as it has room for`)
-    await term.propose({ case: 'startFlow', value: { id, after, recordSet } })
+    // The jobs of a flow keep their memory until its last record has come.
+    const mayUseReserve = this.#totals.has(id)
+    const endRequest = term.replica.takeMemory({
+      bytes: growth,
+      what: 'new flows',
+      code: 'SCHEDULE_FULL',
+      mayUseReserve,
+    })
+    await term.propose({ case: 'startFlow', value: { id, after, recordSet } }).finally(endRequest)
     this.#due.add(id)
     term.wake()
     return this.#describe(id) ?? create(FlowSchema, { topic: term.replica.topic, id, state: FlowState.WAITING })
@@ -131,16 +142,25 @@ export class FlowLeader {
     })
   }
 
-  /** Ends the flows whose conditions hold. */
-  work(): void {
-    if (!this.#isEnding && this.#due.size > 0) void this.#endDue()
+  /**
+   * Ends the flows whose conditions hold, and has the replicas forget those that have expired.
+   *
+   * @returns the time until it has to be called again although nothing has happened
+   */
+  work(): number {
+    const { tables, options } = this.#term
+    const { firstExpiryMs } = tables.flows
+    const hasExpired = firstExpiryMs + FORGET_DELAY_MS <= options.timeMs()
+    if (!this.#isEnding && (this.#due.size > 0 || hasExpired)) void this.#endDue(hasExpired)
+    return Number.isFinite(firstExpiryMs) ? FORGET_DELAY_MS : Number.POSITIVE_INFINITY
   }
 
-  async #endDue(): Promise<void> {
+  /** @param hasExpired an entry is needed even if no flow ends */
+  async #endDue(hasExpired: boolean): Promise<void> {
     this.#isEnding = true
     const ids = this.#takeFulfilled()
     try {
-      if (ids.length > 0) await this.#propose(ids.map(id => this.#endOf(id, this.#row(id), true)))
+      if (ids.length > 0 || hasExpired) await this.#propose(ids.map(id => this.#endOf(id, this.#row(id), true)))
     } catch (error) {
       for (const id of ids) this.#due.add(id)
       this.#term.warn('flows cannot be ended', error)

@@ -2,9 +2,11 @@
  * The calls of `appendAll` that a partition has decided, and where their records are, so that a call that is sent again counts
  * once and gets the same answer. A caller says which calls it no longer sends. Changed by committed entries only.
  */
+
 import { create } from '@bufbuild/protobuf'
 import { CallerRowSchema, type Decision } from '@millrace/proto'
 import type { FrameHeader } from '@millrace/record'
+import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
 import type { CallPart } from './outbox.ts'
 import { RESULT_LIMITS } from './result-limits.ts'
 import { messageCodec, type Row, type RowCodec, RowTable } from './row-table.ts'
@@ -38,11 +40,19 @@ export class Callers {
   forgottenMs: number
   /** The one that has been silent longest comes first. */
   readonly #byAge: Set<string>
+  /** Of all callers. */
+  #calls = 0
 
   constructor(rows: readonly Row[], forgottenMs: number) {
     this.table = new RowTable('c', CALLER_CODEC, rows)
     this.forgottenMs = forgottenMs
     this.#byAge = new Set([...this.table.all].sort(([, a], [, b]) => a.index - b.index).map(([key]) => key))
+    for (const { calls } of this.table.all.values()) this.#calls += calls.size
+  }
+
+  /** In memory. */
+  get bytes(): number {
+    return this.#byAge.size * MEMORY_SIZES.caller + this.#calls * MEMORY_SIZES.call
   }
 
   placesOf(caller: Uint8Array, number: number): readonly PartPlace[] | undefined {
@@ -60,9 +70,11 @@ export class Callers {
     const before = this.table.get(key)
     const from = Math.max(before?.openFrom ?? 0, Number(openFrom))
     const calls = before?.calls ?? new Map<number, PartPlace[]>()
+    this.#calls -= calls.size
     if (from > (before?.openFrom ?? 0)) for (const call of calls.keys()) if (call < from) calls.delete(call)
     const places = [{ offset: baseOffset, timestamp }, ...others.map(() => ({ offset: ON_ITS_WAY, timestamp: 0 }))]
     if (number >= from) calls.set(Number(number), places)
+    this.#calls += calls.size
     this.table.set(key, { index, timeMs: timestamp, openFrom: from, calls })
     this.#byAge.delete(key)
     this.#byAge.add(key)
@@ -80,7 +92,9 @@ export class Callers {
 
   #forgetOldest(): void {
     const [key] = this.#byAge
-    this.forgottenMs = Math.max(this.forgottenMs, this.table.get(key!)!.timeMs)
+    const { timeMs, calls } = this.table.get(key!)!
+    this.forgottenMs = Math.max(this.forgottenMs, timeMs)
+    this.#calls -= calls.size
     this.#byAge.delete(key!)
     this.table.delete(key!)
   }

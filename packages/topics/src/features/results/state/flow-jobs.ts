@@ -8,11 +8,11 @@
 import { create } from '@bufbuild/protobuf'
 import { type ForgottenFlow, JobsRowSchema } from '@millrace/proto'
 import type { FlowName } from '@millrace/record'
+import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
 import type { ConsumerGroupState } from '../../groups/state/consumer-group-state.ts'
 import type { AppliedChange } from '../../groups/state/partition-consumers.ts'
 import { JobIndex } from './job-index.ts'
 import { OffsetRanges } from './offset-ranges.ts'
-import { ROW_BYTES } from './result-limits.ts'
 import { messageCodec, type Row, type RowCodec, RowTable } from './row-table.ts'
 
 export type JobEnd = 'done' | 'dropped' | 'cancelled' | 'removed'
@@ -36,9 +36,6 @@ export interface GroupAt {
   readonly timeMs: number
 }
 
-/** What a range of jobs takes in memory, roughly. */
-const RANGE_BYTES = 100
-
 export class FlowJobs {
   readonly table: RowTable<JobsOfFlow>
   /** Hears of a flow whose counts may have changed, from within apply. */
@@ -46,19 +43,30 @@ export class FlowJobs {
   readonly #index: JobIndex<JobsOfFlow>
   /** The cursor of each group after its last change. Only saves work: what is settled below it has been counted. */
   readonly #cursors = new Map<number, number>()
+  #flowBytes = 0
 
   constructor(rows: readonly Row[]) {
     this.table = new RowTable('j', JOBS_CODEC, rows)
     const boundsOf = ({ jobs }: JobsOfFlow): readonly number[] => jobs.bounds
     this.#index = new JobIndex(this.table.all.values(), boundsOf, flow => this.has(flow))
+    for (const key of this.table.all.keys()) this.#flowBytes += bytesOf(key)
   }
 
   get size(): number {
     return this.table.all.size
   }
 
+  /** In memory, without the counts of consumer groups. */
   get bytes(): number {
-    return this.size * ROW_BYTES + this.#index.size * RANGE_BYTES
+    return this.#flowBytes + this.#index.size * MEMORY_SIZES.jobRange
+  }
+
+  /** The memory that a batch adds, with the counts of one group. @param names as for {@link appended} */
+  growthBy(names: readonly (FlowName | undefined)[]): { readonly bytes: number; readonly newFlows: number } {
+    const runs = names.filter((name, i): name is FlowName => name !== undefined && name !== names[i - 1])
+    const added = Array.from(new Set(runs), keyOf).filter(key => this.table.get(key) === undefined)
+    const flowBytes = added.reduce((sum, key) => sum + bytesOf(key) + MEMORY_SIZES.jobsOfGroup, 0)
+    return { bytes: flowBytes + runs.length * MEMORY_SIZES.jobRange, newFlows: added.length }
   }
 
   /** False once it was forgotten. */
@@ -116,6 +124,7 @@ export class FlowJobs {
     const flow = this.table.get(keyOf({ topic, id }))
     if (flow?.jobs.size !== Number(appended)) return
     this.table.delete(flow.key)
+    this.#flowBytes -= bytesOf(flow.key)
     this.#index.removed(flow.jobs.bounds.length / 2)
     // Without flows, changes of groups are not followed.
     if (this.size === 0) this.#cursors.clear()
@@ -123,6 +132,7 @@ export class FlowJobs {
 
   #open(name: FlowName, timeMs: number): JobsOfFlow {
     const key = keyOf(name)
+    if (this.table.get(key) === undefined) this.#flowBytes += bytesOf(key)
     const flow = this.table.get(key) ?? { ...name, key, jobs: new OffsetRanges(), timeMs, groups: new Map() }
     this.table.set(key, flow)
     return flow
@@ -152,6 +162,11 @@ export class FlowJobs {
 /** The name of a topic has no space. */
 function keyOf({ topic, id }: FlowName): string {
   return `${topic} ${id}`
+}
+
+/** The name is kept here, and again in the flow's home. */
+function bytesOf(key: string): number {
+  return MEMORY_SIZES.flowWithJobs + 2 * key.length
 }
 
 const ROW = messageCodec(JobsRowSchema)

@@ -2,10 +2,12 @@
  * The flows whose last records wait in a partition, and those that have ended lately. Changed by committed entries only. How
  * far their jobs are is no part of this: the partitions of the jobs know it, and tell the leader.
  */
+
 import { create } from '@bufbuild/protobuf'
 import { type FlowEnd, type FlowRow, FlowRowSchema, FlowState, type WaitingFlow } from '@millrace/proto'
 import type { FrameHeader } from '@millrace/record'
-import { RESULT_LIMITS, ROW_BYTES } from './result-limits.ts'
+import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
+import { RESULT_LIMITS } from './result-limits.ts'
 import { messageCodec, type Row, RowTable } from './row-table.ts'
 
 type Entry = Pick<FrameHeader, 'index' | 'timestamp'>
@@ -15,6 +17,8 @@ export class FlowTable {
   /** Flows that wait, and what they take in memory. */
   waiting = 0
   bytes = 0
+  /** What the flows take that have ended. */
+  endedBytes = 0
   /** In the order of their ends, and of their ids within an entry. */
   readonly #ended: Set<string>
 
@@ -23,7 +27,13 @@ export class FlowTable {
     const ended = [...this.table.all].filter(([, { state }]) => state !== FlowState.WAITING)
     ended.sort(([a, first], [b, second]) => Number(first.index - second.index) || compareIds(a, b))
     this.#ended = new Set(ended.map(([id]) => id))
-    for (const flow of this.table.all.values()) this.#count(flow, 1)
+    for (const [id, flow] of this.table.all) this.#count(id, flow, 1)
+  }
+
+  /** When the flow that ended first expires; infinite: none has ended. It stays in memory until the next {@link end}. */
+  get firstExpiryMs(): number {
+    const [id] = this.#ended
+    return id === undefined ? Number.POSITIVE_INFINITY : Number(this.table.get(id)!.endTime) + RESULT_LIMITS.endedFlowMs
   }
 
   /** @returns undefined also for a flow that has ended too long before `timeMs` */
@@ -74,21 +84,26 @@ export class FlowTable {
   }
 
   #put(id: string, flow: FlowRow): void {
-    this.#count(this.table.get(id), -1)
-    this.#count(flow, 1)
+    this.#count(id, this.table.get(id), -1)
+    this.#count(id, flow, 1)
     this.#ended.delete(id)
     this.table.set(id, flow)
   }
 
-  #count(flow: FlowRow | undefined, sign: 1 | -1): void {
-    if (flow?.state !== FlowState.WAITING) return
-    this.waiting += sign
-    this.bytes += sign * flowBytes(flow)
+  #count(id: string, flow: FlowRow | undefined, sign: 1 | -1): void {
+    if (flow?.state === FlowState.WAITING) {
+      this.waiting += sign
+      this.bytes += sign * flowBytes(id, flow)
+    } else if (flow !== undefined) {
+      const items = flow.after.length + flow.counts.length + flow.cancels.length
+      this.endedBytes += sign * (MEMORY_SIZES.endedFlow + id.length + items * MEMORY_SIZES.flowCondition)
+    }
   }
 
   #forgetOld(timeMs: number): void {
     for (const id of this.#ended) {
       if (this.#ended.size <= RESULT_LIMITS.endedFlows && !hasExpired(this.table.get(id)!, timeMs)) return
+      this.#count(id, this.table.get(id), -1)
       this.#ended.delete(id)
       this.table.delete(id)
     }
@@ -96,8 +111,8 @@ export class FlowTable {
 }
 
 /** What a flow that waits takes in memory. */
-export function flowBytes({ recordSet, after }: Pick<WaitingFlow, 'recordSet' | 'after'>): number {
-  return recordSet.length + ROW_BYTES * after.length
+export function flowBytes(id: string, { recordSet, after }: Pick<WaitingFlow, 'recordSet' | 'after'>): number {
+  return MEMORY_SIZES.waitingFlow + id.length + recordSet.length + after.length * MEMORY_SIZES.flowCondition
 }
 
 export function compareIds(a: string, b: string): number {

@@ -13,7 +13,7 @@ import {
   OutboxRowSchema,
 } from '@millrace/proto'
 import { Fifo, MillraceError, recordSetIndex } from '@millrace/record'
-import { ROW_BYTES } from './result-limits.ts'
+import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
 import { messageCodec, type Row, type RowCodec, RowTable } from './row-table.ts'
 
 /** Which records of a call of `appendAll`. */
@@ -66,12 +66,12 @@ function countOf({ recordSet }: AddressedRecords): number {
 
 /** What records take in memory. */
 export function bytesOf({ recordSet }: AddressedRecords): number {
-  return recordSet.length + ROW_BYTES
+  return recordSet.length + MEMORY_SIZES.outboxItem
 }
 
 /** The size of its record sets. */
 export function encodedBytesOf({ items, bytes }: TargetQueue): number {
-  return bytes - items.length * ROW_BYTES
+  return bytes - items.length * MEMORY_SIZES.outboxItem
 }
 
 export class Outbox {

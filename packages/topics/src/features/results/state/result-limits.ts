@@ -18,10 +18,10 @@ export const RESULT_LIMITS = {
   /** How long a flow that is over is remembered, and how many of them in a partition. Replicated. */
   endedFlowMs: 86_400_000,
   endedFlows: 100_000,
-  /** Memory for the flows that wait in a partition, and for those of which it has jobs. */
-  flowBytes: 67_108_864,
+  /** Memory for the flows that wait in a partition, and for those of which it has jobs. It bounds the work of a checkpoint. */
+  flowBytes: 134_217_728,
   /** The same for jobs that come from outboxes. More, since open flows may need them to end, and others wait behind them. */
-  transferredJobBytes: 268_435_456,
+  transferredJobBytes: 536_870_912,
   /** Jobs of a flow that nobody schedules are forgotten when nothing has happened to them for so long. */
   unscheduledFlowMs: 604_800_000,
   /** Flows in one report or entry. */
@@ -29,6 +29,3 @@ export const RESULT_LIMITS = {
   /** Rows that share an entry when the leader restates them. */
   restatedBytes: 1_048_576,
 } as const
-
-/** What a row takes in memory beside its records, roughly. */
-export const ROW_BYTES = 400

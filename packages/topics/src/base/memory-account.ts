@@ -1,0 +1,124 @@
+/**
+ * The node's one account of the memory that features keep between calls, in all its replicas, followers included.
+ *
+ * Only a leader asks it, before it proposes. It is never asked in `apply` or at a start, so what was accepted is always loaded.
+ *
+ * A full account must not block the work that empties it:
+ * - New things are refused at the limit ({@link MemoryAccount.take}).
+ * - What open flows need in order to end may use a reserve above the limit.
+ * - Readers, members and their work go on, unless their kind has more than its share ({@link MemoryAccount.isOverShare}).
+ *
+ * The reserve and all shares together are less than the limit once more.
+ */
+import type { Clock } from '@millrace/raft-node'
+import { MillraceError } from '@millrace/record'
+import type { MemoryLevel, PeerMemory } from './peer-memory.ts'
+
+/** The sizes are summed at most this often, and only when somebody asks. */
+const MEASURE_MS = 250
+const RESERVE_PER_LIMIT = 1 / 4
+const SHARE_PER_LIMIT = 1 / 8
+const SETTING = 'limits.stateBytesMax'
+
+export interface MemoryRequest {
+  readonly bytes: number
+  /** For the message of a refusal, such as `new flows`. */
+  readonly what: string
+  readonly code: 'SCHEDULE_FULL' | 'THROTTLED'
+  readonly mayUseReserve?: boolean
+}
+
+/** Must be called once, when the entry is applied or has failed. */
+export type EndRequest = () => void
+
+export class MemoryAccount {
+  readonly bytesMax: number
+  readonly #clock: Pick<Clock, 'monotonicMs'>
+  readonly #peers: Pick<PeerMemory, 'levelOf'> | undefined
+  readonly #measures = new Map<string, () => number>()
+  readonly #byKind = new Map<string, number>()
+  #measuredMs = Number.NEGATIVE_INFINITY
+  /** The last sum, and the requests that have ended since. */
+  #keptBytes = 0
+  /** Of requests whose entries are not applied yet, so no sum includes them. */
+  #pendingBytes = 0
+
+  /** @param bytesMax default: no limit */
+  constructor(
+    clock: Pick<Clock, 'monotonicMs'>,
+    bytesMax: number = Number.POSITIVE_INFINITY,
+    peers?: Pick<PeerMemory, 'levelOf'>,
+  ) {
+    this.#clock = clock
+    this.bytesMax = bytesMax
+    this.#peers = peers
+  }
+
+  /** Adds a kind of data. @param measure returns its bytes on this node, without visiting each item */
+  count(kind: string, measure: () => number): void {
+    this.#measures.set(kind, measure)
+  }
+
+  /** The present bytes of each kind. */
+  measure(): ReadonlyMap<string, number> {
+    this.#keptBytes = 0
+    for (const [kind, measure] of this.#measures) {
+      const bytes = measure()
+      this.#byKind.set(kind, bytes)
+      this.#keptBytes += bytes
+    }
+    this.#measuredMs = this.#clock.monotonicMs()
+    return this.#byKind
+  }
+
+  get level(): MemoryLevel {
+    const bytes = this.#usedBytes()
+    if (bytes < this.bytesMax) return 'free'
+    return bytes < this.#ceiling(true) ? 'full' : 'exhausted'
+  }
+
+  /**
+   * Accounts for something that is about to be proposed.
+   *
+   * @param nodes all nodes that will keep it
+   * @throws MillraceError with the code of the request, if this node or one of `nodes` has no memory for it
+   */
+  take({ bytes, what, code, mayUseReserve = false }: MemoryRequest, nodes: readonly number[]): EndRequest {
+    if (bytes <= 0) return () => undefined
+    if (this.#usedBytes() + bytes > this.#ceiling(mayUseReserve)) throw this.refusal(what, code)
+    for (const node of nodes) {
+      const level = this.#peers?.levelOf(node) ?? 'free'
+      if (level === 'free' || (level === 'full' && mayUseReserve)) continue
+      const message = `node ${node}, which has a replica, has no memory for ${what}: it has reached its ${SETTING}`
+      throw new MillraceError(code, message, { details: { limit: SETTING, node } })
+    }
+    this.#pendingBytes += bytes
+    return () => {
+      this.#pendingBytes -= bytes
+      this.#keptBytes += bytes
+    }
+  }
+
+  /** Whether the account is full, and this kind takes so much of it that it must not grow. */
+  isOverShare(kind: string): boolean {
+    return this.level !== 'free' && this.#byKind.get(kind)! > this.bytesMax * SHARE_PER_LIMIT
+  }
+
+  /** The error for something that this node has no memory for. It names the limit and the largest kind. */
+  refusal(what: string, code: MemoryRequest['code'] = 'THROTTLED'): MillraceError {
+    const [largest] = [...this.#byKind].sort(([, a], [, b]) => b - a)
+    const kept = `it keeps ${this.#usedBytes()} of ${this.bytesMax} bytes (${SETTING}), most for ${largest?.[0]}`
+    const details = { limit: SETTING, max: this.bytesMax }
+    return new MillraceError(code, `this node has no memory for ${what}: ${kept}`, { details })
+  }
+
+  #ceiling(withReserve: boolean): number {
+    return withReserve ? this.bytesMax * (1 + RESERVE_PER_LIMIT) : this.bytesMax
+  }
+
+  #usedBytes(): number {
+    if (this.bytesMax === Number.POSITIVE_INFINITY) return 0
+    if (this.#clock.monotonicMs() - this.#measuredMs > MEASURE_MS) this.measure()
+    return this.#keptBytes + this.#pendingBytes
+  }
+}

@@ -1,0 +1,34 @@
+/**
+ * The bytes of heap and external memory that one item takes, without its names and records. They include what a leader keeps for
+ * the item, because any replica may become the leader. `test/end-to-end/memory-sizes.test.ts` compares them with a real node.
+ */
+export const MEMORY_SIZES = {
+  scheduledRecord: 150,
+  /** In addition, for `until`, `times`, `overlap` or `atLatest`. */
+  scheduleRules: 35,
+  recordId: 160,
+  /** A flow that has jobs in a partition, with the totals that the flow's home keeps of them. */
+  flowWithJobs: 1_300,
+  /** In addition, for each run of jobs that follow each other, and for each consumer group of the topic. */
+  jobRange: 100,
+  jobsOfGroup: 700,
+  waitingFlow: 750,
+  endedFlow: 850,
+  flowCondition: 200,
+  /** The records of one job or call for one partition, in an outbox. */
+  outboxItem: 400,
+  /** A client of `appendAll`, and each of its calls that a partition remembers. */
+  caller: 500,
+  call: 250,
+  /** A consumer group, in each partition of its topic. */
+  group: 1_500,
+  /** In addition, on the leader while it has members. */
+  activeGroup: 10_500,
+  /** For each partition that the member has joined. */
+  member: 1_050,
+  handOut: 500,
+  heldRecord: 100,
+  /** A record that is parked or waits for another attempt. */
+  listedRecord: 300,
+  stream: 800,
+} as const

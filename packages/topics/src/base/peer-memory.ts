@@ -1,0 +1,60 @@
+/**
+ * How full the memory accounts of other nodes are. A follower must apply whatever is committed, so its leaders refuse for it.
+ *
+ * A node is asked while its level is wanted, and until it is free again. One that does not answer counts as free: a node that is
+ * down must not stop the others.
+ */
+import type { Clock } from '@millrace/raft-node'
+
+/** `full`: the limit is reached. `exhausted`: the reserve above it is used up too. */
+export type MemoryLevel = 'free' | 'full' | 'exhausted'
+
+const ASK_MS = 500
+
+interface Peer {
+  level: MemoryLevel
+  /** Whether the level was wanted since the last question. */
+  isWanted: boolean
+  timer?: { cancel(): void }
+}
+
+export class PeerMemory {
+  readonly #clock: Pick<Clock, 'setTimer'>
+  readonly #ask: (node: number) => Promise<MemoryLevel>
+  readonly #peers = new Map<number, Peer>()
+  #isStopped = false
+
+  /** @param ask rejects when the node does not answer */
+  constructor(clock: Pick<Clock, 'setTimer'>, ask: (node: number) => Promise<MemoryLevel>) {
+    this.#clock = clock
+    this.#ask = ask
+  }
+
+  /** The last answer of the node; `free` until there is one. */
+  levelOf(node: number): MemoryLevel {
+    let peer = this.#peers.get(node)
+    if (peer === undefined) {
+      peer = { level: 'free', isWanted: true }
+      this.#peers.set(node, peer)
+      void this.#poll(node, peer)
+    }
+    peer.isWanted = true
+    return peer.level
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    for (const { timer } of this.#peers.values()) timer?.cancel()
+  }
+
+  /** Never rejects. */
+  async #poll(node: number, peer: Peer): Promise<void> {
+    peer.isWanted = false
+    peer.level = await this.#ask(node).catch((): MemoryLevel => 'free')
+    if (this.#isStopped) return
+    peer.timer = this.#clock.setTimer(ASK_MS, () => {
+      if (peer.isWanted || peer.level !== 'free') void this.#poll(node, peer)
+      else this.#peers.delete(node)
+    })
+  }
+}

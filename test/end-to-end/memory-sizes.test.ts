@@ -1,0 +1,124 @@
+/** Compares what a node's memory account says with what its process keeps, for each kind. Prints the bytes of one item. */
+import { connect } from 'node:net'
+import { join } from 'node:path'
+import { text as readText } from 'node:stream/consumers'
+import { type Client, text } from '@millrace/client'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import {
+  accountOf,
+  appendWithIds,
+  createGroups,
+  type Fill,
+  inPortions,
+  namesFrom,
+  openFlows,
+  scheduleFlows,
+  scheduleRecords,
+  sumOf,
+} from './state-memory.ts'
+import { startCluster, type TestCluster, temporaryFolder } from './testkit.ts'
+
+const POLL = { timeout: 60_000, interval: 100 }
+const PATIENT = { appendTimeoutMs: 60_000, connectTimeoutMs: 60_000, attemptTimeoutMs: 60_000 }
+const PARTITIONS = 16
+/** The account may be this many times the real memory. */
+const RATIO = { min: 0.8, max: 1.6 }
+
+const jobs = (client: Client) => client.topic('jobs', { value: text })
+const appendJobs: Fill = (client, keys) => jobs(client).appendMany(keys.map(key => ({ key, value: 'job' })))
+
+type Step = (client: Client, names: readonly string[], cluster: TestCluster) => Promise<unknown>
+
+const all =
+  (...steps: readonly Step[]): Step =>
+  async (...args) => {
+    for (const step of steps) await step(...args)
+  }
+
+/** Has the group `work` settle one record for each name. */
+function work(outcome: 'ack' | 'park'): Fill {
+  return async (client, { length }) => {
+    const consumption = jobs(client).consume({ group: 'work', attemptsMax: 1 })
+    let handled = 0
+    const handle = (): void => {
+      handled++
+      if (outcome === 'park') throw new Error('the supplier has answered with 503 Service Unavailable; try again later')
+    }
+    await using _worker = consumption.run(handle, { concurrency: 256 })
+    await vi.waitUntil(() => handled >= length, POLL)
+  }
+}
+
+/** Starts a member for each name, and waits until all have joined. */
+function members(groupOf: (name: string) => string): Fill {
+  return (client, names) =>
+    inPortions(names, name => {
+      const consumption = jobs(client).consume({ group: groupOf(name) })
+      return consumption.run(() => undefined).ready
+    })
+}
+
+/** Partitions forget the jobs of a flow a moment after its end. */
+const finishedFlows: Step = (_client, _names, cluster) =>
+  vi.waitUntil(async () => (await accountOf(cluster)).flowJobs === 0, POLL)
+
+const commitPositions: Fill = (client, names) => inPortions(names, name => client.groups.seek('jobs', name, 'latest'))
+
+const readers: Fill = (client, names) =>
+  inPortions(names, async () => {
+    const read = client.topic('reports', { value: text }).read({ from: 'earliest', live: true })
+    await read[Symbol.asyncIterator]().next()
+  })
+
+const streams: Fill = (client, names) =>
+  inPortions(names, name => client.topic('chats', { value: text }).stream(name).create())
+
+const KINDS: readonly (readonly [name: string, count: number, fill: Step])[] = [
+  ['a scheduled record', 40_000, scheduleRecords],
+  ['an id', 60_000, appendWithIds],
+  ['a flow with a job that is done', 10_000, all(openFlows, work('ack'))],
+  ['a waiting flow', 4_000, scheduleFlows],
+  ['a flow that has ended', 8_000, all(scheduleFlows, openFlows, work('ack'), finishedFlows)],
+  ['a group in 16 partitions', 200, all(createGroups, commitPositions)],
+  ['a parked record', 30_000, all(appendJobs, work('park'))],
+  ['a member in 16 partitions', 300, members(() => 'work')],
+  ['a group with a member in 16 partitions', 100, members(name => name)],
+  ['a reader', 500, readers],
+  ['a stream', 8_000, streams],
+]
+
+it.for(KINDS)('the account has about the real size of %s', async ([name, count, fill]) => {
+  using folder = temporaryFolder('memory')
+  const meter = join(folder.path, 'meter')
+  vi.stubEnv('NODE_OPTIONS', `--import=${new URL('memory-meter.ts', import.meta.url)}`)
+  vi.stubEnv('MEMORY_METER', meter)
+  onTestFinished(() => void vi.unstubAllEnvs())
+  await using cluster = await startCluster({ nodes: 1, secure: false, settings: { 'storage.tailCacheBytesMax': 0 } })
+  await using client = cluster.connect(PATIENT)
+  await client.topics.create('jobs', { partitions: PARTITIONS })
+  await client.topics.create('reports', { partitions: 1 })
+  await client.topics.create('chats', { partitions: 1, keys: true })
+  await client.topic('reports', { value: text }).append({ value: 'for readers' })
+  const measure = async (): Promise<{ real: number; accounted: number }> => ({
+    real: Number(await readText(connect(meter))),
+    accounted: sumOf(await accountOf(cluster)),
+  })
+  // The first items also make the node compile code and allocate buffers.
+  const first = count / 4
+  await fill(client, namesFrom(0, first), cluster)
+  const before = await measure()
+  for (let done = 0; done < count; done += first) await fill(client, namesFrom(first + done, first), cluster)
+  let line = ''
+  // Checkpoints and reports hold memory for a moment.
+  await vi.waitFor(
+    async () => {
+      const after = await measure()
+      const [real, accounted] = [after.real - before.real, after.accounted - before.accounted]
+      line = `${name}: ${Math.round(real / count)} bytes, ${Math.round(accounted / count)} in the account`
+      expect(accounted / real, line).toBeGreaterThan(RATIO.min)
+      expect(accounted / real, line).toBeLessThan(RATIO.max)
+    },
+    { timeout: 20_000, interval: 1_000 },
+  )
+  process.stdout.write(`${line}\n`)
+})
