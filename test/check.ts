@@ -10,6 +10,7 @@ import { packageTrouble } from '../release/check.ts'
 import { brokenArrows } from './arrows.ts'
 import { defectMisfits } from './chaos/planted-defects.ts'
 import { GUARDS } from './guards/guards.ts'
+import { MEETING_DEFECTS } from './meetings/defects.ts'
 import { misfitsOf } from './simulation/mutant-copy.ts'
 import { MUTANTS } from './simulation/mutants/all.ts'
 
@@ -109,7 +110,7 @@ const importArrows: Step = {
 const mutantsFit: Step = {
   name: 'every mutant and every planted defect still applies',
   run() {
-    const ofMutants = [...MUTANTS, ...GUARDS].flatMap(mutant =>
+    const ofMutants = [...MUTANTS, ...GUARDS, ...MEETING_DEFECTS].flatMap(mutant =>
       misfitsOf(mutant).map(misfit => `${mutant.name}: ${misfit}`),
     )
     const misfits = [...ofMutants, ...defectMisfits()]

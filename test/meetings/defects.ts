@@ -1,0 +1,31 @@
+/** Planted defects, each with the row of the table that must find it. */
+import type { Mutant } from '../simulation/mutants/mutant.ts'
+
+export interface MeetingDefect extends Pick<Mutant, 'name' | 'edits'> {
+  readonly row: string
+}
+
+export const MEETING_DEFECTS: readonly MeetingDefect[] = [
+  {
+    name: 'retention-removes-one-segment-more',
+    row: 'retention or a trim removes records',
+    edits: [
+      {
+        file: 'topics/retention/retention-decision.ts',
+        from: 'segments.length : firstKept',
+        to: 'segments.length : firstKept + 1',
+      },
+    ],
+  },
+  {
+    name: 'stop-fails-open-writes',
+    row: 'a node stops in order',
+    edits: [
+      {
+        file: 'broker/core/cluster/open-writes.ts',
+        from: 'let begun: number',
+        to: 'this.#cutOff(); let begun: number',
+      },
+    ],
+  },
+]

@@ -1,0 +1,74 @@
+/** Events that change the topics and groups of the programs. */
+import type { TopicDescription } from '@millrace/client'
+import type { Span } from '../base/findings.ts'
+import type { ClusterEvent } from '../base/parts.ts'
+import { type Stage, until } from '../base/stage.ts'
+
+const RETENTION_MS = 3_000
+
+/** Every record that exists is trimmed away by hand, and then retention removes newer ones. */
+export const recordsRemoved: ClusterEvent = async (stage, programs) => {
+  const trim = async ({ name, partitions }: TopicDescription): Promise<void> => {
+    for (const { partition, highWatermark } of partitions) {
+      const path = `/v1/topics/${name}/records?partition=${partition}&before=${highWatermark}&force=true`
+      await until(`the trim of ${name}`, () => stage.http(1, path, { method: 'DELETE' }))
+    }
+  }
+  await Promise.all((await describeTopics(stage)).map(trim))
+  await programs.progress()
+  return await expireRecords(stage)
+}
+
+/**
+ * Shortens the retention of all topics until each has lost records that did not exist before.
+ *
+ * @returns the time whose records were old enough
+ */
+export async function expireRecords(stage: Stage): Promise<Span> {
+  const before = await describeTopics(stage)
+  await setRetention(stage, RETENTION_MS)
+  for (const { name, partitions } of before)
+    await until(`retention in ${name}`, async () => {
+      const now = (await stage.client.topics.describe(name)).partitions
+      return partitions.some(({ partition, highWatermark }) => now[partition]!.logStartOffset > highWatermark)
+    })
+  await setRetention(stage, 0)
+  return { fromMs: 0, toMs: Date.now() - RETENTION_MS }
+}
+
+/** Resolves when all running nodes go by it. */
+async function setRetention(stage: Stage, retentionMs: number): Promise<void> {
+  await Promise.all([...stage.topics.keys()].map(name => stage.client.topics.alter(name, { retentionMs })))
+  for (const { node } of stage.cluster.nodes.filter(({ running }) => running))
+    await until(`node ${node} to know the retention`, async () => {
+      const [answer] = await stage.http<{ topics: TopicDescription[] }>(node, '/v1/topics')
+      return answer!.topics.every(topic => !stage.topics.has(topic.name) || topic.config.retentionMs === retentionMs)
+    })
+}
+
+/** Each topic gets one more, unless it has `keys`. */
+export const morePartitions: ClusterEvent = async stage => {
+  const growing = (await describeTopics(stage)).filter(({ config }) => config.keys !== true)
+  await Promise.all(
+    growing.map(({ name, partitions }) => stage.client.topics.alter(name, { partitions: partitions.length + 1 })),
+  )
+}
+
+/** All topics are deleted, with their groups and streams, and then created again. */
+export const madeAgain: ClusterEvent = async (stage, programs) => {
+  stage.deletedMs = Date.now()
+  await Promise.all([...stage.topics.keys()].map(name => stage.client.topics.delete(name)))
+  await Promise.all([...stage.topics].map(([name, config]) => stage.client.topics.create(name, config)))
+  await programs.progress(1)
+  return { fromMs: 0, toMs: Date.now() }
+}
+
+/** Every group is moved to the beginning of its topic while its members run. */
+export const movedBack: ClusterEvent = async (stage, programs) => {
+  await Promise.all(programs.groups.map(([topic, group]) => stage.client.groups.seek(topic, group, 'earliest')))
+  return { fromMs: 0, toMs: Date.now() }
+}
+
+function describeTopics(stage: Stage): Promise<TopicDescription[]> {
+  return Promise.all([...stage.topics.keys()].map(name => stage.client.topics.describe(name)))
+}

@@ -1,0 +1,51 @@
+/** A cluster of an earlier version gets this one, node by node. */
+import { EarlierVersion, hasCommit } from '../../end-to-end/earlier-version.ts'
+import {
+  type ClusterOptions,
+  configureCluster,
+  runMillrace,
+  TestCluster,
+  temporaryFolder,
+} from '../../end-to-end/testkit.ts'
+import type { ClusterEvent } from '../base/parts.ts'
+import { until } from '../base/stage.ts'
+
+/** It has all features, at feature level 13. */
+const EARLIER = '81f12d35'
+
+export const EARLIER_IS_MISSING = hasCommit(EARLIER) ? undefined : `commit ${EARLIER}`
+
+/** Its nodes run the earlier version. */
+class EarlierCluster extends TestCluster {
+  earlierNodes: readonly AsyncDisposable[] = []
+}
+
+export async function startEarlierCluster(options: ClusterOptions): Promise<TestCluster> {
+  await using resources = new AsyncDisposableStack()
+  const folder = resources.use(temporaryFolder('cluster'))
+  const earlier = resources.use(new EarlierVersion(EARLIER))
+  const processes = await configureCluster({ ...options, dir: folder.path })
+  const access = { tls: { ca: processes.layouts[0]!.tls.ca }, token: (await processes.found())! }
+  resources.defer(() => processes.crash())
+  const earlierNodes = processes.layouts.map(({ configFile }) => resources.use(earlier.serve(configFile)))
+  const cluster = new EarlierCluster(processes, access, () => owned.disposeAsync())
+  cluster.earlierNodes = earlierNodes
+  for (const url of cluster.urls)
+    await until('the earlier version', async () => (await cluster.fetch(`${url}/v1/topics`)).ok)
+  await until('its feature level', async () => {
+    const { stdout } = await runMillrace(['cluster', 'upgrade', '--dry-run', '--json'], { env: cluster.env })
+    return /"featureLevel": ?13\b/.test(stdout)
+  })
+  const owned = resources.move()
+  return cluster
+}
+
+/** The programs run with one and with two new nodes, and then at the new feature level. */
+export const upgrade: ClusterEvent = async ({ cluster }, programs) => {
+  if (!(cluster instanceof EarlierCluster)) throw new Error('the nodes do not run the earlier version')
+  for (const [at, earlierNode] of cluster.earlierNodes.entries()) {
+    await earlierNode[Symbol.asyncDispose]()
+    await cluster.nodes[at]!.restart()
+    await programs.progress()
+  }
+}

@@ -1,0 +1,120 @@
+/** Runs all programs on one cluster, lets events happen, and judges each feature by its cells. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { inspect } from 'node:util'
+import { startCluster, type TestCluster } from '../end-to-end/testkit.ts'
+import { Asked } from './base/asked.ts'
+import { type Excuse, type Finding, isExcused, since } from './base/findings.ts'
+import type { Programs } from './base/parts.ts'
+import { type Check, Program } from './base/program.ts'
+import { WAIT_MS } from './base/records.ts'
+import { Stage } from './base/stage.ts'
+import { type Cell, FEATURE_NAMES, FEATURES, type FeatureName, type Row } from './cells.ts'
+
+export const CLUSTER = {
+  secure: true,
+  kafka: true,
+  settings: { 'storage.segmentBytesMax': '1MiB', 'retention.intervalMs': '1s' },
+}
+
+/** Rounds before the first event, and after each. */
+const ROUNDS = 4
+const RECHECK_MS = 500
+
+interface Running {
+  readonly feature: FeatureName
+  readonly program: Program
+  readonly check: Check
+  readonly excuses: Excuse[]
+  /** Wrong answers to questions. */
+  readonly violations: string[]
+}
+
+/** What is wrong with each feature. */
+export type Verdicts = ReadonlyMap<FeatureName, readonly string[]>
+
+export function violationsIn(verdicts: Verdicts): string[] {
+  return [...verdicts].flatMap(([feature, violations]) => violations.map(violation => `${feature}: ${violation}`))
+}
+
+/** Runs one row of the table, with its questions, on a new cluster. */
+export async function meet(row: Row): Promise<Verdicts> {
+  await using cluster = await (row.startCluster ?? startCluster)(CLUSTER)
+  await using meeting = await Meeting.start(cluster)
+  await meeting.undergo(row, true)
+  return await meeting.judge()
+}
+
+export class Meeting implements AsyncDisposable {
+  readonly stage: Stage
+  readonly #running: Running[] = []
+
+  private constructor(stage: Stage) {
+    this.stage = stage
+  }
+
+  static async start(cluster: TestCluster): Promise<Meeting> {
+    await using onFailure = new AsyncDisposableStack()
+    const meeting = onFailure.use(new Meeting(new Stage(cluster)))
+    const start = async (feature: FeatureName): Promise<void> => {
+      const program = new Program(meeting.stage)
+      meeting.#running.push({ feature, program, check: await FEATURES[feature](program), excuses: [], violations: [] })
+    }
+    await Promise.all(FEATURE_NAMES.map(start))
+    await meeting.#progress(ROUNDS)
+    onFailure.move()
+    return meeting
+  }
+
+  /** @param isCalm whether to ask the row's questions, and to wait afterwards until the programs have recovered */
+  async undergo({ event, cells }: Row, isCalm: boolean): Promise<void> {
+    const asked = isCalm ? this.#running.flatMap(running => askedOf(cells[running.feature], running)) : []
+    await Promise.all(asked.map(question => question.prepare(this.stage)))
+    const programs: Programs = {
+      groups: this.#running.flatMap(({ program }) => program.groups),
+      progress: (rounds = 3) => this.#progress(rounds),
+      ask: async () => void (await Promise.all(asked.map(question => question.during()))),
+    }
+    const fromMs = Date.now()
+    const reach = await event(this.stage, programs)
+    await this.#progress(isCalm ? ROUNDS : 1)
+    const duration = since(fromMs)
+    for (const { feature, excuses } of this.#running)
+      excuses.push({ allows: cells[feature].allows ?? [], duration, reach: reach ?? duration })
+    await Promise.all(asked.map(question => question.after()))
+  }
+
+  /** Ends the programs' writes, and checks what they were told. */
+  async judge(): Promise<Verdicts> {
+    await Promise.all(this.#running.map(({ program }) => program.stopWriting()))
+    const judged = this.#running.map(async running => [running.feature, await violationsOf(running)] as const)
+    return new Map(await Promise.all(judged))
+  }
+
+  async #progress(rounds: number): Promise<void> {
+    await Promise.all(this.#running.map(({ program }) => program.progress(rounds)))
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stage[Symbol.asyncDispose]()
+  }
+}
+
+/** Checks again while something is only missing, since it may still be on its way. */
+async function violationsOf({ program, check, excuses, violations }: Running): Promise<string[]> {
+  for (const endMs = Date.now() + WAIT_MS; ; await sleep(RECHECK_MS)) {
+    let checked: readonly Finding[]
+    try {
+      checked = await check()
+    } catch (error) {
+      return [...violations, `the check has failed: ${inspect(error)}`]
+    }
+    const findings = [...program.findings, ...checked].filter(finding => !isExcused(finding, excuses))
+    const isPending = findings.length > 0 && findings.every(({ kind }) => kind === 'missing')
+    if (!isPending || Date.now() > endMs)
+      return [...violations, ...findings.map(({ kind, text }) => `${kind}: ${text}`)]
+  }
+}
+
+function askedOf({ asks, knownFault }: Cell, { violations }: Running): Asked[] {
+  return asks === undefined ? [] : [new Asked(asks, knownFault, violations)]
+}

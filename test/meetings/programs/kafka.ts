@@ -1,0 +1,76 @@
+/**
+ * A producer and a consumer of kafkajs. The consumer gets each record, and the group's position follows it. A record may come
+ * twice, as in Kafka, unless its commit was confirmed.
+ */
+import { Partitioners } from 'kafkajs'
+import { waitFor } from '../../end-to-end/testkit.ts'
+import { type Finding, finding, type Span, since } from '../base/findings.ts'
+import type { Feature } from '../base/program.ts'
+import { named, type Value } from '../base/records.ts'
+
+const TOPIC = 'kafka'
+const GROUP = 'consumers'
+const CONSUMER_WAIT_MS = 3_000
+
+export const kafka: Feature = async program => {
+  const { stage, ledger } = program
+  await program.createTopic(TOPIC)
+  const client = stage.kafka()
+  const received = new Set<string>()
+  const committed = new Map<string, Span>()
+
+  const consumer = client.consumer({ groupId: GROUP, heartbeatInterval: 500, maxWaitTimeInMs: 500 })
+  stage.resources.defer(() => consumer.disconnect())
+  program.groups.push([TOPIC, GROUP])
+  program.keepRunning(async () => {
+    const crashed = Promise.withResolvers<void>()
+    const removeListener = consumer.on('consumer.crash', ({ payload }) => payload.restart || crashed.resolve())
+    await consume().catch(() => crashed.resolve())
+    await crashed.promise.finally(removeListener)
+  })
+
+  async function consume(): Promise<void> {
+    await consumer.subscribe({ topic: TOPIC, fromBeginning: true })
+    await consumer.run({
+      autoCommit: false,
+      async eachMessage({ partition, message }) {
+        const { name }: Value = JSON.parse(String(message.value))
+        const [fromMs, commit] = [Date.now(), committed.get(name)]
+        if (commit !== undefined) program.findings.push(finding('repeated', `${name} came after its commit`, commit))
+        received.add(name)
+        await consumer.commitOffsets([{ topic: TOPIC, partition, offset: String(Number(message.offset) + 1) }])
+        committed.set(name, since(fromMs))
+      },
+    })
+  }
+
+  // Without retries, since those of kafkajs may store a record twice.
+  const producer = client.producer({
+    retry: { retries: 0 },
+    metadataMaxAge: 1_000,
+    createPartitioner: Partitioners.DefaultPartitioner,
+  })
+  stage.resources.defer(() => producer.disconnect())
+  program.repeatUnretried('records from producer to consumer', async number => {
+    const value = named(`record-${number}`)
+    await producer.connect()
+    await program.append(value.name, async () => {
+      const messages = [{ key: `key-${number % 7}`, value: JSON.stringify(value) }]
+      const [answer] = await producer.send({ topic: TOPIC, messages })
+      return { partition: answer!.partition, offset: Number(answer!.baseOffset) }
+    })
+    // A Kafka consumer notices that a log has become shorter only while its position is behind the end.
+    await waitFor(() => received.has(value.name), { what: value.name, timeoutMs: CONSUMER_WAIT_MS })
+  })
+
+  return async () => {
+    const { records, findings } = await program.compare(TOPIC)
+    const { partitions } = await stage.client.groups.describe(TOPIC, GROUP)
+    const undone = records.flatMap(({ name, partition, offset }): Finding[] => {
+      if (!received.has(name)) return [finding('missing', `${name} was not consumed`, ledger.spanOf(name))]
+      const isAhead = committed.has(name) && partitions[partition]!.cursor <= offset
+      return isAhead ? [finding('missing', `the group stands before ${name}`, committed.get(name))] : []
+    })
+    return [...findings, ...undone]
+  }
+}

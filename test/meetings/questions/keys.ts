@@ -1,0 +1,69 @@
+/** Questions about keys and streams. */
+import assert from 'node:assert/strict'
+import { defaultPartitioner } from '@millrace/client'
+import type { Question } from '../base/parts.ts'
+import { named, topicOf } from '../base/records.ts'
+import { until } from '../base/stage.ts'
+import { codeOf, newTopic } from './tools.ts'
+
+export function refusesPartitions(topic: string): Question {
+  return async stage => ({
+    after: async () =>
+      assert.equal(await codeOf(stage.client.topics.alter(topic, { partitions: 3 })), 'INVALID_ARGUMENT'),
+  })
+}
+
+export const conditionSeesOtherPartitions: Question = async stage => {
+  const topic = await newTopic(stage, 'elsewhere', { keys: true, partitions: 2 })
+  await topic.append({ key: 'k', partition: 1 - defaultPartitioner(Buffer.from('k'), 2), value: named('first') })
+  return {
+    async during() {
+      const value = named('second')
+      assert.equal(await codeOf(topic.append({ key: 'k', value, expect: { after: undefined } })), 'EXPECTATION_FAILED')
+      assert.notEqual(
+        await codeOf(stage.http(1, '/v1/topics/elsewhere/records?key=k&expect=none', { json: value })),
+        'ok',
+      )
+    },
+  }
+}
+
+/** The event damages the oldest record, and the index is built afterwards. */
+export const newerKeysAreFound: Question = async stage => {
+  const topic = await newTopic(stage, 'indexed-later')
+  for (const key of ['damaged', 'between', 'newer']) await topic.append({ key, value: named(key) })
+  return {
+    async after() {
+      await stage.client.topics.alter('indexed-later', { keys: true })
+      const lookUp = () => codeOf(stage.http(1, '/v1/topics/indexed-later/latest?key=newer'))
+      await until('the index', async () => ['ok', 'RANGE_DAMAGED'].includes(await lookUp()))
+      // Whether the manual's way out is needed is left open.
+      await stage.millrace('cluster', 'lost-range', 'indexed-later', '0', '--accept-data-loss').catch(() => {})
+      assert.equal(await lookUp(), 'ok')
+    },
+  }
+}
+
+export const oldWriterIsRefused: Question = async stage => {
+  await newTopic(stage, 'answers', { keys: true })
+  const answer = () => topicOf(stage.connect(), 'answers').stream('answer')
+  const [oldWriter, newWriter] = [answer(), answer()]
+  await oldWriter.append(named('old'))
+  return {
+    async after() {
+      await answer().delete()
+      await newWriter.append(named('new'))
+      assert.notEqual(await codeOf(oldWriter.close()), 'ok', 'the old writer has closed the new stream')
+    },
+  }
+}
+
+export const closedStreamRefusesHttp: Question = async stage => {
+  await (await newTopic(stage, 'ended', { keys: true })).stream('chat').close(named('last'))
+  return {
+    async during() {
+      const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '"late"' }
+      assert.equal((await stage.cluster.fetch('/v1/streams/ended/chat', request)).status, 409)
+    },
+  }
+}

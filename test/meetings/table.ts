@@ -1,0 +1,188 @@
+/**
+ * Every feature meets every event. A row that lacks a feature does not compile.
+ *
+ * `runs()` allows nothing: the program loses nothing, does nothing twice, and gets no error. What an event may do to a program
+ * is named in its cell, and counts only for calls that the event has reached (see base/findings.ts).
+ */
+import type { Allowance } from './base/findings.ts'
+import { asks, cannotOccur, expectedToFail, type Row, runs } from './cells.ts'
+import { damagedRange, diskAtReserve, smallHeap } from './events/disks.ts'
+import { anotherReads, otherWayIn, standsStill } from './events/neighbours.ts'
+import { fromSnapshot, nodeBehind } from './events/replicas.ts'
+import { allKilled, leaderChanges, nodeStaysDown, orderlyStop } from './events/restarts.ts'
+import { madeAgain, morePartitions, movedBack, recordsRemoved } from './events/topics.ts'
+import { EARLIER_IS_MISSING, startEarlierCluster, upgrade } from './events/upgrade.ts'
+import * as jobs from './questions/jobs.ts'
+import * as keys from './questions/keys.ts'
+import * as records from './questions/records.ts'
+
+/** Known faults that show only in some runs, so that no cell can be expected to fail for them. Each goes with its fix. */
+const NEW_TOKEN_REFUSED: Allowance = 'UNAUTHENTICATED'
+const RESULTS_AFTER_MORE_PARTITIONS: Allowance = 'reordered'
+
+const DELETED: readonly Allowance[] = ['lost', 'UNKNOWN_TOPIC', 'TOPIC_REPLACED']
+const WORKER_DELETED: readonly Allowance[] = [...DELETED, 'GROUP_DELETED', 'RECORD_TAKEN_BACK']
+
+const NO_GROUP = 'its program has no consumer group'
+const HAS_KEYS = 'a topic with keys gets no more partitions'
+
+/** When old records are removed. A job that is removed counts as ended, so its flow may end before it is handled. */
+const REMOVAL: Row['cells'] = {
+  appends: runs('lost', 'OFFSET_OUT_OF_RANGE'),
+  ids: runs('lost'),
+  groups: runs('lost', 'RECORD_TAKEN_BACK'),
+  kafka: runs('lost'),
+  schedules: asks(records.waitingRecordsStay, 'missing'),
+  results: runs('lost', 'missing', 'RECORD_TAKEN_BACK'),
+  flows: runs('lost', 'missing', 'reordered', 'RECORD_TAKEN_BACK'),
+  keys: runs('lost'),
+  streams: runs('lost', 'missing', 'STREAM_GONE', 'UNKNOWN_STREAM'),
+  tokens: runs('lost', NEW_TOKEN_REFUSED),
+}
+
+/** When nodes end and come back. */
+const OUTAGE: Row['cells'] = {
+  appends: runs(),
+  ids: runs(),
+  groups: runs(),
+  kafka: runs(),
+  schedules: runs(),
+  results: runs(),
+  flows: runs(),
+  keys: runs(),
+  streams: runs(),
+  tokens: runs(NEW_TOKEN_REFUSED),
+}
+
+export const TABLE: Readonly<Record<string, Row>> = {
+  'retention or a trim removes records': { event: recordsRemoved, cells: { ...REMOVAL, tokens: runs('lost') } },
+  'the topic gets more partitions': {
+    event: morePartitions,
+    cells: {
+      appends: runs(),
+      ids: runs(),
+      groups: runs(),
+      kafka: runs(),
+      schedules: runs(),
+      results: runs(RESULTS_AFTER_MORE_PARTITIONS),
+      flows: runs(),
+      keys: cannotOccur(HAS_KEYS, keys.refusesPartitions('accounts')),
+      streams: cannotOccur(HAS_KEYS, keys.refusesPartitions('chats')),
+      tokens: runs(),
+    },
+  },
+  'the topic is deleted and made again': {
+    event: madeAgain,
+    cells: {
+      appends: runs(...DELETED),
+      ids: asks(records.oldIdsAreForgotten, ...DELETED, 'repeated'),
+      groups: runs(...WORKER_DELETED),
+      kafka: runs('lost'),
+      schedules: runs(...DELETED, 'missing'),
+      results: runs(...WORKER_DELETED, 'missing'),
+      flows: runs(...WORKER_DELETED, 'missing'),
+      keys: runs(...DELETED),
+      streams: expectedToFail(
+        'old-answer-in-a-new-stream',
+        keys.oldWriterIsRefused,
+        ...DELETED,
+        'missing',
+        'UNKNOWN_STREAM',
+      ),
+      tokens: runs(...DELETED),
+    },
+  },
+  'a group is moved back': {
+    event: movedBack,
+    cells: {
+      appends: cannotOccur(NO_GROUP),
+      ids: cannotOccur(NO_GROUP),
+      groups: runs('repeated', 'RECORD_TAKEN_BACK'),
+      kafka: runs('repeated', 'missing'),
+      schedules: cannotOccur(NO_GROUP),
+      results: runs('repeated', 'RECORD_TAKEN_BACK'),
+      flows: asks(jobs.jobCountsOnce, 'repeated', 'RECORD_TAKEN_BACK'),
+      keys: cannotOccur(NO_GROUP),
+      streams: cannotOccur(NO_GROUP),
+      tokens: cannotOccur(NO_GROUP),
+    },
+  },
+  'the leader changes again and again': { event: leaderChanges, cells: OUTAGE },
+  'a node stops in order': {
+    event: orderlyStop,
+    cells: { ...OUTAGE, appends: asks(records.storedAppendsAreAnswered) },
+  },
+  'all nodes are killed': {
+    event: allKilled,
+    cells: {
+      ...OUTAGE,
+      ids: asks(records.oldIdsStillCount),
+      schedules: asks(records.waitingRecordsStay),
+      flows: expectedToFail('flow-after-a-deleted-group', jobs.flowOutlastsADeletedGroup),
+    },
+  },
+  'a node is behind': {
+    event: nodeBehind,
+    cells: { ...OUTAGE, appends: asks(records.readHasNewPartitions), results: runs(RESULTS_AFTER_MORE_PARTITIONS) },
+  },
+  'a replica is made from a snapshot': { event: fromSnapshot, cells: REMOVAL },
+  'a node stays down': { event: nodeStaysDown, cells: OUTAGE },
+  'a range is damaged on all replicas': {
+    event: damagedRange,
+    notDrawn: 'no backup can be made afterwards',
+    cells: {
+      appends: runs('lost'),
+      ids: runs('lost'),
+      groups: runs('lost'),
+      kafka: runs('lost'),
+      schedules: runs('missing'),
+      results: runs('lost', 'missing'),
+      flows: runs('lost', 'missing'),
+      keys: expectedToFail('one-damaged-record-ends-all-keys', keys.newerKeysAreFound, 'lost'),
+      streams: runs('lost'),
+      tokens: runs('lost', NEW_TOKEN_REFUSED),
+    },
+  },
+  'the disk is at its reserve': {
+    event: diskAtReserve,
+    cells: { ...OUTAGE, appends: asks(records.appendsAreRefusedAndTrimsWork), groups: asks(jobs.workersEmptyTheQueue) },
+  },
+  'the load rises on a small heap': { event: smallHeap, cells: OUTAGE },
+  'one key, group or target stands still': {
+    event: standsStill,
+    notDrawn: 'its groups stay',
+    cells: { ...OUTAGE, groups: asks(jobs.otherKeysGoOn), results: asks(jobs.resultsWaitForTheirTarget) },
+  },
+  'a call comes in by another way': {
+    event: otherWayIn,
+    notDrawn: 'it consists of its questions',
+    cells: {
+      appends: asks(records.largeRecordsAreRefused),
+      ids: asks(records.oldIdsStillCount),
+      groups: asks(jobs.takeKeepsTheOrderOfAKey),
+      kafka: asks(jobs.workersGoOnAtKafkasPosition),
+      schedules: expectedToFail('scheduled-record-passes-a-condition', records.schedulesFollowThePartitioner),
+      results: expectedToFail('second-result-of-one-receipt', jobs.twoResultsOfOneReceipt),
+      flows: runs(),
+      keys: expectedToFail('http-condition-on-a-key-elsewhere', keys.conditionSeesOtherPartitions),
+      streams: asks(keys.closedStreamRefusesHttp),
+      tokens: asks(records.everyWayNeedsThePermission),
+    },
+  },
+  'another feature reads what this one writes': {
+    event: anotherReads,
+    notDrawn: 'its groups stay',
+    cells: {
+      ...OUTAGE,
+      results: expectedToFail('results-that-the-next-job-does-not-see', jobs.nextJobWaitsForResults),
+      flows: expectedToFail('last-step-before-the-results', jobs.lastRecordWaitsForResults),
+    },
+  },
+  'an upgrade is half done': {
+    event: upgrade,
+    notDrawn: 'it needs nodes of an earlier version',
+    startCluster: startEarlierCluster,
+    lacks: EARLIER_IS_MISSING,
+    cells: OUTAGE,
+  },
+}
