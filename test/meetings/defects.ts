@@ -7,6 +7,17 @@ export interface MeetingDefect extends Pick<Mutant, 'name' | 'edits'> {
 
 export const MEETING_DEFECTS: readonly MeetingDefect[] = [
   {
+    name: 'restore-forgets-the-state',
+    row: 'a backup is made under load and restored',
+    edits: [
+      {
+        file: 'broker/offline/backup/restore-backup.ts',
+        from: 'puts: stored.entries, deletes',
+        to: 'puts: group === 0 ? stored.entries : stored.entries.slice(0, 1), deletes',
+      },
+    ],
+  },
+  {
     name: 'retention-removes-one-segment-more',
     row: 'retention or a trim removes records',
     edits: [

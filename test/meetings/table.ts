@@ -6,6 +6,7 @@
  */
 import type { Allowance } from './base/findings.ts'
 import { asks, cannotOccur, expectedToFail, type Row, runs } from './cells.ts'
+import { recover, restore } from './events/disasters.ts'
 import { damagedRange, diskAtReserve, smallHeap } from './events/disks.ts'
 import { anotherReads, otherWayIn, standsStill } from './events/neighbours.ts'
 import { fromSnapshot, nodeBehind } from './events/replicas.ts'
@@ -38,6 +39,20 @@ const REMOVAL: Row['cells'] = {
   keys: runs('lost'),
   streams: runs('lost', 'missing', 'STREAM_GONE', 'UNKNOWN_STREAM'),
   tokens: runs('lost', NEW_TOKEN_REFUSED),
+}
+
+/** When the cluster goes back to an earlier moment. */
+const ROLLBACK: Row['cells'] = {
+  appends: runs('lost', 'OFFSET_OUT_OF_RANGE', 'PRODUCER_UNKNOWN'),
+  ids: runs('lost', 'repeated', 'PRODUCER_UNKNOWN'),
+  groups: runs('lost', 'repeated', 'RECORD_TAKEN_BACK', 'PRODUCER_UNKNOWN'),
+  kafka: runs('lost', 'repeated'),
+  schedules: runs('lost', 'missing', 'PRODUCER_UNKNOWN'),
+  results: runs('lost', 'repeated', 'RECORD_TAKEN_BACK', 'PRODUCER_UNKNOWN'),
+  flows: runs('lost', 'missing', 'repeated', 'RECORD_TAKEN_BACK', 'PRODUCER_UNKNOWN'),
+  keys: runs('lost', 'PRODUCER_UNKNOWN'),
+  streams: runs('lost', 'missing', 'UNKNOWN_STREAM'),
+  tokens: runs('lost', 'PRODUCER_UNKNOWN', NEW_TOKEN_REFUSED),
 }
 
 /** When nodes end and come back. */
@@ -127,6 +142,12 @@ export const TABLE: Readonly<Record<string, Row>> = {
   },
   'a replica is made from a snapshot': { event: fromSnapshot, cells: REMOVAL },
   'a node stays down': { event: nodeStaysDown, cells: OUTAGE },
+  'a backup is made under load and restored': { event: restore, cells: ROLLBACK },
+  'the cluster is recovered from one node': {
+    event: recover,
+    // The survivor may be further in one partition than in another.
+    cells: { ...ROLLBACK, results: runs(...ROLLBACK.results.allows!, 'missing') },
+  },
   'a range is damaged on all replicas': {
     event: damagedRange,
     notDrawn: 'no backup can be made afterwards',

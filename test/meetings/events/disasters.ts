@@ -1,0 +1,73 @@
+/** Events after which the programs call a new cluster at the old addresses. Both follow the steps of the manual. */
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { temporaryFolder } from '../../end-to-end/testkit.ts'
+import { since } from '../base/findings.ts'
+import type { ClusterEvent } from '../base/parts.ts'
+import { type Stage, until } from '../base/stage.ts'
+import { changeSettings } from './disks.ts'
+
+/** A backup is made under load, and the programs go on. Then all data folders are lost, and restored. */
+export const restore: ClusterEvent = async (stage, programs) => {
+  const { cluster } = stage
+  using folder = temporaryFolder('backup')
+  const backup = join(folder.path, 'backup')
+  const fromMs = Date.now()
+  await stage.millrace('backup', 'create', '--out', backup)
+  await programs.progress()
+  await cluster.processes.crash()
+  const reach = since(fromMs)
+  const clusterId = `restored-${fromMs}`
+  await Promise.all(
+    cluster.nodes.map(({ layout }) => {
+      rmSync(layout.dataDir, { recursive: true })
+      return stage.millrace('backup', 'restore', backup, '--config', layout.configFile, '--cluster-id', clusterId)
+    }),
+  )
+  await cluster.certify(clusterId)
+  await cluster.processes.start()
+  return reach
+}
+
+/** One node falls behind, and the folders of the others are lost. It becomes a cluster of one, and the others join it. */
+export const recover: ClusterEvent = async (stage, programs) => {
+  const { cluster, victim: survivor, others } = stage
+  const fromMs = Date.now()
+  await survivorCatchesUp(stage)
+  await survivor.crash()
+  await programs.progress()
+  await cluster.processes.crash()
+  const reach = since(fromMs)
+  const recovery = ['cluster', 'recover', '--data-dir', survivor.layout.dataDir, '--accept-data-loss', '--json']
+  const { clusterId }: { clusterId: string } = JSON.parse(await stage.millrace(...recovery))
+  await cluster.certify(clusterId)
+  let allNodes: readonly { node: number }[] = []
+  changeSettings(survivor, (settings: { cluster: { nodes: typeof allNodes } }) => {
+    allNodes = settings.cluster.nodes
+    settings.cluster.nodes = allNodes.filter(({ node }) => node === survivor.node)
+  })
+  await survivor.restart()
+  changeSettings(survivor, (settings: { cluster: object }) => Object.assign(settings.cluster, { nodes: allNodes }))
+  await programs.progress(1)
+  for (const node of others) {
+    rmSync(node.layout.dataDir, { recursive: true })
+    await stage.millrace('cluster', 'add-node', `${node.node}`, '--no-wait')
+    await stage.millrace('init', '--join', survivor.url, '--config', node.layout.configFile)
+    await node.restart()
+  }
+  await until('three voters', async () =>
+    (await cluster.processes.summary()).partitions.every(({ voters }) => voters === 3),
+  )
+  return reach
+}
+
+/** Waits until each of its replicas has had the whole log of its leader once. */
+async function survivorCatchesUp({ cluster, victim }: Stage): Promise<void> {
+  const inStep = new Set<string>()
+  await until(`node ${victim.node} to catch up`, async () => {
+    const { partitions } = await cluster.processes.summary()
+    for (const { topic, partition, leader, lag } of partitions)
+      if (leader === victim.node || lag.get(victim.node) === 0) inStep.add(`${topic}/${partition}`)
+    return inStep.size === partitions.length
+  })
+}
