@@ -91,6 +91,27 @@ test('positions of workers, look-ups and event streams are valid after a restore
   expect(await readAll(chats, (await chats.latest('k'))!.position)).toEqual([])
 })
 
+test('a running worker gets the job that it held during the backup again, and the later ones of its key', async () => {
+  const { orders, replace, backUp, restore } = await setUp()
+  const handled: string[] = []
+  await using _worker = orders.consume({ group: 'work' }).run(async ({ value }, delivery) => {
+    if (handled.length === 0) await backUp()
+    await delivery.ack()
+    handled.push(value)
+  })
+  await orders.append({ key: 'k', value: 'held' })
+  await expect.poll(() => handled).toEqual(['held'])
+  // Each start raises the term, so the restored cluster has a lower one than the worker has seen.
+  for (const value of ['lost 1', 'lost 2', 'lost 3']) {
+    await replace(async () => undefined, false)
+    await orders.append({ key: 'k', value })
+    await expect.poll(() => handled.at(-1)).toBe(value)
+  }
+  await restore()
+  await orders.append({ key: 'k', value: 'new' })
+  await expect.poll(() => handled.slice(4)).toEqual(['held', 'new'])
+})
+
 test('a live reader that has had lost records ends with an error', async () => {
   const { orders, append, backUp, restore } = await setUp()
   await append('kept')

@@ -1,4 +1,5 @@
 /** A member of a group in one partition: a process whose handlers take time and may fail. Hosts the SDK's `HeldRecords`. */
+
 import {
   blockingExcess,
   freeRoom,
@@ -8,6 +9,7 @@ import {
   Pace,
   type SettledRecord,
 } from '@millrace/client/member'
+import { FIRST_TIMELINE } from '@millrace/record'
 import type { ConsumerGroupInfo, MemberMessage } from '@millrace/topics/consumers'
 import type { SimReplica } from '../cluster/sim-replica.ts'
 import type { World } from '../cluster/world.ts'
@@ -171,7 +173,7 @@ export class Member implements StreamClient {
   #connect(): void {
     if (this.#stream !== undefined) return
     const leader = this.#options.leader()
-    if (!leader.leading || !this.#held.follow(leader.term)) {
+    if (!leader.leading || !this.#held.follow(leader.term, FIRST_TIMELINE)) {
       this.#connectSoon()
       return
     }

@@ -408,7 +408,7 @@ export class GroupMember implements PlaceUser, RoomUser {
       if (!event.event.value.more) this.#patience.came(runningMs())
     }
     try {
-      partition.take(event)
+      partition.take(event, this.timeline)
     } catch (reason) {
       // Damaged on the way: a new stream sends it again.
       link.close(rpcError(reason, 'not-sent'))

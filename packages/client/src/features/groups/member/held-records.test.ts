@@ -47,7 +47,9 @@ test('a record that was taken away cannot be settled', () => {
 
 test('an earlier leader is not listened to, and a hand-out counts once', () => {
   const held = heldRecords()
-  expect([held.follow(4), held.follow(3), held.follow(4)]).toEqual([true, false, true])
+  expect([4, 3, 4].map(term => held.follow(term, 0))).toEqual([true, false, true])
+  // After a restore.
+  expect([3, 2].map(term => held.follow(term, 7))).toEqual([true, false])
   held.add(1, [record(0, 0)])
   held.settle(held.start(NOW_MS)!, 'done')
   held.add(1, [record(0, 0)])

@@ -56,6 +56,7 @@ export class HeldRecords<R extends HeldRecord> {
   /** When this member said what the leader has answered last. */
   #answeredMs = Number.NEGATIVE_INFINITY
   #term = 0
+  #timeline = 0
   #resultBytes = 0
 
   /** Records that were not settled. */
@@ -123,10 +124,14 @@ export class HeldRecords<R extends HeldRecord> {
     return this.#unconfirmed.size === 0 && this.isTrusted(nowMs) && this.#resultBytes < RESULT_BYTES_MAX
   }
 
-  /** @returns false for a leader that was replaced by one that this member knows already: nothing that it says counts */
-  follow(term: number): boolean {
-    if (term < this.#term) return false
+  /**
+   * @param timeline terms of different timelines cannot be compared, since a restore goes back to a lower one
+   * @returns false for a leader that was replaced by one that this member knows already: nothing that it says counts
+   */
+  follow(term: number, timeline: number): boolean {
+    if (timeline === this.#timeline && term < this.#term) return false
     this.#term = term
+    this.#timeline = timeline
     return true
   }
 

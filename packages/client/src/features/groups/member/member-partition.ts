@@ -92,8 +92,8 @@ export class MemberPartition {
    *
    * @throws CORRUPT_BATCH
    */
-  take({ term, event }: ConsumeEvent): void {
-    if (!this.#held.follow(Number(term))) return
+  take({ term, event }: ConsumeEvent, timeline: number): void {
+    if (!this.#held.follow(Number(term), timeline)) return
     if (event.case === 'handedOut') {
       const { more } = event.value
       const fence = Number(event.value.fence)
