@@ -146,6 +146,12 @@ test('a token that was made on another node just now counts here, too', async ()
   expect(() => other.require(READ, 'orders')).toThrow('the token is not valid')
 })
 
+test('a token is not called wrong unless the leader of the catalogue has answered', async () => {
+  const request = { headers: { authorization: 'Bearer new' }, socket: { remoteAddress: '127.0.0.1' } } as never
+  const access = await controlOf(true, undefined, async () => false).of(request)
+  expect(() => access.require(READ, 'orders')).toThrow(expect.objectContaining({ code: 'NO_LEADER', retryable: true }))
+})
+
 test('before a new cluster has its first administrator, no token is called wrong', () => {
   const check = () => controlOf(true, new Set()).check(token('known'), READ, ORDERS)
   expect(check).toThrow(expect.objectContaining({ code: 'NO_LEADER', retryable: true }))

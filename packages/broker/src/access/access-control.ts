@@ -37,6 +37,7 @@ import {
   matchesNoLine,
   NO_IDENTITIES,
   outOfScope,
+  outOfTouch,
   shownAccount,
   signedTokenEnded,
   unknownCaller,
@@ -90,7 +91,7 @@ export class AccessControl {
   readonly #lastUses: LastUses
   readonly #signed: SignedTokens
   #delayed = 0
-  #nextRefresh: Promise<unknown> | undefined
+  #nextRefresh: Promise<boolean> | undefined
   #refreshedMs = Number.NEGATIVE_INFINITY
 
   constructor(options: AccessOptions) {
@@ -170,13 +171,13 @@ export class AccessControl {
   }
 
   #lookUp(caller: Caller, address: string, onWrong: Sender['onWrong']): Caller | Promise<Caller> {
-    return this.#isWrong(caller) ? this.#doubt(caller, address, onWrong).then(() => caller) : caller
+    return this.#isWrong(caller) ? this.#doubt(caller, address, onWrong) : caller
   }
 
   #bearerOf({ token, isInUrl }: Jwt, address: string, onWrong: Sender['onWrong']): Caller | Promise<Caller> {
     const providers = isInUrl ? undefined : this.#options.providers
     const account = providers?.known(token)
-    if (account !== undefined) return account
+    if (account !== undefined) return this.#lookUp(account, address, onWrong)
     const known = this.#signed.known(token)
     if (known !== undefined && this.#identityOf(known) !== undefined) return known
     if (providers !== undefined && !isForStreams(token)) return this.#accountOf(providers, token, address, onWrong)
@@ -190,38 +191,57 @@ export class AccessControl {
 
   /** Asks the leader of the catalogue only if the signature does not fit: the signer may be new, or have a new key. */
   async #verify(token: string, claims: SignedClaims, address: string, onWrong: Sender['onWrong']): Promise<Caller> {
-    const { contact, identities } = this.#options
+    const { identities } = this.#options
     const signer = identities.named(claims.signer)
-    let caller = await this.#signed.verify(token, claims, signer)
-    if (caller === undefined && contact.isCurrent) {
-      await this.#refresh()
+    const caller = await this.#signed.verify(token, claims, signer)
+    if (caller !== undefined) return caller
+    return this.#doubt(unverified(claims), address, onWrong, () => {
       const newer = identities.named(claims.signer)
-      if (newer?.signerKey !== signer?.signerKey) caller = await this.#signed.verify(token, claims, newer)
-    }
-    if (caller === undefined) await this.#slowDown(address, onWrong)
-    return caller ?? unverified(claims)
+      return newer?.signerKey === signer?.signerKey ? undefined : this.#signed.verify(token, claims, newer)
+    })
   }
 
   async #accountOf(providers: Providers, token: string, address: string, onWrong: Sender['onWrong']): Promise<Caller> {
     const beganMs = performance.now()
     const found = await providers.verify(token)
-    if (found.type === 'account') return found
+    if (found.type === 'account') return this.#lookUp(found, address, onWrong)
     if (found.type === 'invalid') await this.#slowDown(address, onWrong, performance.now() - beganMs)
-    return { type: 'unknown', reason: found.reason, isAttempt: true, providerToken: found.type }
+    return {
+      type: 'unknown',
+      reason: found.reason,
+      isAttempt: true,
+      isOfProvider: true,
+      isUndecided: found.type === 'undecided',
+    }
   }
 
   #isWrong(caller: Caller): boolean {
     if (caller.type === 'unknown') return caller.isAttempt
     if (caller.type === 'anyone' || caller.type === 'node') return false
+    if (caller.type === 'account') return this.#options.identities.revokedAccount(caller.name) !== undefined
     return this.#identityOf(caller) === undefined
   }
 
-  /** An identity may have been created on another node just now. Wrong tokens and certificates are slowed down. */
-  async #doubt(caller: Caller, address: string, onWrong: Sender['onWrong']): Promise<void> {
-    const { contact } = this.#options
+  /**
+   * Another node may have created an identity or readmitted an account just now, so a caller is only refused by a catalogue
+   * that has caught up since the call arrived. Wrong tokens and certificates are slowed down.
+   *
+   * @param verifyAgain finds the caller by the newer catalogue, where a look-up is not enough
+   */
+  async #doubt(
+    claimed: Caller,
+    address: string,
+    onWrong: Sender['onWrong'],
+    verifyAgain?: () => Promise<Caller | undefined> | undefined,
+  ): Promise<Caller> {
+    const { contact, nodeId } = this.#options
+    const beganMs = performance.now()
     // Always awaited, so that `onWrong` is not called before `of` has returned.
-    await (caller.type !== 'unknown' && contact.isCurrent ? this.#refresh() : undefined)
-    if (this.#isWrong(caller)) await this.#slowDown(address, onWrong)
+    const isDecided = await (claimed.type === 'unknown' || (contact.isCurrent && this.#refresh()))
+    const caller = (await verifyAgain?.()) ?? claimed
+    if (!this.#isWrong(caller)) return caller
+    await this.#slowDown(address, onWrong, performance.now() - beganMs)
+    return isDecided ? caller : { type: 'unknown', reason: outOfTouch(nodeId), isAttempt: true, isUndecided: true }
   }
 
   /** @param waitedMs counts towards the delay, so that both together end before the SDK gives up */
@@ -233,8 +253,8 @@ export class AccessControl {
     this.#delayed--
   }
 
-  #refresh(): Promise<unknown> {
-    const refresh = (): Promise<unknown> => {
+  #refresh(): Promise<boolean> {
+    const refresh = (): Promise<boolean> => {
       this.#nextRefresh = undefined
       this.#refreshedMs = performance.now()
       return this.#options.contact.refresh()
@@ -276,10 +296,8 @@ export class AccessControl {
     if (caller.type === 'signed' && hasExpired(caller)) throw signedTokenEnded(caller)
     if (caller.type === 'account' && hasExpired(caller)) throw accountEnded(caller, wallMs())
     const { contact, nodeId } = this.#options
-    if (!contact.isCurrent && !(need === Permission.MONITOR && this.isKnown(caller))) {
-      const message = `node ${nodeId} has lost touch with the leader of the catalogue, and cannot tell who may do what: try again, or use another node`
-      throw new MillraceError('NO_LEADER', message)
-    }
+    if (!contact.isCurrent && !(need === Permission.MONITOR && this.isKnown(caller)))
+      throw new MillraceError('NO_LEADER', outOfTouch(nodeId))
     if (caller.type === 'account') this.#checkAccount(caller, need, target)
     else this.#checkIdentity(caller, need, target)
   }

@@ -22,8 +22,10 @@ export interface UnknownCaller {
   readonly reason: string
   /** Something was presented, and it does not count. */
   readonly isAttempt: boolean
-  /** Set for a token that was taken for one of a provider. `undecided`: its key cannot be fetched now. */
-  readonly providerToken?: 'invalid' | 'undecided'
+  /** Its token was taken for one of a provider. */
+  readonly isOfProvider?: boolean
+  /** It may be valid: the key of its provider, or the leader of the catalogue, cannot be reached now. */
+  readonly isUndecided?: boolean
 }
 
 /** The bearer of a signed token. It counts while the signer has `signerKey`. */
@@ -97,7 +99,7 @@ export function hasExpired(caller: Caller): boolean {
 
 /** Whether its token is one of a provider, or was taken for one. */
 export function isOfProvider(caller: Caller): boolean {
-  return caller.type === 'account' || (caller.type === 'unknown' && caller.providerToken !== undefined)
+  return caller.type === 'account' || (caller.type === 'unknown' && caller.isOfProvider === true)
 }
 
 /** What the provider of an account calls its user; '' for other callers. */

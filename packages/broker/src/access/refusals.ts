@@ -11,9 +11,13 @@ import { ANY, described, nameOf, type Target } from './permissions.ts'
 export const NO_IDENTITIES =
   'the cluster has no identities yet: a new one has its first administrator within seconds. If there is none, make one with the certificate of a node: millrace tokens create NAME --admin'
 
+export function outOfTouch(nodeId: number): string {
+  return `node ${nodeId} has lost touch with the leader of the catalogue, and cannot tell who may do what: try again, or use another node`
+}
+
 /** @param canSignIn whether people sign in at a provider */
-export function unknownCaller({ reason, isAttempt, providerToken }: UnknownCaller, canSignIn: boolean): MillraceError {
-  if (providerToken === 'undecided') return new MillraceError('NO_LEADER', reason)
+export function unknownCaller({ reason, isAttempt, isUndecided }: UnknownCaller, canSignIn: boolean): MillraceError {
+  if (isUndecided === true) return new MillraceError('NO_LEADER', reason)
   return new MillraceError('UNAUTHENTICATED', canSignIn && !isAttempt ? `${reason}, or run millrace login` : reason)
 }
 

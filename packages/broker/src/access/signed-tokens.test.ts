@@ -214,6 +214,22 @@ test.each([
   expect(delay).not.toHaveBeenCalled()
 })
 
+test.each([
+  ['a signed token', signed({ iss: 'mail' })],
+  ['the token of an identity', 'millrace_new'],
+])('%s is not called wrong by a node that could not catch up', async (_, token) => {
+  contact.refresh.mockResolvedValueOnce(false)
+  expect(await use(token)).toMatch(/^NO_LEADER/)
+  // The contact returns during the delay for wrong tokens.
+  contact.isCurrent = false
+  delay.mockImplementationOnce(() => {
+    contact.isCurrent = true
+    return 0
+  })
+  expect(await use(token)).toMatch(/^NO_LEADER/)
+  expect(await use(token)).toMatch(/^UNAUTHENTICATED/)
+})
+
 test('only so many verified tokens are kept', async () => {
   const kept = new SignedTokens({ named }, 2)
   const tokens = ['a', 'b', 'c'].map(prefix => signed({ prefix }))

@@ -8,7 +8,8 @@ import { hashToken, newToken, signerKeyBytes } from '@millrace/credentials'
 import { signStreamToken } from '@millrace/credentials/sign-stream-token'
 import { AccessService, Permission, TopicService } from '@millrace/proto'
 import { TestProvider } from '@millrace/test-provider'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
+import { CatalogueContact } from '../../access/catalogue-contact.ts'
 import { AccountNode, trusting } from '../../testing/account-node.ts'
 import { nodeFiles, testAuthority, tlsFlags } from '../../testing/tls-files.ts'
 
@@ -65,6 +66,19 @@ test('a revoked account is refused with earlier and later tokens, until it is re
   for (const token of [earlier, provider.token()]) await node.refuses(token, `account ${name} was revoked`)
   await admin.readmitAccount({ name })
   await node.accepts(earlier)
+})
+
+test('a node that cannot catch up with the catalogue does not call an account revoked: it may be readmitted', async () => {
+  await using provider = await TestProvider.start()
+  await using node = await AccountNode.start(trusting(provider))
+  const earlier = provider.token()
+  await node.accepts(earlier)
+  await node.client(AccessService, node.adminToken).revokeIdentity({ name: provider.account() })
+  using _ = vi.spyOn(CatalogueContact.prototype, 'refresh').mockResolvedValue(false)
+  for (const token of [earlier, provider.token({ jti: 'later' })]) {
+    const answer = await fetch(`${node.url}/v1/topics`, { headers: { authorization: `Bearer ${token}` } })
+    expect(await answer.json()).toMatchObject({ error: { code: 'NO_LEADER' } })
+  }
 })
 
 test.each([{ clientId: 'millrace' }, { clientId: undefined }])(

@@ -5,6 +5,7 @@ import { Permission } from '@millrace/proto'
 import { newKey } from '@millrace/test-provider'
 import { Kafka, logLevel } from 'kafkajs'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { CatalogueContact } from '../../../access/catalogue-contact.ts'
 import { logIn, startKafkaAccounts } from '../../../testing/kafka-accounts.ts'
 
 const { NONE, SASL_AUTHENTICATION_FAILED } = KafkaError
@@ -102,4 +103,22 @@ test('while the provider is away, a token with a new key gets nothing, and no re
   await vi.waitUntil(() => lines.filter(line => line.includes('was ended')).length > 2, { timeout: 20_000 })
   await provider.comeBack()
   expect(await sent).toMatchObject([{ errorCode: NONE }])
+})
+
+test('a node that cannot catch up with the catalogue refuses no token, and kafkajs tries again', async () => {
+  const { connect, broker, lines } = await startKafkaAccounts()
+  const refresh = vi.spyOn(CatalogueContact.prototype, 'refresh').mockResolvedValue(false)
+  onTestFinished(() => refresh.mockRestore())
+  await expect(logIn((await connect()).client, 'millrace_unknown')).rejects.toThrow('closed')
+
+  const sasl = { mechanism: 'plain', username: 'x', password: 'millrace_unknown' } as const
+  const retry = { retries: 100, initialRetryTime: 20, maxRetryTime: 100 }
+  const producer = new Kafka({ brokers: [broker.kafka], logLevel: logLevel.NOTHING, sasl, retry }).producer({ retry })
+  onTestFinished(() => producer.disconnect())
+  const sent = producer.connect().then(() => producer.send({ topic: 'orders', messages: [{ value: 'x' }] }))
+  const ended = sent.catch((error: Error) => error.message)
+  const attempts = () => lines.filter(line => line.includes('was ended')).length
+  await Promise.race([sent, vi.waitUntil(() => attempts() > 2, { timeout: 20_000 })])
+  refresh.mockRestore()
+  expect(await ended).toMatch(/the token is not valid/)
 })

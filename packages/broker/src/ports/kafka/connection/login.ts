@@ -22,7 +22,7 @@ import { sessionLifetimeMs } from './session-lifetime.ts'
 const AUTHENTICATE_VERSION = 1
 /**
  * The version of SaslAuthenticate that kafkajs uses. It gives up for good if the connection ends before the answer, and
- * connects again if it ends afterwards. Accounts log in all the time, so theirs is answered first.
+ * connects again if it ends afterwards. So a login that may succeed later is answered first.
  */
 const KAFKAJS_VERSION = 1
 
@@ -125,7 +125,7 @@ export class Login {
     } catch (error) {
       const failure = toMillraceError(error)
       if (isFinal(failure)) return refused(KafkaError.SASL_AUTHENTICATION_FAILED, failure)
-      return { answer: head.version === KAFKAJS_VERSION && isOfProvider(caller) ? accepted(0) : undefined, failure }
+      return { answer: head.version === KAFKAJS_VERSION ? accepted(0) : undefined, failure }
     }
   }
 
