@@ -1,6 +1,6 @@
 /** Node 3 hears nothing of the catalogue, and still takes part in its partitions. It must not act on what it knows. */
 // @module-tag slow
-import { GroupService, LogService } from '@millrace/proto'
+import { GroupService, LogService, TopicService } from '@millrace/proto'
 import { FEATURE_LEVEL, keyHash, partitionOf } from '@millrace/record'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { openPartitionRead } from '../core/read/partition-read.ts'
@@ -137,6 +137,19 @@ test.each(['before', 'after'])(
     await expect.poll(() => replica.logStartOffset).toBeGreaterThan(0)
   },
 )
+
+test('a trim does not remove the records of a consumer group that the leader has not heard of', async () => {
+  await first.cluster.lead('orders', 0, 3)
+  await post(third, 'records')
+  await third.topics.waitCatalogue()
+  const heal = silence(0)
+  await first.context.call(GroupService.method.createGroup, { topic: 'orders', group: 'billing' })
+  const trim = () => third.context.call(TopicService.method.trimPartition, { topic: 'orders', beforeOffset: 1n })
+  await expect(trim()).rejects.toMatchObject({ code: 'NO_LEADER', retryable: true })
+  heal()
+  await expect.poll(() => trim().catch(error => error)).toMatchObject({ code: 'GROUP_BEHIND' })
+  expect(third.topics.partition('orders', 0)!.logStartOffset).toBe(0)
+})
 
 test('a replica that is behind does not call the position of a reader out of range', async () => {
   const replica = third.topics.partition('orders', 0)!

@@ -3,13 +3,14 @@ import type { TopicService } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import type { Partition, TopicInfo } from '@millrace/topics'
 import type { PartitionMethod } from '../cluster/node-call.ts'
-import { checkPartition, findTopic } from './topic-lookup.ts'
+import { catchUp, checkPartition, findTopic } from './topic-lookup.ts'
 
 /**
  * Answers with the new log start, once it is durable. Disk space is freed later.
  *
  * @throws MillraceError UNKNOWN_TOPIC, UNKNOWN_PARTITION; OFFSET_OUT_OF_RANGE beyond the high watermark; GROUP_BEHIND naming
- *   the consumer groups that would lose records; LEADERSHIP_LOST if the outcome is unknown: trimming again is safe
+ *   the consumer groups that would lose records; LEADERSHIP_LOST if the outcome is unknown: trimming again is safe;
+ *   NO_LEADER if the leader cannot catch up with the catalogue
  */
 export const trimPartition: PartitionMethod<typeof TopicService.method.trimPartition> = {
   split: async (context, request) => {
@@ -17,8 +18,10 @@ export const trimPartition: PartitionMethod<typeof TopicService.method.trimParti
     checkPartition(topic, request.partition)
     return { topic, requests: new Map([[request.partition, { ...request, topicId: BigInt(topic.id) }]]) }
   },
-  handle: async (context, partition, { topic: name, beforeOffset, force }) => {
-    const topic = await findTopic(context, name)
+  handle: async (context, partition, { topic: name, topicId, beforeOffset, force }) => {
+    // This node may not have heard of a new consumer group. With force, too, the group has to count what it loses.
+    await catchUp(context)
+    const topic = await findTopic(context, name, topicId)
     const offset = Number(beforeOffset)
     if (!force) refuseIfNeeded(topic, partition, offset)
     await partition.groups.beginBefore(topic.id, offset)
