@@ -19,7 +19,10 @@ export interface ClientOptions {
   readonly batchBytesMax?: number | undefined
   /** How values are compressed. `zstd` needs Node 22.15 or newer, for readers too. */
   readonly compression?: Compression | undefined
-  /** How long `latest` may take, and a read may look for its first connection; one that is lost later is retried indefinitely. */
+  /**
+   * How long `latest` may take, and a read may wait for the repair of damaged records or look for its first connection; one
+   * that is lost later is retried indefinitely.
+   */
   readonly connectTimeoutMs?: number | undefined
   /** Time limit of one attempt at one node, for appends and calls. */
   readonly attemptTimeoutMs?: number | undefined

@@ -9,6 +9,7 @@ import { type TimeLimit, timeLimit } from '../base/running-clock.ts'
 import { isTransient } from '../transport/rpc-error.ts'
 import type { PartitionCursor } from './partition-cursor.ts'
 import type { ReaderContext, StreamOptions } from './reader-context.ts'
+import { RepairWait } from './repair-wait.ts'
 import { BACKOFF, unanswered } from './until-answered.ts'
 
 /** A damaged frame is asked for again: it may have been damaged on the way. */
@@ -17,6 +18,7 @@ const CORRUPT_MAX = 3
 export class StreamRetry {
   readonly #context: ReaderContext
   readonly #options: StreamOptions
+  readonly #repairs = new RepairWait()
   /** Of the first connection. */
   #limit: TimeLimit | undefined
   #lastError: MillraceError | undefined
@@ -74,6 +76,7 @@ export class StreamRetry {
     if (error.code === 'TOPIC_REPLACED') throw this.#options.identity.replaced(error)
     if (!isTransient(error)) throw error
     if (error.code === 'CORRUPT_BATCH' && ++this.#corrupt >= CORRUPT_MAX) throw error
+    if (cursors.some(({ partition }) => this.#repairs.isOver(error, this.#context, partition))) throw error
     const isLate = ({ startOffset, firstAskedAt = now() }: PartitionCursor): boolean =>
       startOffset === undefined && now() - firstAskedAt >= connectTimeoutMs
     if (cursors.some(isLate)) throw error

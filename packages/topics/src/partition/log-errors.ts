@@ -6,14 +6,21 @@ import { MillraceError } from '@millrace/record'
  * @param outOfRange creates the error for an offset that the log no longer has
  * @returns the error to answer with; errors that do not come from the log are returned unchanged
  */
-export function readError(error: unknown, outOfRange: () => MillraceError): unknown {
+export function readError(
+  error: unknown,
+  { topic, partition }: { readonly topic: string; readonly partition: number },
+  outOfRange: () => MillraceError,
+): unknown {
   if (!(error instanceof LogError)) return error
   if (error instanceof LogDamaged) {
     const { before, last } = error.hole
     const [firstOffset, nextOffset] = [before.nextOffset, last.nextOffset]
     const records = `they hold the records from offset ${firstOffset} to before ${nextOffset}, where reading can go on`
-    const message = `${error.message}, which are asked for them; ${records}`
-    return new MillraceError('RANGE_DAMAGED', message, { cause: error, details: { firstOffset, nextOffset } })
+    const message = `${topic}/${partition}: ${error.message}, which are asked for them; ${records}`
+    return new MillraceError('RANGE_DAMAGED', message, {
+      cause: error,
+      details: { topic, partition, firstOffset, nextOffset },
+    })
   }
   switch (error.code) {
     case 'COMPACTED':

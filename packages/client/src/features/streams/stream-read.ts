@@ -11,6 +11,7 @@ import { abortWith, cancelled, sleep } from '../../base/cancellation.ts'
 import type { Codec } from '../../base/codec.ts'
 import { within } from '../../base/running-clock.ts'
 import type { ReaderContext } from '../../reader/reader-context.ts'
+import { RepairWait } from '../../reader/repair-wait.ts'
 import { BACKOFF } from '../../reader/until-answered.ts'
 import { isRenewal } from '../../transport/authorized-transport.ts'
 import { isFromBroker, isTransient } from '../../transport/rpc-error.ts'
@@ -44,6 +45,7 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
   readonly #values: AsyncGenerator<StreamItem<T>, undefined>
   /** Fires when the read ends, for whichever reason. */
   readonly #ended = new AbortController()
+  readonly #repairs = new RepairWait()
   #isLeft = false
   /** A node has said whether the stream exists. */
   #wasAnswered = false
@@ -182,7 +184,7 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
       const message = `${described(name)} was deleted while it was read, and another one has its name`
       throw new MillraceError('UNKNOWN_STREAM', message, { cause: error, details: { ...name } })
     }
-    if (!isTransient(error)) throw error
+    if (!isTransient(error) || this.#repairs.isOver(error, reader)) throw error
     if (!this.#wasAnswered && elapsedMs >= reader.connectTimeoutMs)
       throw unansweredError(reader, this.#lastError ?? error)
     this.#lastError = error
