@@ -17,8 +17,7 @@ import * as jobs from './questions/jobs.ts'
 import * as keys from './questions/keys.ts'
 import * as records from './questions/records.ts'
 
-/** Known faults that show only in some runs, so that no cell can be expected to fail for them. Each goes with its fix. */
-const NEW_TOKEN_REFUSED: Allowance = 'UNAUTHENTICATED'
+/** The known fault `results-after-more-partitions`. It shows only in some runs, so no cell can be expected to fail for it. */
 const RESULTS_AFTER_MORE_PARTITIONS: Allowance = 'reordered'
 
 const DELETED: readonly Allowance[] = ['lost', 'UNKNOWN_TOPIC', 'TOPIC_REPLACED']
@@ -38,7 +37,7 @@ const REMOVAL: Row['cells'] = {
   flows: runs('lost', 'missing', 'reordered', 'RECORD_TAKEN_BACK'),
   keys: runs('lost'),
   streams: runs('lost', 'missing', 'STREAM_GONE', 'UNKNOWN_STREAM'),
-  tokens: runs('lost', NEW_TOKEN_REFUSED),
+  tokens: runs('lost'),
 }
 
 /** When the cluster goes back to an earlier moment. */
@@ -52,7 +51,7 @@ const ROLLBACK: Row['cells'] = {
   flows: runs('lost', 'missing', 'repeated', 'RECORD_TAKEN_BACK', 'PRODUCER_UNKNOWN'),
   keys: runs('lost', 'PRODUCER_UNKNOWN'),
   streams: runs('lost', 'missing', 'UNKNOWN_STREAM'),
-  tokens: runs('lost', 'PRODUCER_UNKNOWN', NEW_TOKEN_REFUSED),
+  tokens: runs('lost', 'PRODUCER_UNKNOWN'),
 }
 
 /** When nodes end and come back. */
@@ -66,11 +65,11 @@ const OUTAGE: Row['cells'] = {
   flows: runs(),
   keys: runs(),
   streams: runs(),
-  tokens: runs(NEW_TOKEN_REFUSED),
+  tokens: runs(),
 }
 
 export const TABLE: Readonly<Record<string, Row>> = {
-  'retention or a trim removes records': { event: recordsRemoved, cells: { ...REMOVAL, tokens: runs('lost') } },
+  'retention or a trim removes records': { event: recordsRemoved, cells: REMOVAL },
   'the topic gets more partitions': {
     event: morePartitions,
     cells: {
@@ -161,7 +160,7 @@ export const TABLE: Readonly<Record<string, Row>> = {
       flows: runs('lost', 'missing'),
       keys: expectedToFail('one-damaged-record-ends-all-keys', keys.newerKeysAreFound, 'lost'),
       streams: runs('lost'),
-      tokens: runs('lost', NEW_TOKEN_REFUSED),
+      tokens: runs('lost'),
     },
   },
   'the disk is at its reserve': {

@@ -56,7 +56,7 @@ async function restartWithSmallHeap({ cluster }: Stage): Promise<void> {
 
 /**
  * An old record of every topic, also of those of the questions, is damaged on all three disks. The programs go on behind
- * it. In the end it is trimmed away, since reads of the SDK wait for a damaged range indefinitely.
+ * it. In the end it is trimmed away, since the checks read each topic from its start.
  */
 export const damagedRange: ClusterEvent = async (stage, programs) => {
   const oldestOf = (topic: string) =>
