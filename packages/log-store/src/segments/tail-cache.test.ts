@@ -5,6 +5,7 @@ import { TestLog, testBase } from '../testing/index.ts'
 import { type GroupTail, TailCache } from './tail-cache.ts'
 
 const PAYLOAD_BYTES = 10_000
+const STOPPED_CLOCK = { monotonicMs: () => 0 }
 
 /** Appends frames that are referenced only by the tail afterwards. */
 function appendWeakly(tail: GroupTail, count: number): { refs: WeakRef<Frame>[]; first: number } {
@@ -20,7 +21,7 @@ async function indexesAlive(refs: readonly WeakRef<Frame>[]): Promise<number[]> 
 }
 
 test('frees a forgotten frame at once, although most of its tail stays', async () => {
-  const tail = new TailCache(0).newTail()
+  const tail = new TailCache(0, STOPPED_CLOCK).newTail()
   const { refs, first } = appendWeakly(tail, 10)
   tail.forgetUpTo(first + 3)
   expect(tail.first).toBe(first + 4)
@@ -29,7 +30,7 @@ test('frees a forgotten frame at once, although most of its tail stays', async (
 })
 
 test('the frames in memory use as much as the cache counts, and no more than its limit', async () => {
-  const cache = new TailCache(10 * PAYLOAD_BYTES)
+  const cache = new TailCache(10 * PAYLOAD_BYTES, STOPPED_CLOCK)
   const tail = cache.newTail()
   const { refs, first } = appendWeakly(tail, 16)
   for (let at = 0; at < 16; at++) cache.release(tail, first + at, PAYLOAD_BYTES)
@@ -37,4 +38,24 @@ test('the frames in memory use as much as the cache counts, and no more than its
   expect(alive.at(0)).toBe(Math.min(tail.first, first + 16))
   expect(cache.bytes).toBeLessThanOrEqual(10 * PAYLOAD_BYTES)
   expect(alive.length * PAYLOAD_BYTES).toBeLessThanOrEqual(cache.bytes)
+})
+
+test('under light load it holds the frames of the last minute, and none of a group that has become idle', () => {
+  let nowMs = 0
+  const cache = new TailCache(Number.POSITIVE_INFINITY, { monotonicMs: () => nowMs })
+  const idle = cache.newTail()
+  cache.release(idle, appendWeakly(idle, 1).first, PAYLOAD_BYTES)
+  const tail = cache.newTail()
+  const log = new TestLog(2, testBase())
+  const bytesByMinute: number[] = []
+  for (let second = 1; second <= 600; second++) {
+    nowMs = second * 1_000
+    const [frame] = log.append(1, { payload: new Uint8Array(100) })
+    tail.append([frame!])
+    cache.release(tail, frame!.header.index, frame!.bytes.length)
+    expect(frame!.header.index - tail.first).toBe(Math.min(second - 1, 60))
+    if (second % 60 === 0) bytesByMinute.push(cache.bytes)
+  }
+  expect(bytesByMinute.at(-1)).toBe(bytesByMinute[1])
+  expect(idle.first).toBe(Number.POSITIVE_INFINITY)
 })

@@ -3,29 +3,39 @@
  * and readers at the end of a log get the same buffers that were written.
  *
  * Invariant: frames that are not durable are always here (pinned), so reading the end of a log never waits for them.
- * Beyond the limit, the frames that became durable first are removed first, whatever their group.
+ * Beyond the limit, the frames that became durable first are removed first, whatever their group. So are those
+ * that became durable long ago: under light load the cache would otherwise grow for hours, with frames that nobody reads.
  */
 import { Fifo, type Frame } from '@millrace/record'
+import type { Clock } from '../disk/clock.ts'
 
 /** Estimated size of the objects that belong to a frame, in addition to its bytes. */
 const FRAME_OVERHEAD_BYTES = 400
 /** Runs of one group are merged up to this size, so that small rounds do not need a run each. */
 const RUN_BYTES = 65_536
+/** The time that one run may span. */
+const RUN_MS = 1_000
+/** Older frames are removed when the next frame of any group becomes durable. */
+const KEEP_MS = 60_000
 
 interface Run {
   readonly tail: GroupTail
+  /** Monotonic time at which its first frame became durable. */
+  readonly sinceMs: number
   lastIndex: number
   bytes: number
 }
 
 export class TailCache {
   readonly #bytesMax: number
+  readonly #clock: Pick<Clock, 'monotonicMs'>
   /** Runs of durable frames, oldest first. */
   readonly #runs = new Fifo<Run>()
   #bytes = 0
 
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, clock: Pick<Clock, 'monotonicMs'>) {
     this.#bytesMax = bytesMax
+    this.#clock = clock
   }
 
   get bytes(): number {
@@ -38,17 +48,18 @@ export class TailCache {
     })
   }
 
-  /** Marks `bytes` of frames up to `lastIndex` as durable. They may be removed when memory is short. */
+  /** Marks `bytes` of frames up to `lastIndex` as durable. They may be removed when memory is short, or they are old. */
   release(tail: GroupTail, lastIndex: number, bytes: number): void {
+    const nowMs = this.#clock.monotonicMs()
     const newest = this.#runs.last
     const joins = newest?.tail === tail && newest.bytes < RUN_BYTES && lastIndex > newest.lastIndex
-    if (joins) {
+    if (joins && nowMs - newest.sinceMs < RUN_MS) {
       newest.lastIndex = lastIndex
       newest.bytes += bytes
     } else {
-      this.#runs.push({ tail, lastIndex, bytes })
+      this.#runs.push({ tail, sinceMs: nowMs, lastIndex, bytes })
     }
-    while (this.#bytes > this.#bytesMax && this.#runs.length > 0) {
+    while (this.#runs.length > 0 && (this.#bytes > this.#bytesMax || nowMs - this.#runs.first!.sinceMs > KEEP_MS)) {
       const run = this.#runs.shift()!
       run.tail.forgetUpTo(run.lastIndex)
     }

@@ -96,7 +96,7 @@ export async function openSharedParts(
       space,
       votes,
       mark,
-      tails: new TailCache(options.tailCacheBytesMax ?? 32 * MIB),
+      tails: new TailCache(options.tailCacheBytesMax ?? 32 * MIB, clock),
       reader: new SegmentReader(disk, readFiles, onProblem),
       writeFiles,
       trash,

@@ -235,7 +235,13 @@ export const SETTINGS: readonly Setting[] = [
     8 * MIB,
     'Stored data read again in the background, in a second at most, to find damage while other replicas can repair it. 0: none.',
   ),
-  row('storage.tailCacheBytesMax', 'size', size(0), 32 * MIB, 'Newest frames kept in memory, all partitions together.'),
+  row(
+    'storage.tailCacheBytesMax',
+    'size',
+    size(0),
+    32 * MIB,
+    'Frames of the last minute kept in memory, all partitions together.',
+  ),
   row(
     'snapshots.entries',
     'number',
