@@ -102,17 +102,17 @@ function decodeAppend(reader: WireReader, refuse: (group: number, reason: string
   }
 }
 
-/** Caches may keep frames for long, so a frame may keep at most this much other memory alive. */
+/** Caches count only the bytes of frames, so a frame may keep at most this much other memory alive. */
 const CARRIER_BYTES_MAX = 64 * 1024
 
 /**
  * Frames in buffers of their own: each at most {@link CARRIER_BYTES_MAX} long or one frame. A view on the message would
- * keep all of it alive, with the frames of every other group in it. Frames that are nearly the whole message stay there:
- * caches drop them one after the other.
+ * keep all of it alive, with the frames of every other group in it, and a small message is itself a view on a socket's chunk
+ * or on Node's pool of buffers. Frames that are most of their buffer stay there: caches drop them one after the other.
  */
 function ownFrames(frames: readonly Frame[]): readonly Frame[] {
   const carrierBytes = frames[0]!.bytes.buffer.byteLength
-  if (carrierBytes <= CARRIER_BYTES_MAX || areMostOf(frames, carrierBytes)) return frames
+  if (areMostOf(frames, carrierBytes)) return frames
   const own: Frame[] = []
   for (let first = 0; first < frames.length; ) {
     let bytes = frames[first]!.bytes.length
@@ -133,7 +133,7 @@ function areMostOf(frames: readonly Frame[], carrierBytes: number): boolean {
     if (frame.header.kind === FrameKind.configuration) return false
     bytes += frame.bytes.length
   }
-  return carrierBytes - bytes <= CARRIER_BYTES_MAX
+  return carrierBytes - bytes <= Math.min(bytes, CARRIER_BYTES_MAX)
 }
 
 /** `bytes`: of all the frames together. */

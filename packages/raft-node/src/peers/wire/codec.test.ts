@@ -79,6 +79,17 @@ test('a frame keeps little more memory than its own alive, however large its mes
   }
 })
 
+test.each([1_024, 8_192, 65_536])('a small frame does not keep alive the %i bytes that it arrived in', chunkBytes => {
+  const entries = joinedFrames(1, 6, 1, 100).map(entryOfFrame)
+  const sent = { type: 'append', from: 1, to: 0, term: 3, prevIndex: 5, prevTerm: 3, commit: 1, entries } as const
+  const bytes = Buffer.concat(encodeAppends([{ group: 1, message: sent }]).pieces)
+  const chunk = new Uint8Array(chunkBytes)
+  chunk.set(bytes)
+  const { message } = decodeAppends(chunk.subarray(0, bytes.length), NEVER)[0]!
+  if (message.type !== 'append') throw new Error(message.type)
+  expect(message.entries[0]!.payload!.bytes.buffer.byteLength).toBe(entries[0]!.size)
+})
+
 const CASES: readonly {
   readonly name: string
   readonly schema: Parameters<typeof fromBinary>[0]
