@@ -8,6 +8,8 @@ import { Fifo, lastWhere, type RecordSetIndex, recordSetIndex } from '@millrace/
 
 /** Records that are kept at most, apart from the last batch. */
 const RECORDS_MAX = 65_536
+/** The objects of a batch take as much memory as the hashes of about 64 records. */
+const BATCHES_MAX = 1_024
 
 /** Stands for the key of a record in the order of a consumer group; 0: it has none. */
 function keyHashes(set: RecordSetIndex): Uint32Array {
@@ -53,7 +55,7 @@ export class RecentKeys {
     const batch = keyBatchOf(baseOffset, payload)
     this.#batches.push(batch)
     this.#records += batch.hashes.length
-    while (this.#batches.length > 1 && this.#records > RECORDS_MAX)
+    while (this.#batches.length > BATCHES_MAX || (this.#batches.length > 1 && this.#records > RECORDS_MAX))
       this.#records -= this.#batches.shift()!.hashes.length
   }
 
