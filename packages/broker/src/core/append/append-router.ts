@@ -15,7 +15,7 @@ import { atLeader } from '../calls/leader-call.ts'
 import { requireKeys } from '../catalogue/keyed-topic.ts'
 import { checkPartition } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
-import { isLeaderMoved } from '../cluster/not-leader.ts'
+import { isLeaderMoved, LEADER_WAITS } from '../cluster/not-leader.ts'
 import { appendedOf } from './appended-message.ts'
 import { conditionMessage } from './key-conditions.ts'
 import { appendCounted, checkSupported, scheduleCounted } from './partition-append.ts'
@@ -29,9 +29,6 @@ export interface AppendCall {
   /** Expected id of the topic; 0 accepts any topic of this name. */
   readonly topicId?: bigint
 }
-
-const RETRY_MIN_MS = 20
-const RETRY_MAX_MS = 250
 
 /**
  * Appends one batch.
@@ -74,7 +71,7 @@ async function attempts(
     signal.aborted || stopping.aborted || performance.now() + delayMs >= deadline
   const mayRetry = (error: unknown, delayMs: number): boolean => isLeaderMoved(error) && !forwarded && !isOver(delayMs)
   try {
-    return await retry(attempt, { firstMs: RETRY_MIN_MS, maxMs: RETRY_MAX_MS, signal, mayRetry })
+    return await retry(attempt, { ...LEADER_WAITS, signal, mayRetry })
   } catch (cause) {
     if (!stopping.aborted || !isLeaderMoved(cause)) throw cause
     throw new MillraceError('SHUTTING_DOWN', `node ${nodeId} is stopping; send it again, to any node`, { cause })

@@ -17,12 +17,11 @@ import type {
   RequestOf,
   SharedMethod,
 } from '../cluster/node-call.ts'
-import { isLeaderMoved, notLeader } from '../cluster/not-leader.ts'
+import { isLeaderMoved, LEADER_WAITS, notLeader } from '../cluster/not-leader.ts'
 import { servesReads } from '../cluster/serves-reads.ts'
 import { atLeader } from './leader-call.ts'
 import { onThisNode, type Row } from './row.ts'
 
-const RETRY_MS = 50
 /** The last refusal has to reach the caller before its deadline. */
 const ANSWER_MS = 100
 /** How long a node waits for its replica of the catalogue after a change on another node. */
@@ -68,8 +67,8 @@ export function onPartitionLeaders<M extends DescMethodUnary>(
 ): Row<M> {
   return onThisNode(method, async (context, request, call) => {
     const { topic, requests } = await split(context, request)
-    const answers = await mapSomeAtOnce([...requests], PARTITIONS_AT_ONCE, ([partition, own]) =>
-      whileLeaderMoves(context, call, () =>
+    const answers = await mapSomeAtOnce([...requests], PARTITIONS_AT_ONCE, ([partition, own]) => {
+      const attempt = () =>
         atLeader(context, {
           topic,
           partition,
@@ -77,9 +76,9 @@ export function onPartitionLeaders<M extends DescMethodUnary>(
           isRead,
           here: local => handle(context, local, own, call),
           there: leader => call.pass(leader, own, { isBackground }),
-        }),
-      ),
-    )
+        })
+      return isBackground ? attempt() : whileLeaderMoves(context, call, attempt)
+    })
     return join(answers)
   })
 }
@@ -180,9 +179,9 @@ export function whileLeaderMoves<T>(
   { forwarded, signal, deadline }: Pick<HandledCall, 'forwarded' | 'signal' | 'deadline'>,
   attempt: () => Promise<T> | T,
 ): Promise<T> {
-  const mayRetry = (error: unknown): boolean => {
-    const isOver = signal.aborted || stopping.aborted || performance.now() + RETRY_MS > deadline - ANSWER_MS
+  const mayRetry = (error: unknown, delayMs: number): boolean => {
+    const isOver = signal.aborted || stopping.aborted || performance.now() + delayMs > deadline - ANSWER_MS
     return !forwarded && isLeaderMoved(error) && !isOver
   }
-  return retry(attempt, { firstMs: RETRY_MS, maxMs: RETRY_MS, signal, mayRetry })
+  return retry(attempt, { ...LEADER_WAITS, signal, mayRetry })
 }

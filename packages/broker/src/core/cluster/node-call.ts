@@ -74,7 +74,10 @@ export type Run<M extends DescMethodUnary> = (
 export interface PartitionMethod<M extends DescMethodUnary> {
   /** It is also answered for a partition that has halted. Default: false. */
   readonly isRead?: boolean
-  /** Partitions call it, one call at a time for each other one: see `Forwarder.runInBackground`. Default: false. */
+  /**
+   * Partitions call it, one call at a time for each other one: see `Forwarder.runInBackground`. They repeat it after waits of
+   * their own, so a call makes one attempt. Default: false.
+   */
   readonly isBackground?: boolean
   /** Checks the request, and divides it into one for each partition. */
   readonly split: (context: BrokerContext, request: RequestOf<M>) => Promise<PartitionRequests<M>>

@@ -2,6 +2,12 @@
 import { ERRORS, MillraceError } from '@millrace/record'
 import type { NodeDirectory } from './node-directory.ts'
 
+/**
+ * The waits of a call that looks for its leader. They grow, since each attempt at a node that is down opens a connection, and the
+ * caller repeats the whole call for as long as that lasts.
+ */
+export const LEADER_WAITS = { firstMs: 20, maxMs: 250 } as const
+
 /** Whether the call should be sent again to the new leader. Nothing was stored, so that is safe. */
 export function isLeaderMoved(error: unknown): boolean {
   return error instanceof MillraceError && error.outcome === 'not_stored' && ERRORS[error.code].otherNodeMayHelp

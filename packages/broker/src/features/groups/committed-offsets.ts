@@ -20,6 +20,7 @@ import { ledPartition } from '../../core/catalogue/led-partition.ts'
 import { knownTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { Handler } from '../../core/cluster/node-call.ts'
+import { LEADER_WAITS } from '../../core/cluster/not-leader.ts'
 import { findGroup } from './group-admin.ts'
 
 type Calls = typeof GroupService.method
@@ -131,8 +132,6 @@ async function askNode<M extends Calls['commitOffsets'] | Calls['committedOffset
 /** Asks a node for some of the positions. */
 type Ask = (node: number, positions: readonly GroupPosition[]) => Promise<readonly GroupPosition[]>
 
-const RETRY_MS = 50
-
 /** Asks the leader of each partition, with one call for each node, until all of them have answered or the time is over. */
 async function askLeaders(
   context: BrokerContext,
@@ -158,8 +157,9 @@ async function askLeaders(
     }
     await Promise.all([...byNode].map(ask))
     left = left.filter(({ at }) => mayFollowLeader(answers[at]!))
-    if (left.length === 0 || context.stopping.aborted || performance.now() + RETRY_MS > deadline) return answers
-    await sleep(RETRY_MS)
+    const delayMs = Math.min(LEADER_WAITS.firstMs * 2 ** attempt, LEADER_WAITS.maxMs)
+    if (left.length === 0 || context.stopping.aborted || performance.now() + delayMs > deadline) return answers
+    await sleep(delayMs)
   }
 }
 

@@ -9,14 +9,13 @@ import { toMillraceError } from '../../base/support/connect-error.ts'
 import { atLeader, type LastAsked } from '../../core/calls/leader-call.ts'
 import { knownTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
+import { LEADER_WAITS } from '../../core/cluster/not-leader.ts'
 import { runLocally } from './local-steps.ts'
 import { StepLink } from './step-link.ts'
 import { withTimeline } from './stream-timelines.ts'
 import type { StreamRef } from './streams.ts'
 
 const TICK_MS = 100
-const RETRY_MIN_MS = 20
-const RETRY_MAX_MS = 250
 
 /** The leader would have recognised a stored attempt before it refused a step with one of these. */
 const CERTAIN_REFUSALS: ReadonlySet<ErrorCode> = new Set([
@@ -60,7 +59,8 @@ export class StepRouter {
     checkStep(stream.name, step)
     const deadline = performance.now() + settings.appendTimeoutMs
     let uncertain: MillraceError | undefined
-    for (let delayMs = RETRY_MIN_MS; !stopping.aborted; delayMs = Math.min(2 * delayMs, RETRY_MAX_MS)) {
+    const { firstMs, maxMs } = LEADER_WAITS
+    for (let delayMs: number = firstMs; !stopping.aborted; delayMs = Math.min(2 * delayMs, maxMs)) {
       try {
         return await this.#attempt(stream, step, deadline)
       } catch (cause) {

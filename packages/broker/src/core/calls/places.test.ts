@@ -1,0 +1,48 @@
+import { create } from '@bufbuild/protobuf'
+import { ResultService } from '@millrace/proto'
+import { MillraceError } from '@millrace/record'
+import { expect, test, vi } from 'vitest'
+import type { BrokerContext } from '../cluster/broker-context.ts'
+import { onPartitionLeaders } from './places.ts'
+
+const time = vi.hoisted(() => ({ nowMs: 0 }))
+vi.mock('@millrace/record/real-timers', async original => ({
+  ...(await original<object>()),
+  performance: { now: () => time.nowMs },
+  sleep: async (ms: number) => {
+    time.nowMs += ms
+  },
+}))
+vi.mock('./leader-call.ts', () => ({
+  atLeader: (_context: unknown, { there }: { there: (node: number) => Promise<unknown> }) => there(2),
+}))
+
+/** @returns the times of the attempts that a call of two seconds makes at a leader that is down */
+async function attemptsAtDeadLeader(isBackground: boolean): Promise<readonly number[]> {
+  const method = ResultService.method.transfer
+  const row = onPartitionLeaders(method, {
+    isBackground,
+    split: async (_context, request) => ({ topic: undefined as never, requests: new Map([[0, request]]) }),
+    handle: async () => ({}),
+    join: () => ({}),
+  })
+  time.nowMs = 0
+  const attempts: number[] = []
+  const pass = async (): Promise<never> => {
+    attempts.push(time.nowMs)
+    throw new MillraceError('UNREACHABLE', 'node 2 is down')
+  }
+  const { signal } = new AbortController()
+  const call = { access: undefined, signal, deadline: 2_000, forwarded: false, whenLost: () => undefined, pass }
+  const answer = row.run({ stopping: signal } as BrokerContext, create(method.input), call)
+  await expect(answer).rejects.toMatchObject({ code: 'UNREACHABLE' })
+  return attempts
+}
+
+test('a call that a partition repeats itself makes one attempt', async () => {
+  expect(await attemptsAtDeadLeader(true)).toEqual([0])
+})
+
+test('other calls wait longer and longer for a leader, and end before their deadline', async () => {
+  expect(await attemptsAtDeadLeader(false)).toEqual([0, 20, 60, 140, 300, 550, 800, 1_050, 1_300, 1_550, 1_800])
+})
