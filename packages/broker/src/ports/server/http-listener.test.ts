@@ -1,4 +1,5 @@
 import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { type MemoryNode, startMemoryNodes } from '../../testing/memory-nodes.ts'
@@ -55,6 +56,16 @@ describe('the client port', () => {
       socket.resetAndDestroy()
     }
     expect((await fetch(`${node.url}/livez`)).status).toBe(200)
+  })
+
+  test.runIf(process.platform === 'linux')('lets the system probe a silent client within a minute', async () => {
+    const socket = await open()
+    const ends = [socket.remotePort!, socket.localPort!].map(port => port.toString(16).padStart(4, '0'))
+    // The node's end of the connection. Timer 2 is that of keep-alive, in hundredths of a second.
+    const row = new RegExp(`:${ends[0]} \\w+:${ends[1]} 01 \\S+ 02:(\\w+)`, 'i')
+    const secondsLeft = () => Number.parseInt(row.exec(readFileSync('/proc/net/tcp', 'utf8'))?.[1] ?? '', 16) / 100
+    await expect.poll(secondsLeft).toBeLessThanOrEqual(60)
+    socket.destroy()
   })
 
   test('refuses connections above connectionsMax, until others are closed', async () => {

@@ -48,6 +48,11 @@ export interface Listener {
 
 const SNIFF_TIMEOUT_MS = 10_000
 const REPORT_INTERVAL_MS = 10_000
+/**
+ * A client whose machine has gone closes nothing. The system asks after so much silence, instead of after its default of two
+ * hours. The client's system answers, so a program that is only paused keeps its connection.
+ */
+const KEEP_ALIVE = { keepAlive: true, keepAliveInitialDelay: 60_000 } as const
 
 /** Idle connections stay open for this time, since a request that the client sends meanwhile would be lost. */
 const LINGER_MS = 100
@@ -75,7 +80,7 @@ export async function listenHttp(options: ListenerOptions): Promise<Listener> {
     else http1.emit('connection', socket)
   }
   const acceptor = tls && tlsAcceptor(tls.files, secured, log)
-  const server = createServer({ allowHalfOpen: true, noDelay: true, keepAlive: true }, socket => {
+  const server = createServer({ allowHalfOpen: true, noDelay: true, ...KEEP_ALIVE }, socket => {
     sockets.add(socket)
     options.strangers?.add(socket, sockets.size >= connectionsMax)
     count()
