@@ -47,6 +47,7 @@ const LONG = [
   'docs/snippets',
   'streams/conformance',
   'streams/bad-cases-memory',
+  'lasting-trouble/lasting-trouble',
   'backup/backup',
   'log-store/src/scenarios/crash',
   'scenarios/permission-table',

@@ -148,7 +148,7 @@ export class TestProvider implements AsyncDisposable {
     const url = new URL(new URL(this.issuer).origin + request.url)
     const endpoint = (Object.keys(ROUTES) as Endpoint[]).find(name => this.urlOf(name) === url.origin + url.pathname)
     if (endpoint !== undefined && request.method !== 'OPTIONS') this.requests[endpoint]++
-    if (this.#outage === 'hang') this.#hanging.add(response)
+    if (this.#outage === 'hang') this.#hanging.add(response.once('close', () => this.#hanging.delete(response)))
     else if (this.#outage === 'reset') response.destroy()
     else {
       const answer = this.#answer(endpoint, request, url.search, body)
