@@ -19,7 +19,13 @@ export const kafka: Feature = async program => {
   const received = new Set<string>()
   const committed = new Map<string, Span>()
 
-  const consumer = client.consumer({ groupId: GROUP, heartbeatInterval: 500, maxWaitTimeInMs: 500 })
+  // As with Kafka, a consumer finds added partitions when it renews its metadata.
+  const consumer = client.consumer({
+    groupId: GROUP,
+    heartbeatInterval: 500,
+    maxWaitTimeInMs: 500,
+    metadataMaxAge: 1_000,
+  })
   stage.resources.defer(() => consumer.disconnect())
   program.groups.push([TOPIC, GROUP])
   program.keepRunning(async () => {
