@@ -91,6 +91,36 @@ test('positions of workers, look-ups and event streams are valid after a restore
   expect(await readAll(chats, (await chats.latest('k'))!.position)).toEqual([])
 })
 
+test('positions of kept records from workers and look-ups outlast a second restore', async () => {
+  const { client, backUp, restore } = await setUp()
+  const chats = client.topic('chats', { value: text })
+  await chats.append({ key: 'k', value: 'kept' })
+  await backUp()
+  await restore()
+  const { record } = await firstValueFrom(chats.consume({ group: 'work', start: 'earliest' }))
+  const positions = [record.position, (await chats.latest('k'))!.position]
+  await restore()
+  for (const position of positions) expect(await readAll(chats, position)).toEqual([])
+})
+
+test('a condition does not hold for a lost record whose offset another one has now', async () => {
+  const { client, backUp, restore } = await setUp()
+  const chats = client.topic('chats', { value: text })
+  await chats.append({ key: 'k', value: 'kept' })
+  await backUp()
+  await chats.append({ key: 'k', value: 'lost' })
+  const lost = [await chats.latest('k'), (await readAll(chats, 'earliest'))[1]]
+  await restore()
+  await expect.poll(() => chats.append({ key: 'k', value: 'of another writer' })).toMatchObject({ offset: 1 })
+  const refusal = { code: 'EXPECTATION_FAILED', message: expect.stringContaining('has lost the record at offset 1') }
+  for (const after of lost) {
+    const record = { key: 'k', value: 'built on lost', expect: { after } }
+    await expect(chats.append(record)).rejects.toMatchObject(refusal)
+    await expect(client.appendAll([chats.record(record)])).rejects.toMatchObject(refusal)
+  }
+  await chats.append({ key: 'k', value: 'next', expect: { after: await chats.latest('k') } })
+})
+
 test('a running worker gets the job that it held during the backup again, and the later ones of its key', async () => {
   const { orders, replace, backUp, restore } = await setUp()
   const handled: string[] = []

@@ -49,7 +49,7 @@ export function backupCommand(terminal: Terminal, setExitCode: (code: ExitCode) 
       .argument('<DIR>', 'a backup; it is verified first')
       .option(
         '--cluster-id <ID>',
-        'the same for every node of the new cluster; the first restore makes one and prints it',
+        'the same for every node of the new cluster, and never that of an earlier one; the first restore makes one and prints it',
       )
       .addOption(jsonOption())
       .action((dir: string, flags: RestoreFlags) => withExitCode(restore(terminal, dir, flags))),

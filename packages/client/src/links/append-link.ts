@@ -19,6 +19,8 @@ export interface BatchCondition {
   readonly count: number
   /** −1: the partition must have no record of the key at all. */
   readonly after: number
+  /** Of the record at `after`, which a restore or recovery must not have lost. Undefined: that is not checked. */
+  readonly timeline?: number | undefined
 }
 
 /** One batch as it goes on the wire. */

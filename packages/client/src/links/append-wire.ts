@@ -43,8 +43,15 @@ export function wireExpectation(
   return expect && { condition: { case: 'partitionOffset', value: BigInt(expect.partitionOffset) } }
 }
 
-export function wireCondition({ record, count, after }: BatchCondition): MessageInitShape<typeof KeyConditionSchema> {
-  return after < 0 ? { record, count } : { record, count, after: BigInt(after) }
+export function wireCondition({
+  record,
+  count,
+  after,
+  timeline,
+}: BatchCondition): MessageInitShape<typeof KeyConditionSchema> {
+  return after < 0
+    ? { record, count }
+    : { record, count, after: BigInt(after), ...(timeline !== undefined && { timeline }) }
 }
 
 export function answerOf({ result }: AppendResult): Answer {

@@ -1,5 +1,5 @@
 /** What a caller expects of the log, and how it becomes the route of its records. */
-import { isInRange, MillraceError, type RecordInput, splitTopicId } from '@millrace/record'
+import { isInRange, MillraceError, type RecordInput, splitTopicId, timelinesIn } from '@millrace/record'
 import { keyText } from '../base/key-text.ts'
 import type { KeyCondition, Partitioner, Route } from './route.ts'
 
@@ -87,7 +87,16 @@ function behind(topic: string, given: unknown, route: Route, condition: KeyCondi
     throw invalid(`after is a record of partition ${partition}, not of ${route.partition}`)
   }
   const topicId = typeof position === 'string' ? splitTopicId(position).topicId : 0
-  return { ...route, partition, condition: { ...condition, after: offset, topicId } }
+  const timeline = typeof position === 'string' ? timelineIn(position, partition) : undefined
+  return { ...route, partition, condition: { ...condition, after: offset, topicId, timeline } }
+}
+
+/** The position of a record may name other partitions too. */
+function timelineIn(position: string, partition: number): number | undefined {
+  const at = splitTopicId(position)
+    .position.split(',')
+    .findIndex(item => item.startsWith(`${partition}:`))
+  return timelinesIn(position)[at]
 }
 
 function invalid(message: string): MillraceError {

@@ -9,8 +9,8 @@ import type { KeyCondition, Route } from './route.ts'
 export function conditionsOf(routes: readonly Route[]): readonly BatchCondition[] {
   const conditions: BatchCondition[] = []
   for (let record = 0; routes[record]?.condition !== undefined; ) {
-    const { count, after } = routes[record]!.condition!
-    conditions.push({ record, count, after })
+    const { count, after, timeline } = routes[record]!.condition!
+    conditions.push({ record, count, after, timeline })
     record += count
   }
   return conditions
@@ -53,7 +53,7 @@ export function refusalsOf(
 }
 
 /**
- * @param actual offset of a record of the key that stands in the way
+ * @param actual offset of a record of the key that stands in the way; −1: the record at `after` is lost
  * @param more `partition`: where that record is, if not in the one of the append
  */
 export function expectationError(
@@ -63,6 +63,10 @@ export function expectationError(
   more: { readonly partlyKnown?: true; readonly partition?: number },
 ): MillraceError {
   const expected = after < 0 ? 'none' : after
+  if (actual === -1) {
+    const message = `append to ${where}: a restore or recovery has lost the record at offset ${after}; read the key again`
+    return new MillraceError('EXPECTATION_FAILED', message, { details: { expected } })
+  }
   const why = more.partlyKnown
     ? 'only some of the records are known by their ids: the call is neither new nor a repeat'
     : `the key has a record at offset ${actual}${more.partition === undefined ? '' : ` of partition ${more.partition}`}, but none was expected${after < 0 ? '' : ` behind ${after}`}`

@@ -38,6 +38,8 @@ export interface KeyCondition {
   readonly count: number
   /** −1: there must be no record of the key at all. */
   readonly after: number
+  /** Of the record at `after`, which a restore or recovery must not have lost. Undefined: that is not checked. */
+  readonly timeline?: number | undefined
   /** The other partitions must not have the key either. */
   readonly isEverywhere: boolean
   /** Of the topic in which the offset counts; 0: not known. */

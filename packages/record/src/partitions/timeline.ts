@@ -14,6 +14,19 @@ export interface TimelineStart {
   readonly offset: number
 }
 
+/** The same for all partitions of a topic. Partitions beyond `offsets` were added later. */
+export interface TopicTimeline {
+  readonly id: number
+  readonly offsets: readonly number[]
+}
+
+export function timelinesOf(
+  { timelines = [] }: { readonly timelines?: readonly TopicTimeline[] },
+  partition: number,
+): readonly TimelineStart[] {
+  return timelines.map(({ id, offsets }) => ({ id, offset: offsets[partition] ?? 0 }))
+}
+
 /** The timeline of the record before `offset`. Later restores that keep the record do not change it. */
 export function timelineAt(starts: readonly TimelineStart[], offset: number): number {
   return starts.findLast(start => start.offset < offset)?.id ?? FIRST_TIMELINE

@@ -11,6 +11,7 @@ import {
   numbersOf,
   TOPIC_FIELDS,
   TOPIC_MEANINGS,
+  type TopicTimeline,
   topicSettings,
   validateTopicName,
 } from '@millrace/record'
@@ -45,7 +46,7 @@ export interface TopicInfo {
   readonly config: TopicConfig
   readonly partitions: readonly PartitionInfo[]
   /** Where each restore or recovery ended the partitions, by partition. Absent if there was none. See `timelinesOf`. */
-  readonly timelines?: readonly { readonly id: number; readonly offsets: readonly number[] }[]
+  readonly timelines?: readonly TopicTimeline[]
 }
 
 export interface CreateTopic {

@@ -1,5 +1,4 @@
 /** What the catalogue remembers of restores and recoveries. See `timeline.ts` of the record package. */
-import type { TimelineStart } from '@millrace/record'
 import type { TopicInfo } from '../base/topic-config.ts'
 
 /** Software below this level does not know timelines. */
@@ -24,8 +23,4 @@ export interface StartTimeline {
 export function withTimeline(topic: TopicInfo, { timeline, ends }: StartTimeline): TopicInfo {
   const offsets = topic.partitions.map(({ group }) => ends.get(group) ?? 0)
   return { ...topic, timelines: [...(topic.timelines ?? []), { id: timeline, offsets }] }
-}
-
-export function timelinesOf({ timelines = [] }: TopicInfo, partition: number): readonly TimelineStart[] {
-  return timelines.map(({ id, offsets }) => ({ id, offset: offsets[partition] ?? 0 }))
 }

@@ -2,7 +2,9 @@
  * Assembles the features of one node and connects them to each other and to retention. The broker and the simulator both use
  * this class, so the simulator tests the wiring that runs in production.
  */
+
 import type { Clock, GroupHandle, NodeEvent } from '@millrace/raft-node'
+import { timelinesOf } from '@millrace/record'
 import type { ClusterLevel } from '../base/cluster-level.ts'
 import { MemoryAccount } from '../base/memory-account.ts'
 import type { TopicInfo } from '../base/topic-config.ts'
@@ -120,6 +122,7 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
       keys: this.#keys,
       memory: this.#memory,
       nodes: () => this.#topicOf(replica)?.partitions[partition]?.replicas.map(({ node }) => node) ?? [],
+      timelines: () => timelinesOf(this.#topicOf(replica) ?? {}, partition),
       whenCatalogueCurrent: this.#options.whenCatalogueCurrent,
       others: {
         placesOf: topic => schedules.placesOfIds(topic),

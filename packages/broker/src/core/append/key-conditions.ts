@@ -32,12 +32,17 @@ function expectedAfter(expect: WireExpectation | undefined): number | undefined 
   return condition?.case === 'keyAbsent' ? NO_RECORD : undefined
 }
 
-function conditionOf({ record, count, after }: WireCondition): KeyCondition {
-  return { record, count: Math.max(1, count), after: after === undefined ? NO_RECORD : Number(after) }
+function conditionOf({ record, count, after, timeline }: WireCondition): KeyCondition {
+  return { record, count: Math.max(1, count), after: after === undefined ? NO_RECORD : Number(after), timeline }
 }
 
-export function conditionMessage({ record, count, after }: KeyCondition): WireCondition {
-  return create(KeyConditionSchema, { record, count, ...(after !== NO_RECORD && { after: BigInt(after) }) })
+export function conditionMessage({ record, count, after, timeline }: KeyCondition): WireCondition {
+  return create(KeyConditionSchema, {
+    record,
+    count,
+    ...(after !== NO_RECORD && { after: BigInt(after) }),
+    ...(timeline !== undefined && { timeline }),
+  })
 }
 
 /** Details of a refusal that list numbers, an item for each condition that does not hold. */

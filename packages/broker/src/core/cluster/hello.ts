@@ -1,7 +1,7 @@
 /** The handshake at the beginning of a stream: both sides send the protocol versions that they support. */
 import { create } from '@bufbuild/protobuf'
 import { type ClientHello, type ServerHello, ServerHelloSchema } from '@millrace/proto'
-import { FIRST_TIMELINE, MillraceError } from '@millrace/record'
+import { MillraceError } from '@millrace/record'
 import { type BrokerContext, PROTOCOL_MAX, PROTOCOL_MIN } from './broker-context.ts'
 
 /** @throws MillraceError UNSUPPORTED where client and node share no version, naming both ranges */
@@ -21,7 +21,6 @@ export function serverHello(context: BrokerContext): ServerHello {
     protocol: PROTOCOL_MAX,
     node: context.nodeId,
     clusterId: context.clusterId,
-    timeline: context.topics.lineage?.timeline ?? FIRST_TIMELINE,
     inflightBytesMax: BigInt(context.settings.limits.streamInflightBytesMax),
   })
 }

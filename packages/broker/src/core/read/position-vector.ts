@@ -3,8 +3,8 @@
  * `from` and for event ids, which also contain the id of their topic, like positions of the SDK. Where the stream has a
  * limit, `,left:3` says how many records it may still send.
  */
-import { splitTopicId, timelineAt, timelinesIn, withTimelines, withTopicId } from '@millrace/record'
-import { JOBS_LEVEL, type TopicInfo, timelinesOf } from '@millrace/topics'
+import { splitTopicId, timelineAt, timelinesIn, timelinesOf, withTimelines, withTopicId } from '@millrace/record'
+import { JOBS_LEVEL, type TopicInfo } from '@millrace/topics'
 
 export type PositionVector = ReadonlyMap<number, number>
 

@@ -21,8 +21,9 @@ import {
   type RecordData,
   RecordSetReader,
   recordBytes,
+  timelinesOf,
 } from '@millrace/record'
-import { type TopicInfo, timelinesOf } from '@millrace/topics'
+import type { TopicInfo } from '@millrace/topics'
 import type { Allowance } from '../../access/allowance.ts'
 import { giveWay } from '../../base/support/give-way.ts'
 import { checkKey, requireKeys } from '../catalogue/keyed-topic.ts'

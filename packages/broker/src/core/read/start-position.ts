@@ -1,7 +1,7 @@
 /** Where a read begins, and the offset that this means in a partition. */
 import type { StartPosition as WirePosition } from '@millrace/proto'
-import { FIRST_TIMELINE, MillraceError, timelineEnd } from '@millrace/record'
-import { type Partition, type TopicInfo, timelinesOf } from '@millrace/topics'
+import { FIRST_TIMELINE, MillraceError, timelineEnd, timelinesOf } from '@millrace/record'
+import type { Partition, TopicInfo } from '@millrace/topics'
 
 export type StartPosition =
   | { readonly type: 'earliest' }

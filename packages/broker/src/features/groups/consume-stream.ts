@@ -220,7 +220,11 @@ class MemberStream {
     // One listener for the whole stream: one for each wait would cost more than the wait.
     this.#signal.addEventListener('abort', this.#changed.notify, { once: true })
     try {
-      yield create(ConsumeResponseSchema, { hello: serverHello(this.#context), groupId: BigInt(this.#group.id) })
+      yield create(ConsumeResponseSchema, {
+        hello: serverHello(this.#context),
+        groupId: BigInt(this.#group.id),
+        timelines: this.#topic.timelines?.map(({ id, offsets }) => ({ id, offsets: offsets.map(BigInt) })) ?? [],
+      })
       void this.#pump(first, incoming)
       while (!this.#signal.aborted) {
         yield* this.#responses()

@@ -4,7 +4,7 @@
  */
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import type { LatestResponseSchema, LogService } from '@millrace/proto'
-import { FIRST_TIMELINE, recordBytes } from '@millrace/record'
+import { FIRST_TIMELINE, recordBytes, timelineAt, timelinesOf } from '@millrace/record'
 import type { Partition } from '@millrace/topics'
 import { giveWay } from '../../base/support/give-way.ts'
 import { messageBytes } from '../../base/support/message-bytes.ts'
@@ -41,14 +41,13 @@ export const latestRecord: LeaderWiseRead<typeof LogService.method.latest> = {
   handle: async (context, partitions, { key, moreKeys, topicId, withControl }) => {
     await confirmLeaderships(context.topics, partitions)
     const keys = [key, ...moreKeys]
-    const timeline = context.topics.lineage?.timeline ?? FIRST_TIMELINE
     const atOnce = Math.ceil(LOOKUPS_AT_ONCE / partitions.length)
     const answers: Answer[] = []
     for (let bytes = 0; answers.length < keys.length && bytes < ANSWER_BYTES; ) {
       if (answers.length > 0) await giveWay()
       const some = keys.slice(answers.length, answers.length + atOnce)
       const found = await Promise.all(some.map(each => newestOf(context, partitions, each, withControl)))
-      answers.push(...found.map(answer => ({ ...answer, topicId, timeline })))
+      answers.push(...found.map(answer => ({ ...answer, topicId })))
       bytes += messageBytes(found)
     }
     return together(answers)
@@ -61,7 +60,7 @@ export const latestRecord: LeaderWiseRead<typeof LogService.method.latest> = {
 }
 
 async function newestOf(
-  { counters }: BrokerContext,
+  { counters, topics }: BrokerContext,
   partitions: readonly Partition[],
   key: Uint8Array,
   withControl: boolean,
@@ -73,7 +72,8 @@ async function newestOf(
     counters.bytesRead += recordBytes(found.data)
     const { offset, timestamp } = found
     const data = copyOf(found.data, key)
-    return { partition: partition.partition, record: recordMessage(data, offset, timestamp) }
+    const timeline = timelineAt(timelinesOf(topics.describe(partition.topic), partition.partition), offset + 1)
+    return { partition: partition.partition, timeline, record: recordMessage(data, offset, timestamp) }
   })
   return newest(answers)
 }

@@ -2,8 +2,8 @@
  * Adds timelines to the stream offsets that callers get, and checks those that they give. Leaders of partitions know nothing of
  * timelines. In a fork, the timeline of inherited data is that in the partition of its source.
  */
-import { MillraceError, timelineAt, timelineEnd } from '@millrace/record'
-import { foreignOffset, parseStreamOffset, type StreamPlace, streamOffset, timelinesOf } from '@millrace/topics'
+import { MillraceError, timelineAt, timelineEnd, timelinesOf } from '@millrace/record'
+import { foreignOffset, parseStreamOffset, type StreamPlace, streamOffset } from '@millrace/topics'
 import type { StreamRef } from './streams.ts'
 
 /** @param owner the stream that has stored the record at `offset` */

@@ -181,7 +181,7 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
     }
     // The offset came from a node, so it is refused as one of another stream.
     if (error.code === 'INVALID_ARGUMENT' && this.#hasExisted && isFromBroker(reason)) {
-      const message = `${described(name)} was deleted while it was read, and another one has its name`
+      const message = `${described(name)} was deleted while it was read and another one has its name, or a restore has lost what was read last`
       throw new MillraceError('UNKNOWN_STREAM', message, { cause: error, details: { ...name } })
     }
     if (!isTransient(error) || this.#repairs.isOver(error, reader)) throw error

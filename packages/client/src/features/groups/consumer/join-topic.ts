@@ -1,5 +1,12 @@
 /** Takes part in the consumer group of one topic, and makes deliveries of its records. */
-import { checkNumber, checkOptions } from '@millrace/record'
+import {
+  checkNumber,
+  checkOptions,
+  type TimelineStart,
+  type TopicTimeline,
+  timelineAt,
+  timelinesOf,
+} from '@millrace/record'
 import type { Codec } from '../../../base/codec.ts'
 import type { Tracing } from '../../../base/tracing.ts'
 import { positionToken } from '../../../reader/read-position.ts'
@@ -101,8 +108,8 @@ export function joinTopic<T, K>(
     const sources: Source<T, K>[] = []
     const ended = (): void => member.ended()
     const sourceOf = (partition: MemberPartition): Source<T, K> => ({
-      origin: originOf(topic, reader, partition.partition, member.timeline),
-      timeline: member.timeline,
+      origin: originOf(topic, reader, partition.partition, timelinesOf(member, partition.partition)),
+      timelines: member.timelines,
       settle(held, outcome, details) {
         partition.settle(held, outcome, details)
         member.settled(held)
@@ -116,7 +123,8 @@ export function joinTopic<T, K>(
       confirmed: held => partition.confirmed(held),
     })
     const start = (held: HandedOutRecord, partition: MemberPartition): void => {
-      if (sources[partition.partition]?.timeline !== member.timeline) sources[partition.partition] = sourceOf(partition)
+      if (sources[partition.partition]?.timelines !== member.timelines)
+        sources[partition.partition] = sourceOf(partition)
       const source = sources[partition.partition]!
       const { columns, baseOffset, timestamp } = held.takeRun()
       const record = new ReceivedRecord(source.origin, columns, held.offset - baseOffset, held.offset, timestamp)
@@ -142,7 +150,8 @@ export function joinTopic<T, K>(
 /** The partition of a record. */
 interface Source<T, K> extends RecordHolder {
   readonly origin: RecordOrigin<T, K>
-  readonly timeline: number
+  /** As they were when `origin` was made. */
+  readonly timelines: readonly TopicTimeline[]
 }
 
 /** What the records of one partition share. */
@@ -150,10 +159,10 @@ function originOf<T, K>(
   { name, value, key }: ConsumedTopic<T, K>,
   context: ReaderContext,
   partition: number,
-  timeline: number,
+  timelines: readonly TimelineStart[],
 ) {
   const positionAfter = (offset: number): string => {
-    const position = { at: 'offset', offset: offset + 1, timeline } as const
+    const position = { at: 'offset', offset: offset + 1, timeline: timelineAt(timelines, offset + 1) } as const
     return positionToken([[partition, position]], context.now(), context.directory.known(name)?.id ?? 0)
   }
   const origin: RecordOrigin<T, K> = { topic: name, partition, valueCodec: value, keyCodec: key, positionAfter }

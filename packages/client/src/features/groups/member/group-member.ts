@@ -4,7 +4,7 @@
  */
 import { create, type MessageInitShape } from '@bufbuild/protobuf'
 import { type ConsumeEvent, ConsumeRequestSchema, type GroupOptionsSchema } from '@millrace/proto'
-import { Condition, MillraceError } from '@millrace/record'
+import { Condition, FIRST_TIMELINE, MillraceError, type TopicTimeline } from '@millrace/record'
 import { clearInterval, clearTimeout, setInterval, setTimeout } from '@millrace/record/real-timers'
 import { backoffMs } from '../../../base/backoff.ts'
 import { cancelled, sleep } from '../../../base/cancellation.ts'
@@ -60,8 +60,8 @@ const BACKOFF = { backoffMinMs: 20, backoffMaxMs: 2_000 }
 const STEADY_MS = 2_000
 
 export class GroupMember implements PlaceUser, RoomUser {
-  /** Of the cluster, as the last node that the member has joined said. */
-  timeline = 0
+  /** Of the topic, as the last node that the member has joined said. */
+  timelines: readonly TopicTimeline[] = []
   readonly #context: ReaderContext
   readonly #options: GroupMemberOptions
   readonly #id = 1 + Math.floor(Math.random() * (Number.MAX_SAFE_INTEGER - 1))
@@ -362,10 +362,10 @@ export class GroupMember implements PlaceUser, RoomUser {
     const lease = this.#context.connections.read(url)
     this.#check.opening(lease.connection)
     const link: NodeLink = new NodeLink(lease, first, {
-      opened: (groupId, timeline) => {
+      opened: (groupId, timelines) => {
         this.#check.stop()
         this.#groupId = groupId
-        this.timeline = timeline
+        this.timelines = timelines
         if (this.#shared.isPreferred(this)) {
           this.#patience.end()
           this.#awaitRecords()
@@ -408,7 +408,7 @@ export class GroupMember implements PlaceUser, RoomUser {
       if (!event.event.value.more) this.#patience.came(runningMs())
     }
     try {
-      partition.take(event, this.timeline)
+      partition.take(event, this.timelines.at(-1)?.id ?? FIRST_TIMELINE)
     } catch (reason) {
       // Damaged on the way: a new stream sends it again.
       link.close(rpcError(reason, 'not-sent'))

@@ -16,7 +16,7 @@ import {
   type SettledRecords,
   SettledRecordsSchema,
 } from '@millrace/proto'
-import { Condition, MillraceError } from '@millrace/record'
+import { Condition, MillraceError, type TopicTimeline } from '@millrace/record'
 import { setTimeout } from '@millrace/record/real-timers'
 import { afterInput, elapsedMs, runningMs, timeLimit } from '../../../base/running-clock.ts'
 import type { ReadLease } from '../../../transport/connection.ts'
@@ -27,7 +27,7 @@ import { UnsentResults } from './unsent-results.ts'
 
 /** What the member is told. */
 export interface NodeLinkEvents {
-  opened(groupId: bigint, timeline: number): void
+  opened(groupId: bigint, timelines: readonly TopicTimeline[]): void
   event(event: ConsumeEvent): void
   /** The node has answered what the member said at `sentMs`, by `elapsedMs`. */
   answered(sentMs: number): void
@@ -328,7 +328,10 @@ export class NodeLink {
   #take(response: ConsumeResponse): void {
     this.#receivedMs = runningMs()
     const { hello, groupId, events, withdrawn, waiting, pong } = response
-    if (hello !== undefined) this.#events.opened(groupId, hello.timeline)
+    if (hello !== undefined) {
+      const timelines = response.timelines.map(({ id, offsets }) => ({ id, offsets: offsets.map(Number) }))
+      this.#events.opened(groupId, timelines)
+    }
     if (pong !== 0n) {
       const answered = this.#pings.findLast(({ id }) => id <= pong)
       this.#pings = this.#pings.filter(({ id }) => id > pong)
