@@ -17,7 +17,7 @@ import {
   status,
   TOPICS,
 } from '../../testing/restored-cluster.ts'
-import { recordFrames } from '../../testing/stored-groups.ts'
+import { recordFrames, stateHashes } from '../../testing/stored-groups.ts'
 import { temporaryFolder } from '../../testing/temporary-folder.ts'
 import { recoverNode } from '../recovery/recover-node.ts'
 import { createBackup } from './create-backup.ts'
@@ -70,6 +70,7 @@ describe('a backup of three nodes under load', { timeout: 90_000 }, () => {
       await expectHashes(node, manifest)
       await expectStored(node, load.acked.slice(0, before))
     }
+    await expect.poll(() => new Set(restored.map(node => stateHashes(node).get(0))).size).toBe(1)
     // The newest batch of each producer is recognised as a duplicate, and the next one is accepted.
     const point = (batch: AckedBatch) =>
       manifest.groups.find(({ topic, partition }) => topic === batch.topic && partition === batch.partition)!.point
@@ -136,7 +137,7 @@ describe('a backup of three nodes under load', { timeout: 90_000 }, () => {
     for (const config of configs) await restoreBackup(out, config, { clusterId: 'elsewhere' })
     restored = await startAll(configs)
     for (const node of restored) {
-      await expectHashes(node, { groups: manifest.groups.slice(1) })
+      await expectHashes(node, manifest)
       await expectStored(node, load.acked.slice(0, before))
       const handles = node.context.topics.replicas().map(({ handle }) => handle.status().configuration)
       expect(handles.map(({ places }) => places.map(place => place.node).sort())).toEqual(Array(4).fill([4, 5, 6]))
@@ -160,7 +161,7 @@ describe('a backup of three nodes under load', { timeout: 90_000 }, () => {
     const [config] = freshFolders(await clusterConfigs(1))
     await restoreBackup(out, config!)
     restored = await startAll([config!])
-    await expectHashes(restored[0]!, { groups: manifest.groups.slice(1) })
+    await expectHashes(restored[0]!, manifest)
     await expect.poll(() => status(`${restored[0]!.url}/v1/topics/orders/records?partition=1`)).toBe(200)
     // The restored folder can be recovered like any other.
     await restored[0]!.close()
@@ -249,7 +250,7 @@ test('a catalogue with a trimmed log can be restored on the same and on other no
     const restored = await startAll(configs)
     for (const node of restored) {
       await expect.poll(() => node.context.topics.list().map(({ name }) => name)).toEqual(names)
-      await expectHashes(node, { groups: manifest.groups.slice(configs === stay ? 0 : 1) })
+      await expectHashes(node, manifest)
     }
     await expect.poll(() => status(`${restored[1]!.url}/v1/topics/topic-6/records`), { timeout: 20_000 }).toBe(200)
     await Promise.all(restored.map(node => node.close()))

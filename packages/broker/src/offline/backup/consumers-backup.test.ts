@@ -41,7 +41,7 @@ test('a restored group knows what was done and who held what, and its fences go 
   const configs = freshFolders(cluster.configs)
   for (const config of configs) await restoreBackup(out, config, { clusterId: 'restored' })
   const [restored] = await startAll(configs)
-  await expectHashes(restored!, { groups: manifest.groups })
+  await expectHashes(restored!, manifest)
   const again = `${restored!.url}/v1/topics/orders/groups/billing`
   const records = await take(again, 'max=10&waitMs=1000')
   expect(records.map(({ offset }) => offset)).toEqual([4, 5])

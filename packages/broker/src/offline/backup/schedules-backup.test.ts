@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { durableCluster } from '../../testing/durable-cluster.ts'
-import { expectHashes, freshFolders, startAll } from '../../testing/restored-cluster.ts'
+import { freshFolders, startAll } from '../../testing/restored-cluster.ts'
 import { temporaryFolder } from '../../testing/temporary-folder.ts'
 import { createBackup } from './create-backup.ts'
 import { restoreBackup } from './restore-backup.ts'
@@ -27,13 +27,12 @@ test('what was due meanwhile comes after a restore, and the rest goes on waiting
   }
   expect(await waiting(url)).toEqual(['soon', 'later', 'nightly'])
   const out = join(temporaryFolder(), 'backup')
-  const manifest = await createBackup({ urls: [url], out })
+  await createBackup({ urls: [url], out })
   await cluster.close()
 
   const configs = freshFolders(cluster.configs)
   for (const config of configs) await restoreBackup(out, config, { clusterId: 'restored' })
   const [restored] = await startAll(configs)
-  await expectHashes(restored!, { groups: manifest.groups.filter(({ group }) => group === 0) })
   await expect.poll(() => waiting(restored!.url), { timeout: 20_000 }).toEqual(['later', 'nightly'])
   expect(await (await fetch(`${restored!.url}/v1/topics/mails/schedules`)).json()).toMatchObject({
     schedules: [{ latestDue: expect.any(Number) }, { times: 9, overlap: { group: 'g' } }],

@@ -39,7 +39,7 @@ test('restores records, log start and next offset, but no removed records', { ta
   for (const config of configs) await restoreBackup(out, config, { clusterId: 'restored' })
   const [restored] = await startAll(configs)
   await expect.poll(() => offsetsOf(restored!.url), { timeout: 20_000 }).toEqual([6, 7, 8, 9])
-  await expectHashes(restored!, { groups: manifest.groups })
+  await expectHashes(restored!, manifest)
   const again = `${restored!.url}/v1/topics/orders/records`
   expect((await fetch(`${again}?partition=0&from=5`)).status).toBe(416)
   expect(await append(again)).toMatchObject({ offset: 10 })

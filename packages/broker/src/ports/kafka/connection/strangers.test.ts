@@ -33,16 +33,16 @@ test('a stranger may send few and small requests, and one wrong token', async ()
   await Promise.all([many.closed, large.closed, wrong.closed])
 })
 
-test.for([1, 2])('a node that cannot check a token closes without an answer to SaslAuthenticate v%i', async version => {
+test.for([1, 2])('a node that cannot check a token closes the connection at SaslAuthenticate v%i', async version => {
   const port = await startKafkaPort({ settings })
   const token = await port.grant('shop', Permission.READ, 'orders')
   const { client, closed } = await port.connect()
   await client.ask(APIS.saslHandshake, { mechanism: 'PLAIN' })
   const isCurrent = vi.spyOn(CatalogueContact.prototype, 'isCurrent', 'get').mockReturnValue(false)
   onTestFinished(() => isCurrent.mockRestore())
-  await expect(
-    client.ask(APIS.saslAuthenticate, { authBytes: Buffer.from(`\0x\0${token}`) }, version),
-  ).rejects.toThrow()
+  const login = client.ask(APIS.saslAuthenticate, { authBytes: Buffer.from(`\0x\0${token}`) }, version)
+  // kafkajs, which uses version 1, connects again only if it got an answer. No request is served after it.
+  await expect(version === 1 ? login.then(() => client.ask(APIS.metadata, { topics: [] })) : login).rejects.toThrow()
   await closed
   expect(port.lines.join()).toContain('has lost touch with the leader of the catalogue')
 
