@@ -1,5 +1,5 @@
 // @module-tag slow
-/** What is refused and what goes on while the memory account of a node is full. */
+/** Checks which calls a node refuses and which it still serves while its memory account is full. */
 import { GroupService } from '@millrace/proto'
 import { RESULT_LIMITS } from '@millrace/topics/partitions'
 import { expect, onTestFinished, test } from 'vitest'

@@ -19,7 +19,7 @@ export interface BatchCondition {
   readonly count: number
   /** −1: the partition must have no record of the key at all. */
   readonly after: number
-  /** Of the record at `after`, which a restore or recovery must not have lost. Undefined: that is not checked. */
+  /** The timeline of the record at `after`. The condition fails if that record is lost. Undefined skips this check. */
   readonly timeline?: number | undefined
 }
 

@@ -38,7 +38,7 @@ export interface KeyCondition {
   readonly count: number
   /** −1: there must be no record of the key at all. */
   readonly after: number
-  /** Of the record at `after`, which a restore or recovery must not have lost. Undefined: that is not checked. */
+  /** The timeline of the record at `after`. The condition fails if that record is lost. Undefined skips this check. */
   readonly timeline?: number | undefined
   /** The other partitions must not have the key either. */
   readonly isEverywhere: boolean

@@ -40,7 +40,7 @@ export class MemoryAccount {
   #measuredMs = Number.NEGATIVE_INFINITY
   /** The last sum, and the requests that have ended since. */
   #keptBytes = 0
-  /** Of requests whose entries are not applied yet, so no sum includes them. */
+  /** Bytes reserved for entries that are not applied yet, and so are not measured. */
   #pendingBytes = 0
 
   /** @param bytesMax default: no limit */

@@ -1,4 +1,4 @@
-/** What the catalogue remembers of restores and recoveries. See `timeline.ts` of the record package. */
+/** The catalogue's history of restores and recoveries. See `timeline.ts` of the record package. */
 import type { TopicInfo } from '../base/topic-config.ts'
 
 /** Software below this level does not know timelines. */

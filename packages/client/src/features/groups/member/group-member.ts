@@ -60,7 +60,7 @@ const BACKOFF = { backoffMinMs: 20, backoffMaxMs: 2_000 }
 const STEADY_MS = 2_000
 
 export class GroupMember implements PlaceUser, RoomUser {
-  /** Of the topic, as the last node that the member has joined said. */
+  /** The topic's timelines, as reported by the node that the member joined last. */
   timelines: readonly TopicTimeline[] = []
   readonly #context: ReaderContext
   readonly #options: GroupMemberOptions

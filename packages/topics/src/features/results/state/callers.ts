@@ -40,7 +40,7 @@ export class Callers {
   forgottenMs: number
   /** The one that has been silent longest comes first. */
   readonly #byAge: Set<string>
-  /** Of all callers. */
+  /** The number of remembered calls, over all callers. */
   #calls = 0
 
   constructor(rows: readonly Row[], forgottenMs: number) {

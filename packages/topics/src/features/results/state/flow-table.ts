@@ -17,7 +17,7 @@ export class FlowTable {
   /** Flows that wait, and what they take in memory. */
   waiting = 0
   bytes = 0
-  /** What the flows take that have ended. */
+  /** The memory of ended flows, in bytes. */
   endedBytes = 0
   /** In the order of their ends, and of their ids within an entry. */
   readonly #ended: Set<string>
