@@ -1,7 +1,7 @@
 import { afterEach, expect, onTestFinished, test } from 'vitest'
 import type { Clock } from '../base/clock.ts'
 import type { NodeTiming } from '../base/timing.ts'
-import type { GroupMessage, TransportHandler } from '../peers/transport.ts'
+import type { GroupMessage, Transport, TransportHandler } from '../peers/transport.ts'
 import { ScriptedLeader } from '../testing/scripted-leader.ts'
 import { configurationOf, replicaOn, TestCluster, type TestClusterOptions } from '../testing/test-cluster.ts'
 import { until } from '../testing/until.ts'
@@ -16,6 +16,10 @@ async function cluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   const started = await TestCluster.start({ timing: PATIENT, ...options })
   running.push(started)
   return started
+}
+
+function handlerOf(transport: Transport): TransportHandler {
+  return (transport as unknown as { readonly handler: TransportHandler }).handler
 }
 
 afterEach(async () => {
@@ -76,6 +80,24 @@ test('replicas do not wait for their initial leader when its node is gone', asyn
   expect([...c.up.values()].flatMap(({ events }) => events.filter(({ group }) => group !== undefined))).toEqual([])
   await leader.close()
   await c.append('a')
+})
+
+test('replicas do not wait for their initial leader when the connection to its node times out', async () => {
+  const clock = passingTime()
+  const group = { nodes: [2, 3], configuration: configurationOf([1, 2, 3]), initialLeader: 1, timing: PATIENT }
+  const c = new TestCluster({ ...group, clock: () => clock, network: { clock } })
+  running.push(c)
+  const frozen = await ScriptedLeader.on(c.network, 1)
+  onTestFinished(() => frozen.close())
+  for (const id of c.nodeIds) await c.startNode(id)
+  await until('they know its node', () => [...c.up.values()].every(({ node }) => node.isConnected(1)))
+  const lostMs = clock.monotonicMs()
+  for (const { transport } of c.up.values()) {
+    transport.isConnected = node => node !== 1
+    handlerOf(transport).unreachable(1)
+  }
+  await c.append('a')
+  expect(clock.monotonicMs() - lostMs).toBeLessThan(PATIENT.electionTimeoutMinMs!)
 })
 
 test('of many groups, those of a lost node move to both others', async () => {
@@ -151,8 +173,7 @@ test('a vote that is given in the turn of a campaign cancels the campaign: the c
   })
   running.push(c)
   const { transport } = await c.startNode(1)
-  const { handler } = transport as unknown as { readonly handler: TransportHandler }
-  deliver = message => handler.receive(2, [message])
+  deliver = message => handlerOf(transport).receive(2, [message])
   const sentMs: Record<string, number> = {}
   c.network.setFilter((_from, _to, { message }) => {
     sentMs[message.type] ??= clock.monotonicMs()

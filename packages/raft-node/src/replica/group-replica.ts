@@ -233,6 +233,8 @@ export class GroupReplica {
 
   /** Messages to a node were lost, or its connection is gone. */
   unreachable(node: number): void {
+    // A frozen node, or one whose machine is down, is never reported as gone.
+    if (node === this.initialLeaderNode) this.failover.connectivity()
     if (this.leadership.role !== 'leader' || !this.stepper.quietness.concerns(node)) return
     for (const peer of this.places.replicasOn(node)) this.inbox.input({ type: 'unreachable', peer })
   }
