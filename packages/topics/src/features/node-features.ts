@@ -2,7 +2,6 @@
  * Assembles the features of one node and connects them to each other and to retention. The broker and the simulator both use
  * this class, so the simulator tests the wiring that runs in production.
  */
-
 import type { Clock, GroupHandle, NodeEvent } from '@millrace/raft-node'
 import { timelinesOf } from '@millrace/record'
 import type { ClusterLevel } from '../base/cluster-level.ts'

@@ -1,5 +1,4 @@
 /** A member of a group in one partition: a process whose handlers take time and may fail. Hosts the SDK's `HeldRecords`. */
-
 import {
   blockingExcess,
   freeRoom,

@@ -2,7 +2,6 @@
  * The calls of `appendAll` that a partition has decided, and where their records are, so that a call that is sent again counts
  * once and gets the same answer. A caller says which calls it no longer sends. Changed by committed entries only.
  */
-
 import { create } from '@bufbuild/protobuf'
 import { CallerRowSchema, type Decision } from '@millrace/proto'
 import type { FrameHeader } from '@millrace/record'

@@ -2,7 +2,6 @@
  * The flows whose last records wait in a partition, and those that have ended lately. Changed by committed entries only. How
  * far their jobs are is no part of this: the partitions of the jobs know it, and tell the leader.
  */
-
 import { create } from '@bufbuild/protobuf'
 import { type FlowEnd, type FlowRow, FlowRowSchema, FlowState, type WaitingFlow } from '@millrace/proto'
 import type { FrameHeader } from '@millrace/record'
