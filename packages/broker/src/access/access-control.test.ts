@@ -3,6 +3,7 @@ import { Permission } from '@millrace/proto'
 import type { IdentityInfo } from '@millrace/topics'
 import { expect, test, vi } from 'vitest'
 import { AccessControl } from './access-control.ts'
+import { CallAccess } from './call-access.ts'
 import { CatalogueContact } from './catalogue-contact.ts'
 import type { NoteUses } from './last-uses.ts'
 import { NO_TARGET, type Target } from './permissions.ts'
@@ -131,6 +132,13 @@ test('a node that does not belong to the cluster may join, and do nothing with r
   const removed = { type: 'node', node: 2 } as const
   for (const need of [JOIN, KNOWN]) expect(() => control.check(removed, need, NO_TARGET)).not.toThrow()
   for (const need of [READ, NODE]) expect(() => control.check(removed, need, ORDERS)).toThrow('does not belong')
+})
+
+test('the refusal of a removed node is counted, and its client may try another node', () => {
+  const control = controlOf(true)
+  const access = new CallAccess(control, { type: 'node', node: 2 }, '127.0.0.1')
+  expect(() => access.require(READ, 'orders')).toThrow(expect.objectContaining({ code: 'NO_LEADER', retryable: true }))
+  expect(control.refused.PERMISSION_DENIED).toBe(1)
 })
 
 test('a token that was made on another node just now counts here, too', async () => {

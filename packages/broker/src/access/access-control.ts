@@ -36,6 +36,7 @@ import {
   keyWithdrawn,
   matchesNoLine,
   NO_IDENTITIES,
+  notAMember,
   outOfScope,
   outOfTouch,
   shownAccount,
@@ -357,7 +358,6 @@ export class AccessControl {
   /** A node that was removed, or still has to join, may see who belongs to the cluster. */
   #checkNode(node: number, need: Permission): void {
     if (need === Permission.JOIN || need === Permission.KNOWN || need === Permission.MONITOR) return
-    if (!this.#options.isMember(node))
-      throw denied(`node ${node}, which does not belong to the cluster,`, need, NO_TARGET)
+    if (!this.#options.isMember(node)) throw notAMember(node, this.#options.nodeId)
   }
 }

@@ -212,9 +212,10 @@ export class CallAccess implements CallRights {
 
   #logRefusal(error: unknown, need: Permission, target: Target): void {
     if (!(error instanceof MillraceError)) return
-    const { code } = error
-    if (code !== 'UNAUTHENTICATED' && code !== 'PERMISSION_DENIED') return
     const { caller } = this
+    // See `notAMember`.
+    const code = caller.type === 'node' && error.code === 'NO_LEADER' ? 'PERMISSION_DENIED' : error.code
+    if (code !== 'UNAUTHENTICATED' && code !== 'PERMISSION_DENIED') return
     // The open calls of an account end with each of its tokens, which is no refusal.
     if (caller.type === 'account' && this.#wasAllowed && hasExpired(caller)) return
     this.#control.refused[code]++

@@ -15,6 +15,12 @@ export function outOfTouch(nodeId: number): string {
   return `node ${nodeId} has lost touch with the leader of the catalogue, and cannot tell who may do what: try again, or use another node`
 }
 
+/** The node passes this error on to its client, whose own permissions are in order. So it may be retried. */
+export function notAMember(node: number, refusingNode: number): MillraceError {
+  const message = `node ${node} does not belong to the cluster, so node ${refusingNode} refuses its calls: use another node`
+  return new MillraceError('NO_LEADER', message)
+}
+
 /** @param canSignIn whether people sign in at a provider */
 export function unknownCaller({ reason, isAttempt, isUndecided }: UnknownCaller, canSignIn: boolean): MillraceError {
   if (isUndecided === true) return new MillraceError('NO_LEADER', reason)
