@@ -2,8 +2,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { inspect } from 'node:util'
 import { startCluster, type TestCluster } from '../end-to-end/testkit.ts'
+import '../end-to-end/without-turbofan.mjs'
 import { Asked } from './base/asked.ts'
-import { type Excuse, type Finding, isExcused, since } from './base/findings.ts'
+import { type Excuse, type Finding, isExcused, type Span, since } from './base/findings.ts'
 import type { Programs } from './base/parts.ts'
 import { type Check, Program } from './base/program.ts'
 import { WAIT_MS } from './base/records.ts'
@@ -17,7 +18,7 @@ export const CLUSTER = {
 }
 
 /** Rounds before the first event, and after each. */
-const ROUNDS = 4
+const ROUNDS = 3
 const RECHECK_MS = 500
 
 interface Running {
@@ -71,7 +72,7 @@ export class Meeting implements AsyncDisposable {
     await Promise.all(asked.map(question => question.prepare(this.stage)))
     const programs: Programs = {
       groups: this.#running.flatMap(({ program }) => program.groups),
-      progress: (rounds = 3) => this.#progress(rounds),
+      progress: (rounds = 3, features) => this.#progress(rounds, features),
       ask: async () => void (await Promise.all(asked.map(question => question.during()))),
     }
     const fromMs = Date.now()
@@ -90,8 +91,9 @@ export class Meeting implements AsyncDisposable {
     return new Map(await Promise.all(judged))
   }
 
-  async #progress(rounds: number): Promise<void> {
-    await Promise.all(this.#running.map(({ program }) => program.progress(rounds)))
+  async #progress(rounds: number, features: readonly string[] = FEATURE_NAMES): Promise<void> {
+    const awaited = this.#running.filter(({ feature }) => features.includes(feature))
+    await Promise.all(awaited.map(({ program }) => program.progress(rounds)))
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -111,10 +113,15 @@ async function violationsOf({ program, check, excuses, violations }: Running): P
     const findings = [...program.findings, ...checked].filter(finding => !isExcused(finding, excuses))
     const isPending = findings.length > 0 && findings.every(({ kind }) => kind === 'missing')
     if (!isPending || Date.now() > endMs)
-      return [...violations, ...findings.map(({ kind, text }) => `${kind}: ${text}`)]
+      return [...violations, ...findings.map(({ kind, text, span }) => `${kind} (${timesOf(span)}): ${text}`)]
   }
 }
 
 function askedOf({ asks, knownFault }: Cell, { violations }: Running): Asked[] {
   return asks === undefined ? [] : [new Asked(asks, knownFault, violations)]
+}
+
+/** In UTC, like the logs of the nodes. */
+function timesOf({ fromMs, toMs }: Span): string {
+  return [fromMs, toMs].map(ms => (Number.isFinite(ms) ? new Date(ms).toISOString().slice(11, 19) : 'now')).join(' to ')
 }

@@ -7,9 +7,10 @@
 import type { Allowance } from './base/findings.ts'
 import { asks, cannotOccur, expectedToFail, type Row, runs } from './cells.ts'
 import { recover, restore } from './events/disasters.ts'
-import { damagedRange, diskAtReserve, smallHeap } from './events/disks.ts'
+import { damagedRange, diskAtReserve } from './events/disks.ts'
+import { smallHeap } from './events/memory.ts'
 import { anotherReads, otherWayIn, standsStill } from './events/neighbours.ts'
-import { fromSnapshot, nodeBehind } from './events/replicas.ts'
+import { fromSnapshot, nodeBehind, nodeRemoved } from './events/replicas.ts'
 import { allKilled, leaderChanges, nodeStaysDown, orderlyStop } from './events/restarts.ts'
 import { madeAgain, morePartitions, movedBack, recordsRemoved } from './events/topics.ts'
 import { EARLIER_IS_MISSING, startEarlierCluster, upgrade } from './events/upgrade.ts'
@@ -141,6 +142,7 @@ export const TABLE: Readonly<Record<string, Row>> = {
   },
   'a replica is made from a snapshot': { event: fromSnapshot, cells: REMOVAL },
   'a node stays down': { event: nodeStaysDown, cells: OUTAGE },
+  'a node is removed, and added again': { event: nodeRemoved, cells: OUTAGE },
   'a backup is made under load and restored': { event: restore, cells: ROLLBACK },
   'the cluster is recovered from one node': {
     event: recover,
@@ -167,7 +169,7 @@ export const TABLE: Readonly<Record<string, Row>> = {
     event: diskAtReserve,
     cells: { ...OUTAGE, appends: asks(records.appendsAreRefusedAndTrimsWork), groups: asks(jobs.workersEmptyTheQueue) },
   },
-  'the load rises on a small heap': { event: smallHeap, cells: OUTAGE },
+  'a small heap is full': { event: smallHeap, cells: OUTAGE },
   'one key, group or target stands still': {
     event: standsStill,
     notDrawn: 'its groups stay',

@@ -6,8 +6,8 @@ import type { Stage } from './stage.ts'
 export interface Programs {
   /** Topic and name of their consumer groups. */
   readonly groups: readonly (readonly [topic: string, group: string])[]
-  /** Waits until each program has begun and completed so many rounds. Default: 3. */
-  progress(rounds?: number): Promise<void>
+  /** Waits until the programs of these features have begun and completed so many rounds. Default: 3 rounds of all. */
+  progress(rounds?: number, features?: readonly string[]): Promise<void>
   /** Runs the step `during` of the event's questions. */
   ask(): Promise<void>
 }

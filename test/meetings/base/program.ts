@@ -27,6 +27,8 @@ interface Loop {
 /** A request to a node that is paused is given up after this time. */
 const REQUEST_MS = 5_000
 const RESTART_MS = 200
+/** Between two rounds. */
+const PAUSE_MS = 400
 
 export class Program {
   readonly stage: Stage
@@ -149,7 +151,7 @@ export class Program {
         loop.lastError = error
         onError(error, fromMs)
       }
-      await sleep(this.stage.pauseMs)
+      await sleep(PAUSE_MS)
     }
     loop.hasEnded = true
   }

@@ -36,8 +36,6 @@ export class Stage implements AsyncDisposable {
   victim: NodeProcess
   /** The node that is about to stop, or stops. */
   stopping: NodeProcess | undefined
-  /** Between two rounds of a program. */
-  pauseMs = 400
   /** When the topics of the programs were last deleted. */
   deletedMs = 0
   /** Ends clients and other things that last as long as the meeting. */

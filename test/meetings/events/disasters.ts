@@ -6,6 +6,7 @@ import { since } from '../base/findings.ts'
 import type { ClusterEvent } from '../base/parts.ts'
 import { type Stage, until } from '../base/stage.ts'
 import { changeSettings } from './disks.ts'
+import { addNode, untilThreeVoters } from './replicas.ts'
 
 /** A backup is made under load, and the programs go on. Then all data folders are lost, and restored. */
 export const restore: ClusterEvent = async (stage, programs) => {
@@ -49,15 +50,8 @@ export const recover: ClusterEvent = async (stage, programs) => {
   await survivor.restart()
   changeSettings(survivor, (settings: { cluster: object }) => Object.assign(settings.cluster, { nodes: allNodes }))
   await programs.progress(1)
-  for (const node of others) {
-    rmSync(node.layout.dataDir, { recursive: true })
-    await stage.millrace('cluster', 'add-node', `${node.node}`, '--no-wait')
-    await stage.millrace('init', '--join', survivor.url, '--config', node.layout.configFile)
-    await node.restart()
-  }
-  await until('three voters', async () =>
-    (await cluster.processes.summary()).partitions.every(({ voters }) => voters === 3),
-  )
+  for (const node of others) await addNode(stage, node, survivor)
+  await untilThreeVoters(stage)
   return reach
 }
 

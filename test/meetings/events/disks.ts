@@ -1,4 +1,4 @@
-/** Events in which the nodes lack space or memory, or have lost bytes. */
+/** Events in which the nodes lack space, or have lost bytes. */
 import { globSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { MillraceError } from '@millrace/client'
@@ -6,8 +6,6 @@ import type { NodeProcess } from '../../end-to-end/testkit.ts'
 import type { ClusterEvent } from '../base/parts.ts'
 import { readNames, WAIT_MS } from '../base/records.ts'
 import { type Stage, until } from '../base/stage.ts'
-
-const SMALL_HEAP_MIB = 128
 
 /** Changes the file of a node's settings, for its next start. */
 export function changeSettings<T>({ layout }: NodeProcess, change: (settings: T) => void): void {
@@ -29,29 +27,6 @@ export const diskAtReserve: ClusterEvent = async (stage, programs) => {
     await until('appends to be refused', async () => (await stage.metric(node, 'millrace_accepts_appends')) === 0)
   await programs.ask()
   await restartWith(undefined)
-}
-
-/**
- * Scaled down: on a small heap the programs run without their pauses, and then the nodes are killed and have to start again.
- * Reaching the limits of a node needs the tests of its memory.
- */
-export const smallHeap: ClusterEvent = async (stage, programs) => {
-  const { pauseMs } = stage
-  await restartWithSmallHeap(stage)
-  stage.pauseMs = pauseMs / 10
-  await programs.progress(20)
-  stage.pauseMs = pauseMs
-  await restartWithSmallHeap(stage)
-}
-
-async function restartWithSmallHeap({ cluster }: Stage): Promise<void> {
-  for (const node of cluster.nodes) if (!node.running) throw new Error(await node.describeEnd())
-  await cluster.processes.crash()
-  const { NODE_OPTIONS = '' } = process.env
-  process.env.NODE_OPTIONS = `${NODE_OPTIONS} --max-old-space-size=${SMALL_HEAP_MIB}`
-  await cluster.processes.start().finally(() => {
-    process.env.NODE_OPTIONS = NODE_OPTIONS
-  })
 }
 
 /**

@@ -1,6 +1,8 @@
 /** Events in which one node lacks what the others know. */
+import { rmSync } from 'node:fs'
+import type { NodeProcess } from '../../end-to-end/testkit.ts'
 import type { ClusterEvent } from '../base/parts.ts'
-import { until } from '../base/stage.ts'
+import { type Stage, until } from '../base/stage.ts'
 import { allKilled } from './restarts.ts'
 import { expireRecords, morePartitions } from './topics.ts'
 
@@ -10,7 +12,7 @@ export const nodeBehind: ClusterEvent = async (stage, programs) => {
   victim.kill('SIGSTOP')
   await morePartitions(stage, programs)
   // Progress is not required here: calls without retries wait for the paused node until their time is over.
-  for (const topic of stage.topics.keys()) await cluster.leaders(topic)
+  await Promise.all([...stage.topics.keys()].map(topic => cluster.leaders(topic)))
   await programs.ask()
   victim.kill('SIGCONT')
   await cluster.processes.ready()
@@ -41,4 +43,32 @@ export const fromSnapshot: ClusterEvent = async (stage, programs) => {
   await programs.progress()
   await drain('--undo')
   return reach
+}
+
+/** A node gives up all its replicas and leaves the cluster. It comes back with an empty folder. */
+export const nodeRemoved: ClusterEvent = async (stage, programs) => {
+  const { victim, others, client } = stage
+  const setReplication = (replication: number): Promise<unknown> =>
+    Promise.all([...stage.topics.keys()].map(name => client.topics.alter(name, { replication })))
+  await setReplication(2)
+  await stage.millrace('cluster', 'remove-node', `${victim.node}`)
+  await victim.stop()
+  await programs.progress()
+  await addNode(stage, victim, others[0]!)
+  await setReplication(3)
+  await untilThreeVoters(stage)
+}
+
+/** Lets a node that has ended join with an empty folder. @param member a node of the cluster that runs */
+export async function addNode(stage: Stage, node: NodeProcess, member: NodeProcess): Promise<void> {
+  rmSync(node.layout.dataDir, { recursive: true })
+  await stage.millrace('cluster', 'add-node', `${node.node}`, '--no-wait')
+  await stage.millrace('init', '--join', member.url, '--config', node.layout.configFile)
+  await node.restart()
+}
+
+export async function untilThreeVoters({ cluster }: Stage): Promise<void> {
+  await until('three voters', async () =>
+    (await cluster.processes.summary()).partitions.every(({ voters }) => voters === 3),
+  )
 }
