@@ -23,7 +23,7 @@ import { atLeader } from './leader-call.ts'
 import { onThisNode, type Row } from './row.ts'
 
 /** The last refusal has to reach the caller before its deadline. */
-const ANSWER_MS = 100
+export const ANSWER_MS = 100
 /** How long a node waits for its replica of the catalogue after a change on another node. */
 const CATCH_UP_MS = 1_000
 

@@ -26,7 +26,7 @@ import { listOpenRecords } from './list-open-records.ts'
 import { openKeys } from './open-keys.ts'
 import { retryNow } from './retry-now.ts'
 import { cancelRecord, findRecord } from './single-record.ts'
-import { settleRecords } from './take/settle-records.ts'
+import { settleRecords, withRepeats } from './take/settle-records.ts'
 import { finishTake, takeRecords } from './take/take-records.ts'
 
 declare module '../../core/cluster/broker-context.ts' {
@@ -67,7 +67,9 @@ export const GROUPS: BrokerFeature<'groups'> = {
     onPartitionLeaders(groups.openKeys, openKeys),
     onThisNode(groups.commitOffsets, commitOffsets),
     onThisNode(groups.committedOffsets, committedOffsets),
-    { ...onPartitionLeaders(groups.settleRecords, settleRecords), aboveLimits: 'allowed' } as const,
+    onThisNode(groups.settleRecords, withRepeats(onPartitionLeaders(groups.settleRecords, settleRecords).run), {
+      aboveLimits: 'allowed',
+    }),
     onThisNode(groups.finishTake, finishTake),
     onThisNode(groups.takeRecords, takeRecords, {
       limitMs: ({ waitMs }) => waitMs + TAKE_MS,

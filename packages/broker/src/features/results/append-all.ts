@@ -5,6 +5,7 @@ import type { AppendBatch } from '@millrace/topics'
 import { appendedMessage } from '../../core/append/appended-message.ts'
 import { withShortLists } from '../../core/append/key-conditions.ts'
 import { cutoffsOf, inTime } from '../../core/calls/in-time.ts'
+import { untilCertain } from '../../core/calls/until-certain.ts'
 import { requireKeys } from '../../core/catalogue/keyed-topic.ts'
 import { levelHasRisen } from '../../core/catalogue/level-rise.ts'
 import { checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
@@ -47,8 +48,8 @@ export function withCaller(run: Run<Method>): Run<Method> {
     const calls = callsOf(context, `${request.topic}/${request.partition}`)
     const number = calls.begin()
     try {
-      const named = { caller: calls.caller, number: BigInt(number), openFrom: BigInt(calls.openFrom), retryAfterMs: 0 }
-      return await run(context, { ...request, ...named }, call)
+      const named = { caller: calls.caller, number: BigInt(number), openFrom: BigInt(calls.openFrom) }
+      return await untilCertain(call, retryAfterMs => run(context, { ...request, ...named, retryAfterMs }, call))
     } finally {
       calls.end(number)
     }

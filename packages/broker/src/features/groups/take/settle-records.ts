@@ -6,8 +6,9 @@ import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
 import { inPieces, isStepEnd, mapped } from '../../../base/pieces/in-pieces.ts'
 import { giveWay } from '../../../base/support/give-way.ts'
 import { cutoffsOf, inTime } from '../../../core/calls/in-time.ts'
+import { untilCertain } from '../../../core/calls/until-certain.ts'
 import { checkPartition } from '../../../core/catalogue/topic-lookup.ts'
-import type { PartitionMethod } from '../../../core/cluster/node-call.ts'
+import type { PartitionMethod, Run } from '../../../core/cluster/node-call.ts'
 import { ResultsCheck } from '../../results/check-results.ts'
 import { outcomeOf } from '../consume-stream.ts'
 import { findGroup } from '../group-admin.ts'
@@ -15,8 +16,10 @@ import { parseReceipt } from '../receipts.ts'
 import { checkReport, keepReport } from '../reports.ts'
 import { hasResults } from '../settled-results.ts'
 
+type Method = typeof GroupService.method.settleRecords
+
 /** Resolves when everything is committed, with the receipts of records that the caller no longer held. */
-export const settleRecords: PartitionMethod<typeof GroupService.method.settleRecords> = {
+export const settleRecords: PartitionMethod<Method> = {
   // All of them first: a call with a wrong one settles nothing.
   split: async (context, request) => {
     let { topic } = await findGroup(context, request)
@@ -55,6 +58,17 @@ export const settleRecords: PartitionMethod<typeof GroupService.method.settleRec
     lost: answers.flatMap(({ lost }) => lost ?? []),
     inDoubt: answers.flatMap(({ inDoubt }) => inDoubt ?? []),
   }),
+}
+
+/**
+ * Repeats a call that only has settlements with results: the partition remembers that they have counted. A repeat of another
+ * settlement would be answered as lost.
+ */
+export function withRepeats(run: Run<Method>): Run<Method> {
+  return (context, request, call) =>
+    request.settlements.every(hasResults)
+      ? untilCertain(call, () => run(context, request, call))
+      : run(context, request, call)
 }
 
 async function settleHere(

@@ -1,0 +1,33 @@
+/**
+ * Repeats a write whose leader has changed before it answered. Callers over HTTP cannot ask the new leader themselves, and
+ * leaders change at each orderly stop.
+ */
+import { ERRORS, MillraceError } from '@millrace/record'
+import { performance } from '@millrace/record/real-timers'
+import { retry } from '../../base/support/retry.ts'
+import type { HandledCall } from '../cluster/node-call.ts'
+import { LEADER_WAITS } from '../cluster/not-leader.ts'
+import { ANSWER_MS } from './places.ts'
+
+/**
+ * @param attempt must have no effect if an earlier one has counted. It gets the time since the first, which is 0 only for that one
+ * @throws the first error whose outcome is unknown, unless a later attempt succeeds
+ */
+export async function untilCertain<T>(
+  { forwarded, signal, deadline }: Pick<HandledCall, 'forwarded' | 'signal' | 'deadline'>,
+  attempt: (afterMs: number) => Promise<T> | T,
+): Promise<T> {
+  const firstMs = performance.now()
+  let doubt: MillraceError | undefined
+  const mayRetry = (error: unknown, delayMs: number): boolean => {
+    if (!(error instanceof MillraceError && ERRORS[error.code].otherNodeMayHelp)) return false
+    if (error.outcome === 'unknown') doubt ??= error
+    return doubt !== undefined && !forwarded && !signal.aborted && performance.now() + delayMs < deadline - ANSWER_MS
+  }
+  const next = () => attempt(doubt === undefined ? 0 : Math.ceil(performance.now() - firstMs))
+  try {
+    return await retry(next, { ...LEADER_WAITS, signal, mayRetry })
+  } catch (error) {
+    throw doubt ?? error
+  }
+}
