@@ -43,7 +43,7 @@ function controlOf(
       noteUses: vi.fn(),
       usesSinceMs: vi.fn(),
       withToken: hash => (known.has(hash) ? identity : undefined),
-      withCertificate: () => undefined,
+      withCertificate: () => (identity.usesCertificate ? identity : undefined),
       named: () => undefined,
       isEmpty: () => known.size === 0,
       list: () => (known.size > 0 ? [identity] : []),
@@ -139,6 +139,17 @@ test('the refusal of a removed node is counted, and its client may try another n
   const access = new CallAccess(control, { type: 'node', node: 2 }, '127.0.0.1')
   expect(() => access.require(READ, 'orders')).toThrow(expect.objectContaining({ code: 'NO_LEADER', retryable: true }))
   expect(control.refused.PERMISSION_DENIED).toBe(1)
+})
+
+test('the identity of a certificate that was renewed on another node just now counts here, too', async () => {
+  const identity = { ...IDENTITY, usesCertificate: true, expireTimeMs: 1 }
+  const refresh = async () => {
+    identity.expireTimeMs = Number.MAX_SAFE_INTEGER
+    return true
+  }
+  const sender = { address: '127.0.0.1', presented: { type: 'client', name: 'shop' } } as never
+  const access = await controlOf(true, undefined, refresh, identity).ofSender(sender)
+  expect(() => access.require(READ, 'orders')).not.toThrow()
 })
 
 test('a token that was made on another node just now counts here, too', async () => {

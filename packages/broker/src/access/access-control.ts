@@ -220,7 +220,10 @@ export class AccessControl {
     if (caller.type === 'unknown') return caller.isAttempt
     if (caller.type === 'anyone' || caller.type === 'node') return false
     if (caller.type === 'account') return this.#options.identities.revokedAccount(caller.name) !== undefined
-    return this.#identityOf(caller) === undefined
+    const identity = this.#identityOf(caller)
+    // The identity of a certificate is renewed under its name. A token is replaced by another one.
+    const hasEnded = caller.type === 'certificate' && wallMs() >= (identity?.expireTimeMs ?? Infinity)
+    return identity === undefined || hasEnded
   }
 
   /**
