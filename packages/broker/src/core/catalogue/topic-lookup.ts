@@ -11,6 +11,7 @@ type LookupContext = Pick<BrokerContext, 'topics' | 'nodeId' | 'stopping'>
 const CATCH_UP_MS = 5_000
 /** Time limit of one attempt: a new leader needs a new request. */
 const ATTEMPT_MS = 1_000
+const LINEAGE_MS = 1_500
 
 /**
  * The topic as the catalogue has it. Finds every topic whose creation was acknowledged before this call, on any node.
@@ -28,6 +29,7 @@ export async function findTopic(
 ): Promise<TopicInfo> {
   const { topics } = context
   validateTopicName(name)
+  if (!topics.knowsLineage && !(await awaitLineage(context))) await catchUp(context)
   if (partition !== 'all') {
     const known = knownTopic(topics, name)
     // Ids and numbers of partitions only grow: if either is lower than expected, this replica of the catalogue is behind.
@@ -65,6 +67,13 @@ export async function catchUp({ topics, stopping, nodeId }: LookupContext): Prom
     }
     await sleep(50, stopping)
   }
+}
+
+/** Waits for `Topics.knowsLineage`, for less than the time after which the SDK asks another node. @returns its value */
+export async function awaitLineage({ topics, stopping }: LookupContext): Promise<boolean> {
+  const deadline = performance.now() + LINEAGE_MS
+  while (!topics.knowsLineage && !stopping.aborted && performance.now() < deadline) await sleep(10, stopping)
+  return topics.knowsLineage
 }
 
 /** The topic as this node's replica of the catalogue has it. */

@@ -2,7 +2,14 @@
 import { create } from '@bufbuild/protobuf'
 import { ClusterNodeSchema, type DescribeClusterResponse, DescribeClusterResponseSchema } from '@millrace/proto'
 import { wallMs } from '@millrace/record/real-timers'
+import { awaitLineage } from '../catalogue/topic-lookup.ts'
 import { type BrokerContext, PROTOCOL_MAX, PROTOCOL_MIN } from '../cluster/broker-context.ts'
+
+/** Clients keep the origin of their first answer, so a node that has just started finds it out first. */
+export async function describeClusterForClient(context: BrokerContext): Promise<DescribeClusterResponse> {
+  await awaitLineage(context)
+  return describeCluster(context)
+}
 
 export function describeCluster(context: BrokerContext): DescribeClusterResponse {
   const { directory, nodeId, members } = context
