@@ -42,7 +42,7 @@ test('new things are refused over HTTP; repeats, plain appends and the first gro
   const { context, node, fill, post } = await start()
   const known = ['/orders/records?id=a', '/orders/records?id=b&delayMs=3600000', '/orders/records?partOf=reports/f']
   for (const path of known) await node.call('POST', path, 'x')
-  fill('console', LIMIT)
+  fill('flowJobs', LIMIT)
   for (const path of [...known, '/orders/records']) await node.call('POST', path, 'x')
   await node.newResult('orders', 'reports')
   await node.delivered()
@@ -51,6 +51,14 @@ test('new things are refused over HTTP; repeats, plain appends and the first gro
     expect(await post(`/orders/records?${query}`)).toMatch(/^507 .*limits.stateBytesMax/)
   const second = context.call(GroupService.method.createGroup, { topic: 'orders', group: 'second' })
   await expect(second).rejects.toThrow('no memory for new consumer groups')
+})
+
+test('flows whose last records fill the account still get their jobs', async () => {
+  const { node, fill, post } = await start()
+  await node.call('POST', '/reports/records?id=f&after=orders/work:1', 'report')
+  fill('waitingFlows', LIMIT)
+  expect(await post('/reports/records?id=g&after=orders/work:1')).toMatch(/^507 .*most for waitingFlows: start the/)
+  expect(await post('/orders/records?partOf=reports/f')).toMatch(/^200 /)
 })
 
 test('jobs of flows that are results use the reserve, and wait in the outbox beyond it', async () => {

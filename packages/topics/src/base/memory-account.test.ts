@@ -26,6 +26,14 @@ test('all kinds share the limit, and a refusal names it and the largest kind', (
   expect(() => account.take(flows(1, true), [])).toThrow('no memory for flows')
 })
 
+test('a node that refuses small requests reports that it is full', () => {
+  const { account } = start({ ids: 790 })
+  expect(() => account.take(flows(100), [])).toThrow('most for ids')
+  account.take(flows(20), [])
+  expect(account.level).toBe('full')
+  expect(() => account.take(flows(20), [])).toThrow('no memory for flows')
+})
+
 test('a request counts until a sum includes it, however long its entry takes', () => {
   const { account, clock } = start({ ids: 0 })
   const end = account.take(flows(800), [])

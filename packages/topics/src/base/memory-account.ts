@@ -17,8 +17,22 @@ import type { MemoryLevel, PeerMemory } from './peer-memory.ts'
 /** The sizes are summed at most this often, and only when somebody asks. */
 const MEASURE_MS = 250
 const RESERVE_PER_LIMIT = 1 / 4
+/** The last request may end in the reserve. Otherwise a node would refuse just below its limit, and never report that it is full. */
+const EXCESS_PER_LIMIT = 1 / 16
 const SHARE_PER_LIMIT = 1 / 8
 const SETTING = 'limits.stateBytesMax'
+
+/** What frees the memory of a kind. */
+const REMEDIES: Readonly<Record<string, string>> = {
+  scheduledRecords: 'cancel scheduled records',
+  recordIds: 'shorten idWindowMs',
+  flowJobs: 'start the missing workers, or cancel flows',
+  waitingFlows: 'start the missing workers, or cancel flows',
+  endedFlows: 'they are kept for a day, so give the nodes more memory',
+  groups: 'delete unused consumer groups',
+  openRecords: 'retry or drop parked records',
+  keyIndexes: 'shorten the retention of topics with keys, or give the nodes more memory',
+}
 
 export interface MemoryRequest {
   readonly bytes: number
@@ -74,7 +88,7 @@ export class MemoryAccount {
   get level(): MemoryLevel {
     const bytes = this.#usedBytes()
     if (bytes < this.bytesMax) return 'free'
-    return bytes < this.#ceiling(true) ? 'full' : 'exhausted'
+    return bytes < this.bytesMax * (1 + RESERVE_PER_LIMIT) ? 'full' : 'exhausted'
   }
 
   /**
@@ -85,7 +99,7 @@ export class MemoryAccount {
    */
   take({ bytes, what, code, mayUseReserve = false }: MemoryRequest, nodes: readonly number[]): EndRequest {
     if (bytes <= 0) return () => undefined
-    if (this.#usedBytes() + bytes > this.#ceiling(mayUseReserve)) throw this.refusal(what, code)
+    if (!this.#fits(bytes, mayUseReserve)) throw this.refusal(what, code)
     for (const node of nodes) {
       const level = this.#peers?.levelOf(node) ?? 'free'
       if (level === 'free' || (level === 'full' && mayUseReserve)) continue
@@ -104,16 +118,25 @@ export class MemoryAccount {
     return this.level !== 'free' && this.#byKind.get(kind)! > this.bytesMax * SHARE_PER_LIMIT
   }
 
-  /** The error for something that this node has no memory for. It names the limit and the largest kind. */
+  /** Whether the account is full, and other kinds than this one have filled it. */
+  isCrowdedOut(kind: string): boolean {
+    return this.level !== 'free' && !this.isOverShare(kind)
+  }
+
+  /** The error for something that this node has no memory for. It names the limit, the largest kind, and what frees that. */
   refusal(what: string, code: MemoryRequest['code'] = 'THROTTLED'): MillraceError {
     const [largest] = [...this.#byKind].sort(([, a], [, b]) => b - a)
-    const kept = `it keeps ${this.#usedBytes()} of ${this.bytesMax} bytes (${SETTING}), most for ${largest?.[0]}`
+    const kind = largest?.[0] ?? ''
+    const remedy = REMEDIES[kind] ?? 'give the nodes more memory'
+    const kept = `it keeps ${this.#usedBytes()} of ${this.bytesMax} bytes (${SETTING}), most for ${kind}: ${remedy}`
     const details = { limit: SETTING, max: this.bytesMax }
     return new MillraceError(code, `this node has no memory for ${what}: ${kept}`, { details })
   }
 
-  #ceiling(withReserve: boolean): number {
-    return withReserve ? this.bytesMax * (1 + RESERVE_PER_LIMIT) : this.bytesMax
+  #fits(bytes: number, withReserve: boolean): boolean {
+    const used = this.#usedBytes()
+    if (withReserve) return used + bytes <= this.bytesMax * (1 + RESERVE_PER_LIMIT)
+    return used < this.bytesMax && used + bytes <= this.bytesMax * (1 + EXCESS_PER_LIMIT)
   }
 
   #usedBytes(): number {

@@ -16,7 +16,9 @@ export async function peerHasRoom(directory: Pick<NodeDirectory, 'clients'>, nod
 
 /** A node of an earlier version reports neither problem. @throws as {@link peerHasRoom} */
 export async function peerMemoryLevel(directory: Pick<NodeDirectory, 'clients'>, node: number): Promise<MemoryLevel> {
-  const { problems } = await directory.clients(node).cluster.nodeStatus({}, { timeoutMs: ANSWER_TIMEOUT_MS })
+  const { problems } = await directory
+    .clients(node)
+    .cluster.nodeStatus({ brief: true }, { timeoutMs: ANSWER_TIMEOUT_MS })
   if (problems.some(({ code }) => code === 'MEMORY_EXHAUSTED')) return 'exhausted'
   return problems.some(({ code }) => code === 'MEMORY_FULL') ? 'full' : 'free'
 }

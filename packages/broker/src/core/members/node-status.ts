@@ -7,6 +7,7 @@ import {
   LogDamageSchema,
   LogHoleSchema,
   NodeProblemSchema,
+  type NodeStatusRequest,
   type NodeStatusResponse,
   NodeStatusResponseSchema,
   type RefusedGroup,
@@ -24,8 +25,10 @@ import { finalMembers, type StartedGroup } from '@millrace/topics'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { nodeProblems } from '../cluster/node-problems.ts'
 
-export async function nodeStatus(context: BrokerContext): Promise<NodeStatusResponse> {
+export async function nodeStatus(context: BrokerContext, request?: NodeStatusRequest): Promise<NodeStatusResponse> {
   const { logStore } = context
+  const problems = nodeProblems(context).map(problem => create(NodeProblemSchema, problem))
+  if (request?.brief === true) return create(NodeStatusResponseSchema, { problems })
   const response = create(NodeStatusResponseSchema, {
     node: context.nodeId,
     clusterId: context.clusterId,
@@ -35,7 +38,7 @@ export async function nodeStatus(context: BrokerContext): Promise<NodeStatusResp
     recordsAppended: BigInt(context.counters.recordsAppended),
     residentBytes: BigInt(process.memoryUsage.rss()),
     refused: refusedGroups(context),
-    problems: nodeProblems(context).map(problem => create(NodeProblemSchema, problem)),
+    problems,
     stopStage: context.stopNotice.stage,
   })
   if (logStore === undefined) return response

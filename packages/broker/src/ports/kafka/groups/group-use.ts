@@ -20,8 +20,9 @@ export async function useGroup({ context, logWaiting }: KafkaNode, topic: string
     await consumers.createForKafka({ topicId, name, order: 'key', start: [], ...GROUP_DEFAULTS })
   } catch (error) {
     const { code, message } = toMillraceError(error)
-    if (code !== 'INVALID_ARGUMENT') throw error
     // The answer to a commit has no room for a message.
+    if (code === 'THROTTLED') logWaiting(`group ${name} cannot be created in ${topic}: ${message}`)
+    if (code !== 'INVALID_ARGUMENT') throw error
     logWaiting(`${message}; delete groups of ${topic} that are no longer needed`)
     throw new KafkaRefusal(KafkaError.POLICY_VIOLATION, message)
   }
