@@ -20,12 +20,13 @@ test.each(['reserve', 'little'] as const)(
   },
 )
 
-test('a lease does not end while the acknowledgement with results waits for space', async () => {
+test('while an acknowledgement with results waits for space, its lease lasts and other jobs are done', async () => {
   await using node = (await startMemoryNodes(1))[0]!
   await expect.poll(() => node.topics.featureLevel).toBe(FEATURE_LEVEL)
   const jobs = new JobNode(node)
   await jobs.createTopics('jobs', 'results')
   await jobs.call('POST', '/jobs/records', 'job')
+  await jobs.call('POST', '/jobs/records', 'job without results')
   const leaseMs = 1_000
   const take = `/jobs/groups/work/take?max=1&waitMs=10000&leaseMs=${leaseMs}`
   const { records } = await jobs.call<{ records: { receipt: string }[] }>('POST', take)
@@ -33,6 +34,7 @@ test('a lease does not end while the acknowledgement with results waits for spac
   const ack = [{ receipt: records[0]!.receipt, append: [{ topic: 'results', value: 'result' }] }]
   const settled = jobs.call('POST', '/jobs/groups/work/settle', { ack })
   await setTimeout(2 * leaseMs)
+  await jobs.doJob('jobs')
   expect(jobs.records('results')).toBe(0)
   node.cluster.leaveSpace(1, 'enough')
   expect(await settled).toMatchObject({ settled: 1 })

@@ -22,6 +22,8 @@ export interface JobResults {
 /** The partition's outbox, as the leader of a consumer group sees it. */
 export interface GroupOutbox {
   hasRoomFor(results: readonly AddressedRecords[]): boolean
+  /** False while the node refuses records for lack of disk space. */
+  hasSpace(): boolean
   /** Whether an acknowledgement with results has counted; undefined: that is not known. */
   hasCounted(fence: number, offset: number): boolean | undefined
   /** Bytes of results at which an entry is full, and that may wait for one. */
@@ -30,6 +32,7 @@ export interface GroupOutbox {
 
 export const NO_OUTBOX: GroupOutbox = {
   hasRoomFor: () => false,
+  hasSpace: () => true,
   hasCounted: () => false,
   limits: { entryBytes: 0, queuedBytes: 0 },
 }
@@ -69,10 +72,18 @@ export class QueuedResults {
     )
   }
 
-  /** Whether the first results have to wait for capacity in the outbox. Call {@link dropStale} before. */
+  /** Whether the first results have to wait for capacity in the outbox, or for disk space. Call {@link dropStale} before. */
   get isBlocked(): boolean {
     const job = this.#queue.first
-    return job !== undefined && !this.#outbox.hasRoomFor(job.results)
+    return job !== undefined && !(this.#outbox.hasSpace() && this.#outbox.hasRoomFor(job.results))
+  }
+
+  /**
+   * Whether new hand-outs would only bring more results to wait. On a full disk they go on until the results fill an entry, since
+   * jobs without results can still be done.
+   */
+  get stopsHandOuts(): boolean {
+    return this.isBlocked && (this.#outbox.hasSpace() || this.#bytes >= this.#outbox.limits.entryBytes)
   }
 
   /** Drops the results at the head of the queue whose records have left their hand-outs. */
