@@ -2,6 +2,7 @@
  * Calls unary methods: checks what the caller may do and uses, logs administrative acts, and runs the method where the
  * table of calls says. Clients, HTTP routes and handlers of this node all call this way.
  */
+
 import { create, type DescMethodUnary, isMessage, type Message } from '@bufbuild/protobuf'
 import { CancelScheduledByPrefixRequestSchema, Permission } from '@millrace/proto'
 import { performance } from '@millrace/record/real-timers'
@@ -10,6 +11,7 @@ import { usernameOf } from '../access/caller.ts'
 import { countCarriedRecords } from '../access/named-topics.ts'
 import { needOf, targetOf } from '../access/needs.ts'
 import type { Row } from '../core/calls/row.ts'
+import { retryableIfBehind } from '../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../core/cluster/broker-context.ts'
 import type { AnswerOf, HandledCall, NodeCall, PlacedCall, RequestOf } from '../core/cluster/node-call.ts'
 import type { PeerClients } from '../core/cluster/node-directory.ts'
@@ -47,12 +49,12 @@ export function nodeCalls(context: () => BrokerContext): NodeCall {
     const what = `${method.parent.name}/${method.name}`
     // Calls that wait on purpose end when the node stops.
     const isWrite = !changesNothing(method) && !row.waits
-    const answer = await access.audited(
-      needOf(method),
-      what,
-      targetOf(request),
-      isWrite ? () => context().writes.run(run) : run,
-    )
+    const { nextTopicId } = context().topics
+    const answer = await access
+      .audited(needOf(method), what, targetOf(request), isWrite ? () => context().writes.run(run) : run)
+      .catch((error: unknown) => {
+        throw forwarded ? error : retryableIfBehind(error, nextTopicId)
+      })
     if (!forwarded) noteAct(context(), access, method, request)
     const bytes = sizeOf(access, method, answer)
     // What has happened must not be kept from its caller: a lease would end, or the caller would give up and try again.

@@ -96,6 +96,34 @@ test('calls about all partitions do not leave out the new ones', async () => {
   expect(await calls()).toMatchObject([withRecord, withRecord, both, both])
 })
 
+test('a request that only names a topic may be retried when the topic was deleted and created again', async () => {
+  await third.topics.waitCatalogue()
+  const heal = silence(0)
+  await first.context.call(TopicService.method.deleteTopic, { name: 'orders' })
+  const created = first.topics.create({ name: 'orders', config: { partitions: 1 }, ifNotExists: false })
+  await expect.poll(() => third.topics.leaderOf('orders', 0)).toBe(0)
+  const begun = vi.spyOn(third.context.writes, 'run')
+  const answer = post(third, 'records')
+  await expect.poll(() => begun.mock.calls.length, { interval: 5 }).toBe(1)
+  heal()
+  expect(await answer).toMatchObject({ error: { retryable: true, outcome: 'not_stored' } })
+  await created
+  await expect.poll(() => post(third, 'records')).toMatchObject({ offset: 0 })
+})
+
+test('a take creates a group whose deletion the node has not heard of', async () => {
+  const group = { topic: 'orders', group: 'billing' }
+  await first.context.call(GroupService.method.createGroup, group)
+  await expect.poll(() => post(first, 'records')).toMatchObject({ partition: 0 })
+  await third.topics.waitCatalogue()
+  const heal = silence(0)
+  await first.context.call(GroupService.method.deleteGroup, group)
+  const taken = post(third, 'groups/billing/take?waitMs=20000', '')
+  await vi.waitUntil(() => third.context.counters.forwardsFailed > 0, { timeout: 20_000 })
+  heal()
+  expect(await taken).toMatchObject({ records: [{ offset: 0 }] })
+})
+
 test('the receipt of an added partition is settled once the node has caught up, and not refused', async () => {
   await first.context.call(GroupService.method.createGroup, { topic: 'orders', group: 'billing' })
   await third.topics.waitCatalogue()

@@ -54,6 +54,20 @@ export function topicReplaced(name: string, ids: { readonly id: number; readonly
 }
 
 /**
+ * A node that is behind takes a name for the deleted topic, and then learns that it was replaced. That says nothing about the
+ * request, so the error becomes one that may be retried.
+ *
+ * @param nextTopicId of this node when the request arrived
+ */
+export function retryableIfBehind(error: unknown, nextTopicId: number): unknown {
+  if (!(error instanceof MillraceError && error.code === 'TOPIC_REPLACED')) return error
+  const { details, outcome } = error
+  if (!(Number(details.newTopicId) >= nextTopicId)) return error
+  const message = `this node had not heard that topic ${details.topic} was deleted and created again; try again`
+  return new MillraceError('REPLICA_BEHIND', message, { cause: error, outcome })
+}
+
+/**
  * Resolves when this node's catalogue has everything that was committed before the call.
  *
  * @throws MillraceError NO_LEADER after 5 s; SHUTTING_DOWN

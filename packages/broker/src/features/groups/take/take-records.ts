@@ -3,11 +3,12 @@
  * was given for `leaseMs`. Any node takes the call, and asks those that lead partitions.
  */
 import type { GroupService, TakenRecord, TakeRecordsRequest } from '@millrace/proto'
-import { checkNumber } from '@millrace/record'
+import { checkNumber, MillraceError } from '@millrace/record'
 import { wallMs } from '@millrace/record/real-timers'
-import { findTopic } from '../../../core/catalogue/topic-lookup.ts'
+import type { TopicInfo } from '@millrace/topics'
+import { catchUp, findTopic } from '../../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../../core/cluster/broker-context.ts'
-import type { HandledCall, Handler, Run } from '../../../core/cluster/node-call.ts'
+import type { HandledCall, Handler, PlacedCall, Run } from '../../../core/cluster/node-call.ts'
 import { ensureGroup, findGroup } from '../group-admin.ts'
 import { joinedMember, memberInfo } from '../member-info.ts'
 import { returnRecords } from './return-taken.ts'
@@ -33,16 +34,29 @@ export const takeRecords: Run<Calls['takeRecords']> = async (context, request, c
     leaseMs: leaseMs || LEASE_DEFAULT_MS,
     info: memberInfo(request.info, { access: call.access!, forwarded: call.forwarded }),
   }
-  const records = call.forwarded
-    ? await takeForNode(context, asked, call)
-    : await takeAnywhere(
-        context,
-        { topic, group: await ensureGroup(context, topic, request.group, request.options) },
-        asked,
-        call,
-      )
+  const records = await (call.forwarded
+    ? takeForNode(context, asked, call)
+    : takeForClient(context, topic, asked, call))
   if (records.length > 0) call.whenLost(() => void returnRecords(context, request, records))
   return { records: [...records] }
+}
+
+/** Creates the group if necessary, also where this node has not heard of its deletion. */
+async function takeForClient(
+  context: BrokerContext,
+  topic: TopicInfo,
+  asked: TakeRecordsRequest,
+  call: PlacedCall<Calls['takeRecords']>,
+): Promise<readonly TakenRecord[]> {
+  const take = async (): Promise<readonly TakenRecord[]> =>
+    takeAnywhere(context, { topic, group: await ensureGroup(context, topic, asked.group, asked.options) }, asked, call)
+  try {
+    return await take()
+  } catch (error) {
+    if (!(error instanceof MillraceError && error.code === 'UNKNOWN_GROUP')) throw error
+    await catchUp(context)
+    return take()
+  }
 }
 
 async function takeForNode(

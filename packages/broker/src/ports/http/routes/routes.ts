@@ -13,6 +13,7 @@ import {
   whenLost,
 } from '../../../base/support/node-http.ts'
 import type { RoundRobin } from '../../../core/append/plain-append.ts'
+import { retryableIfBehind } from '../../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../../core/cluster/broker-context.ts'
 import { IncomingBody } from '../../connect/incoming-body.ts'
 import { checkedAnswer } from '../../connect/unary-answer.ts'
@@ -32,6 +33,7 @@ export function routeHandler(context: BrokerContext, roundRobin: RoundRobin): Ro
     const { path, query } = splitUrl(request.url ?? '/')
     const isOfStream = path.startsWith(STREAMS_PREFIX)
     const body = bodyOf(request, access, isOfStream)
+    const { nextTopicId } = context.topics
     let isPublic = false
     try {
       const { route, topic = '', group = '', id = '' } = (isOfStream ? findStreamRoute : findRoute)(request, path)
@@ -47,7 +49,8 @@ export function routeHandler(context: BrokerContext, roundRobin: RoundRobin): Ro
       }
       const call = { context, roundRobin, access, topic, group, id, query, request, response, call: run }
       await (isOfStream ? runStreamRoute(route, call) : runRoute(route, call))
-    } catch (error) {
+    } catch (reason) {
+      const error = retryableIfBehind(reason, nextTopicId)
       logDefect(context, error)
       if (isOfStream) answerStreamError(request, response, error)
       else answerError(request, response, error)
