@@ -115,7 +115,8 @@ export const TABLE: Readonly<Record<string, Row>> = {
       groups: runs('repeated', 'RECORD_TAKEN_BACK'),
       kafka: runs('repeated', 'missing'),
       schedules: cannotOccur(NO_GROUP),
-      results: runs('repeated', 'RECORD_TAKEN_BACK'),
+      // A repeated result is the only one where an earlier event has removed the first.
+      results: runs('repeated', 'reordered', 'RECORD_TAKEN_BACK'),
       flows: asks(jobs.jobCountsOnce, 'repeated', 'RECORD_TAKEN_BACK'),
       keys: cannotOccur(NO_GROUP),
       streams: cannotOccur(NO_GROUP),
@@ -169,7 +170,7 @@ export const TABLE: Readonly<Record<string, Row>> = {
     event: diskAtReserve,
     cells: { ...OUTAGE, appends: asks(records.appendsAreRefusedAndTrimsWork), groups: asks(jobs.workersEmptyTheQueue) },
   },
-  'a small heap is full': { event: smallHeap, cells: OUTAGE },
+  'a small heap is full': { event: smallHeap, notDrawn: 'the nodes keep their small heap', cells: OUTAGE },
   'one key, group or target stands still': {
     event: standsStill,
     notDrawn: 'its groups stay',

@@ -5,7 +5,7 @@ import { bytes, MillraceError } from '@millrace/client'
 import type { ClusterEvent } from '../base/parts.ts'
 import type { Stage } from '../base/stage.ts'
 
-const SMALL_HEAP_MIB = 128
+const SMALL_HEAP_MIB = 160
 const TOPIC = 'crowd'
 /** Large, so that few flows fill the account. */
 const LAST_RECORD_BYTES = 200_000
