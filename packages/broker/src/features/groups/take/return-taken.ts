@@ -59,7 +59,7 @@ async function untilDone(context: BrokerContext, attempt: () => Promise<unknown>
     if (GONE.has(code)) return
     context.log.warn(
       { code, reason: message },
-      'records that did not reach their caller are free only after their lease',
+      'a take has ended without an answer: any records that it got are free only after their lease',
     )
   }
 }
