@@ -20,6 +20,8 @@ export const CLUSTER = {
 /** Rounds before the first event, and after each. */
 const ROUNDS = 3
 const RECHECK_MS = 500
+/** Rounds do not wait for workers, which hear of an event only when they settle their jobs. */
+const LATE_ERROR_MS = 3_000
 
 interface Running {
   readonly feature: FeatureName
@@ -78,9 +80,9 @@ export class Meeting implements AsyncDisposable {
     const fromMs = Date.now()
     const reach = await event(this.stage, programs)
     await this.#progress(isCalm ? ROUNDS : 1)
-    const duration = since(fromMs)
+    const duration = { fromMs, toMs: Date.now() + LATE_ERROR_MS }
     for (const { feature, excuses } of this.#running)
-      excuses.push({ allows: cells[feature].allows ?? [], duration, reach: reach ?? duration })
+      excuses.push({ allows: cells[feature].allows ?? [], duration, reach: reach ?? since(fromMs) })
     await Promise.all(asked.map(question => question.after()))
   }
 
