@@ -2,7 +2,6 @@
  * Calls unary methods: checks what the caller may do and uses, logs administrative acts, and runs the method where the
  * table of calls says. Clients, HTTP routes and handlers of this node all call this way.
  */
-
 import { create, type DescMethodUnary, isMessage, type Message } from '@bufbuild/protobuf'
 import { CancelScheduledByPrefixRequestSchema, Permission } from '@millrace/proto'
 import { performance } from '@millrace/record/real-timers'
