@@ -97,13 +97,18 @@ export async function expectLevelUsage(): Promise<Usage> {
   // Waits between attempts are random.
   for (const count of ['connections', 'calls'] as const)
     expect.soft(last[count], `${count} in\n${all}\n`).toBeLessThanOrEqual(1.1 * first[count] + 2 * SPREAD)
-  const growth = medianStep(windows.flatMap(({ memoryKiB }) => memoryKiB)) / WEIGH_SECONDS
+  const growth = medianStep(windows) / WINDOW_SECONDS
   expect.soft(growth, `memory in\n${all}\n`).toBeLessThanOrEqual(GROWTH_KIB_PER_SECOND_MAX)
   return last
 }
 
-/** A leak shows in each step. V8 frees or allocates megabytes of its own in a few of them. */
-function medianStep(values: readonly number[]): number {
-  const steps = values.slice(1).map((value, at) => value - values[at]!)
-  return steps.toSorted((a, b) => a - b)[Math.floor(steps.length / 2)]!
+/**
+ * Compares each measurement with the same one of the window before, because memory rises and falls within a window. A leak shows
+ * in each step. V8 frees or allocates megabytes of its own in a few of them.
+ */
+function medianStep(windows: readonly Usage[]): number {
+  const steps = windows
+    .slice(1)
+    .flatMap(({ memoryKiB }, before) => memoryKiB.map((kiB, at) => kiB - windows[before]!.memoryKiB[at]!))
+  return steps.toSorted((a, b) => a - b)[Math.floor((steps.length - 1) / 2)]!
 }
