@@ -22,7 +22,7 @@ const EXCESS_PER_LIMIT = 1 / 16
 const SHARE_PER_LIMIT = 1 / 8
 const SETTING = 'limits.stateBytesMax'
 
-/** What frees the memory of a kind. */
+/** The advice in a refusal, by the kind of data that takes the most memory. */
 const REMEDIES: Readonly<Record<string, string>> = {
   scheduledRecords: 'cancel scheduled records',
   recordIds: 'shorten idWindowMs',
@@ -88,7 +88,7 @@ export class MemoryAccount {
   get level(): MemoryLevel {
     const bytes = this.#usedBytes()
     if (bytes < this.bytesMax) return 'free'
-    return bytes < this.bytesMax * (1 + RESERVE_PER_LIMIT) ? 'full' : 'exhausted'
+    return bytes < this.#reserveEnd ? 'full' : 'exhausted'
   }
 
   /**
@@ -123,7 +123,7 @@ export class MemoryAccount {
     return this.level !== 'free' && !this.isOverShare(kind)
   }
 
-  /** The error for something that this node has no memory for. It names the limit, the largest kind, and what frees that. */
+  /** The error for something that this node has no memory for. It names the limit, the largest kind, and the remedy. */
   refusal(what: string, code: MemoryRequest['code'] = 'THROTTLED'): MillraceError {
     const [largest] = [...this.#byKind].sort(([, a], [, b]) => b - a)
     const kind = largest?.[0] ?? ''
@@ -133,9 +133,13 @@ export class MemoryAccount {
     return new MillraceError(code, `this node has no memory for ${what}: ${kept}`, { details })
   }
 
+  get #reserveEnd(): number {
+    return this.bytesMax * (1 + RESERVE_PER_LIMIT)
+  }
+
   #fits(bytes: number, withReserve: boolean): boolean {
     const used = this.#usedBytes()
-    if (withReserve) return used + bytes <= this.bytesMax * (1 + RESERVE_PER_LIMIT)
+    if (withReserve) return used + bytes <= this.#reserveEnd
     return used < this.bytesMax && used + bytes <= this.bytesMax * (1 + EXCESS_PER_LIMIT)
   }
 
