@@ -36,4 +36,6 @@ test('its first answers have the origin of the cluster and the timelines of its 
   const hasWaited = Number(described.now) - askedMs >= 1_000
   expect(described.originClusterId === clusterId || hasWaited).toBe(true)
   expect(topic.timelines).toHaveLength(1)
+  expect(joined.context.topics.knowsLineage).toBe(true)
+  expect((await clusterClient(joined.url).describeCluster({})).originClusterId).toBe(clusterId)
 })
