@@ -13,6 +13,7 @@ export * from './gen/millrace/v1alpha1/console_pb.ts'
 export * from './gen/millrace/v1alpha1/errors_pb.ts'
 export * from './gen/millrace/v1alpha1/groups_pb.ts'
 export * from './gen/millrace/v1alpha1/log_pb.ts'
+export * from './gen/millrace/v1alpha1/partition_commands_pb.ts'
 export * from './gen/millrace/v1alpha1/peer_pb.ts'
 export * from './gen/millrace/v1alpha1/record_pb.ts'
 export * from './gen/millrace/v1alpha1/result_state_pb.ts'
@@ -31,8 +32,8 @@ export {
   encodePartitionCommand,
   encodeStoredCommand,
   type NewPartitionCommand,
-  scheduleCommand,
 } from './partition-command.ts'
 export { decodeHeaders, encodeHeaders } from './record-headers.ts'
+export { encodeScheduleCommand, scheduleCommand } from './schedule-command.ts'
 export { AboveLevelError, encodeStored, type StoredPart, storedLevel, storedName } from './stored-message.ts'
 export { type StreamDescription, streamDescription } from './stream-description.ts'

@@ -1,20 +1,10 @@
 /** The payload of a partition's `command` entries, to bytes and back. */
 
 import { create, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf'
-import {
-  type PartitionCommand,
-  PartitionCommandSchema,
-  type ScheduledRecordsSchema,
-} from './gen/millrace/v1alpha1/schedules_pb.ts'
+import { type PartitionCommand, PartitionCommandSchema } from './gen/millrace/v1alpha1/partition_commands_pb.ts'
 import { encodeStored } from './stored-message.ts'
 
 export type NewPartitionCommand = NonNullable<MessageInitShape<typeof PartitionCommandSchema>['command']>
-
-/** The command by which a client schedules records. */
-export function scheduleCommand(value: MessageInitShape<typeof ScheduledRecordsSchema>): NewPartitionCommand {
-  const hasRules = value.schedules?.some(({ rules }) => rules !== undefined)
-  return { case: hasRules ? 'scheduleWithRules' : 'schedule', value }
-}
 
 /** For a request. The leader that gets it knows whether the cluster may store it. */
 export function encodePartitionCommand(command: NewPartitionCommand): Uint8Array {

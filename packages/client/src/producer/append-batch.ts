@@ -2,7 +2,7 @@
  * Records on their way to one partition: a {@link BatchBuilder} that grows, then an {@link AppendBatch} that is sent. Both
  * keep, per record, who waits for it; a record whose caller gives up in time is taken out again.
  */
-import { encodePartitionCommand, scheduleCommand } from '@millrace/proto'
+import { encodeScheduleCommand } from '@millrace/proto'
 import { crc32, LIMITS, MillraceError, type RecordInput, RecordSetBuilder, recordInputs } from '@millrace/record'
 import type { LaneBatch } from '../lane/lane-slot.ts'
 import type { PartitionExpectation } from '../links/append-link.ts'
@@ -268,7 +268,7 @@ export function isScheduled({ routes }: AppendBatch): boolean {
 function pack(batch: AppendBatch): void {
   const { recordSet, routes } = batch
   const schedules = routes.flatMap(({ schedule }) => schedule ?? [])
-  batch.bytes = isScheduled(batch) ? encodePartitionCommand(scheduleCommand({ recordSet, schedules })) : recordSet
+  batch.bytes = isScheduled(batch) ? encodeScheduleCommand({ recordSet, schedules }) : recordSet
   batch.crc = crc32(batch.bytes)
 }
 

@@ -2,6 +2,12 @@
 
 /** The feature level of each field and enum value that is stored, by the name of its type. */
 export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, number>>>> = {
+  'millrace.v1alpha1.AcknowledgedJob': {
+    group: 16,
+    fence: 16,
+    offset: 16,
+    lock: 16,
+  },
   'millrace.v1alpha1.AddressedRecords': {
     topic: 12,
     topic_id: 12,
@@ -149,6 +155,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     commit: 7,
     is_unused: 9,
     deadlines: 14,
+    name: 16,
   },
   'millrace.v1alpha1.ConsumerGroupCheckpoint': {
     epoch: 2,
@@ -254,6 +261,8 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     topic: 12,
     group: 12,
     done: 12,
+    awaits_all: 16,
+    counts_parked: 16,
   },
   'millrace.v1alpha1.FlowEnd': {
     id: 12,
@@ -451,6 +460,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     caller: 12,
     call: 12,
     part: 12,
+    job: 16,
   },
   'millrace.v1alpha1.PartitionCommand': {
     schedule: 6,

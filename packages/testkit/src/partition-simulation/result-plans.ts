@@ -1,4 +1,5 @@
 /** The plans of the focuses `results` and `flows`. */
+import { FEATURE_LEVEL } from '@millrace/record'
 import { RESULT_LIMITS, RESULTS_LEVEL } from '@millrace/topics/partitions'
 import type { RandomStream } from '../simulation/base/random-stream.ts'
 import { ResultLog } from './checks/result-log.ts'
@@ -86,7 +87,7 @@ function clusterPlan(random: RandomStream): Omit<FocusPlan, 'workloads'> {
   const others: readonly FaultName[] = ['stall', 'throttle', 'full disk', 'removed old records']
   return {
     partitions: random.between(1, 2),
-    level: random.chance(0.08) ? RESULTS_LEVEL - 1 : RESULTS_LEVEL,
+    level: random.chance(0.08) ? RESULTS_LEVEL - 1 : random.chance(0.25) ? RESULTS_LEVEL : FEATURE_LEVEL,
     commitMs: random.pick([10, 10, 80]),
     // A call that gets no answer is sent again before the longer one is over.
     deposedMs: random.pick([400, 2_000]),

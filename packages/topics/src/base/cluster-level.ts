@@ -36,6 +36,8 @@ const USER_NAMES: Readonly<Record<string, string>> = {
   'ConsumerGroupSettings.key_concurrency': 'consumer groups with keyConcurrency',
   'ConsumerGroupSettings.key_rate_per_second': 'consumer groups with keyRatePerSecond',
   'ConsumerGroupSettings.rate_per_second': 'consumer groups with ratePerSecond',
+  'FlowCondition.awaits_all': 'flows with after.jobs',
+  'FlowCondition.counts_parked': 'flows with onParked',
   'HandOutEnd.results': 'results, appends to several partitions and flows',
   'Identity.expire_time': 'identities with an end',
   'Identity.signer_key': 'signers',

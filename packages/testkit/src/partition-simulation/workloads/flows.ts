@@ -144,7 +144,14 @@ export class Flows implements Workload {
     const groups = this.#groups.filter((_, i) => random.chance(i === 0 ? 0.9 : 0.3))
     const after = (groups.length === 0 ? this.#groups : groups).map(({ name }): FlowCondition => {
       const done = BigInt(Math.max(0, jobs + random.pick([0, 0, 0, 0, -1, 1, 3])))
-      return { $typeName: 'millrace.v1alpha1.FlowCondition', topic: random.pick(['', TOPIC]), group: name, done }
+      return {
+        $typeName: 'millrace.v1alpha1.FlowCondition',
+        topic: random.pick(['', TOPIC]),
+        group: name,
+        done,
+        awaitsAll: false,
+        countsParked: false,
+      }
     })
     const { topic, topicId, number } = flow.home
     const value = `last${this.#values++}`

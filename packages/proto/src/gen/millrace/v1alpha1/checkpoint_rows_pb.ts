@@ -4,17 +4,17 @@
 
 import type { GenFile, GenMessage } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc } from "@bufbuild/protobuf/codegenv2";
-import type { AddressedRecords, Decision, FlowCondition, FlowState, JobCounts } from "./result_state_pb.ts";
+import type { Decision, LeavingRecords } from "./partition_commands_pb.ts";
+import { file_millrace_v1alpha1_partition_commands } from "./partition_commands_pb.ts";
+import type { AddressedRecords, FlowCondition, FlowState, JobCounts } from "./result_state_pb.ts";
 import { file_millrace_v1alpha1_result_state } from "./result_state_pb.ts";
-import type { LeavingRecords } from "./schedules_pb.ts";
-import { file_millrace_v1alpha1_schedules } from "./schedules_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
 /**
  * Describes the file millrace/v1alpha1/checkpoint_rows.proto.
  */
 export const file_millrace_v1alpha1_checkpoint_rows: GenFile = /*@__PURE__*/
-  fileDesc("CidtaWxscmFjZS92MWFscGhhMS9jaGVja3BvaW50X3Jvd3MucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExInwKClJlc3VsdHNSb3cSEwoLbGFzdF9udW1iZXIYASABKAQSFgoOZm9yZ290dGVuX3RpbWUYAiABKAMSFAoMaXNfcmVzdG9yaW5nGAMgASgIEisKBnN0YWdlZBgEIAEoCzIbLm1pbGxyYWNlLnYxYWxwaGExLkRlY2lzaW9uIm0KCU91dGJveFJvdxI0CgdyZWNvcmRzGAEgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuQWRkcmVzc2VkUmVjb3JkcxIOCgZjYWxsZXIYAiABKAwSDAoEY2FsbBgDIAEoBBIMCgRwYXJ0GAQgASgNImoKCUNhbGxlclJvdxINCgVpbmRleBgBIAEoBBIMCgR0aW1lGAIgASgDEhEKCW9wZW5fZnJvbRgDIAEoBBItCgVjYWxscxgEIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkRlY2lkZWRDYWxsIkIKC0RlY2lkZWRDYWxsEg4KBm51bWJlchgBIAEoBBIPCgdvZmZzZXRzGAIgAygSEhIKCnRpbWVzdGFtcHMYAyADKAMikQIKB0Zsb3dSb3cSKwoFc3RhdGUYASABKA4yHC5taWxscmFjZS52MWFscGhhMS5GbG93U3RhdGUSLwoFYWZ0ZXIYAiADKAsyIC5taWxscmFjZS52MWFscGhhMS5GbG93Q29uZGl0aW9uEhIKCnJlY29yZF9zZXQYAyABKAwSDQoFaW5kZXgYBCABKAQSEgoKc3RhcnRfdGltZRgFIAEoAxIQCghlbmRfdGltZRgGIAEoAxIsCgZjb3VudHMYByADKAsyHC5taWxscmFjZS52MWFscGhhMS5Kb2JDb3VudHMSMQoHY2FuY2VscxgIIAMoCzIgLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dDb25kaXRpb24iUwoHSm9ic1JvdxIMCgRqb2JzGAEgAygEEgwKBHRpbWUYAiABKAMSLAoGZ3JvdXBzGAMgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuRW5kZWRKb2JzIlYKCUVuZGVkSm9icxINCgVncm91cBgBIAEoBBIMCgRqb2JzGAIgAygEEiwKBmNvdW50cxgDIAEoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkpvYkNvdW50cyKMAQoTU2NoZWR1bGVzQ2hlY2twb2ludBITCgtsYXN0X251bWJlchgBIAEoBBIWCg5sYXN0X2lkX251bWJlchgCIAEoBBIyCgdsZWF2aW5nGAMgAygLMiEubWlsbHJhY2UudjFhbHBoYTEuTGVhdmluZ1JlY29yZHMSFAoMaXNfcmVzdG9yaW5nGAQgASgIYgZwcm90bzM", [file_millrace_v1alpha1_result_state, file_millrace_v1alpha1_schedules]);
+  fileDesc("CidtaWxscmFjZS92MWFscGhhMS9jaGVja3BvaW50X3Jvd3MucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExInwKClJlc3VsdHNSb3cSEwoLbGFzdF9udW1iZXIYASABKAQSFgoOZm9yZ290dGVuX3RpbWUYAiABKAMSFAoMaXNfcmVzdG9yaW5nGAMgASgIEisKBnN0YWdlZBgEIAEoCzIbLm1pbGxyYWNlLnYxYWxwaGExLkRlY2lzaW9uIp4BCglPdXRib3hSb3cSNAoHcmVjb3JkcxgBIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkFkZHJlc3NlZFJlY29yZHMSDgoGY2FsbGVyGAIgASgMEgwKBGNhbGwYAyABKAQSDAoEcGFydBgEIAEoDRIvCgNqb2IYBSABKAsyIi5taWxscmFjZS52MWFscGhhMS5BY2tub3dsZWRnZWRKb2IiTQoPQWNrbm93bGVkZ2VkSm9iEg0KBWdyb3VwGAEgASgEEg0KBWZlbmNlGAIgASgEEg4KBm9mZnNldBgDIAEoBBIMCgRsb2NrGAQgASgNImoKCUNhbGxlclJvdxINCgVpbmRleBgBIAEoBBIMCgR0aW1lGAIgASgDEhEKCW9wZW5fZnJvbRgDIAEoBBItCgVjYWxscxgEIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkRlY2lkZWRDYWxsIkIKC0RlY2lkZWRDYWxsEg4KBm51bWJlchgBIAEoBBIPCgdvZmZzZXRzGAIgAygSEhIKCnRpbWVzdGFtcHMYAyADKAMikQIKB0Zsb3dSb3cSKwoFc3RhdGUYASABKA4yHC5taWxscmFjZS52MWFscGhhMS5GbG93U3RhdGUSLwoFYWZ0ZXIYAiADKAsyIC5taWxscmFjZS52MWFscGhhMS5GbG93Q29uZGl0aW9uEhIKCnJlY29yZF9zZXQYAyABKAwSDQoFaW5kZXgYBCABKAQSEgoKc3RhcnRfdGltZRgFIAEoAxIQCghlbmRfdGltZRgGIAEoAxIsCgZjb3VudHMYByADKAsyHC5taWxscmFjZS52MWFscGhhMS5Kb2JDb3VudHMSMQoHY2FuY2VscxgIIAMoCzIgLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dDb25kaXRpb24iUwoHSm9ic1JvdxIMCgRqb2JzGAEgAygEEgwKBHRpbWUYAiABKAMSLAoGZ3JvdXBzGAMgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuRW5kZWRKb2JzIlYKCUVuZGVkSm9icxINCgVncm91cBgBIAEoBBIMCgRqb2JzGAIgAygEEiwKBmNvdW50cxgDIAEoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkpvYkNvdW50cyKMAQoTU2NoZWR1bGVzQ2hlY2twb2ludBITCgtsYXN0X251bWJlchgBIAEoBBIWCg5sYXN0X2lkX251bWJlchgCIAEoBBIyCgdsZWF2aW5nGAMgAygLMiEubWlsbHJhY2UudjFhbHBoYTEuTGVhdmluZ1JlY29yZHMSFAoMaXNfcmVzdG9yaW5nGAQgASgIYgZwcm90bzM", [file_millrace_v1alpha1_partition_commands, file_millrace_v1alpha1_result_state]);
 
 /**
  * @generated from message millrace.v1alpha1.ResultsRow
@@ -81,6 +81,13 @@ export type OutboxRow = Message<"millrace.v1alpha1.OutboxRow"> & {
    * @generated from field: uint32 part = 4;
    */
   part: number;
+
+  /**
+   * Absent: the records are not the results of a job, or were accepted below feature level 16.
+   *
+   * @generated from field: millrace.v1alpha1.AcknowledgedJob job = 5;
+   */
+  job?: AcknowledgedJob | undefined;
 };
 
 /**
@@ -89,6 +96,40 @@ export type OutboxRow = Message<"millrace.v1alpha1.OutboxRow"> & {
  */
 export const OutboxRowSchema: GenMessage<OutboxRow> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_checkpoint_rows, 1);
+
+/**
+ * @generated from message millrace.v1alpha1.AcknowledgedJob
+ */
+export type AcknowledgedJob = Message<"millrace.v1alpha1.AcknowledgedJob"> & {
+  /**
+   * Id of the consumer group.
+   *
+   * @generated from field: uint64 group = 1;
+   */
+  group: bigint;
+
+  /**
+   * @generated from field: uint64 fence = 2;
+   */
+  fence: bigint;
+
+  /**
+   * @generated from field: uint64 offset = 3;
+   */
+  offset: bigint;
+
+  /**
+   * @generated from field: uint32 lock = 4;
+   */
+  lock: number;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.AcknowledgedJob.
+ * Use `create(AcknowledgedJobSchema)` to create a new message.
+ */
+export const AcknowledgedJobSchema: GenMessage<AcknowledgedJob> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 2);
 
 /**
  * @generated from message millrace.v1alpha1.CallerRow
@@ -122,7 +163,7 @@ export type CallerRow = Message<"millrace.v1alpha1.CallerRow"> & {
  * Use `create(CallerRowSchema)` to create a new message.
  */
 export const CallerRowSchema: GenMessage<CallerRow> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 2);
+  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 3);
 
 /**
  * @generated from message millrace.v1alpha1.DecidedCall
@@ -151,7 +192,7 @@ export type DecidedCall = Message<"millrace.v1alpha1.DecidedCall"> & {
  * Use `create(DecidedCallSchema)` to create a new message.
  */
 export const DecidedCallSchema: GenMessage<DecidedCall> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 3);
+  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 4);
 
 /**
  * A flow in the partition where its last record waits.
@@ -211,7 +252,7 @@ export type FlowRow = Message<"millrace.v1alpha1.FlowRow"> & {
  * Use `create(FlowRowSchema)` to create a new message.
  */
 export const FlowRowSchema: GenMessage<FlowRow> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 4);
+  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 5);
 
 /**
  * A flow in a partition that has jobs of it. A set of offsets lists alternately how many are left out, from 0 on, and how
@@ -243,7 +284,7 @@ export type JobsRow = Message<"millrace.v1alpha1.JobsRow"> & {
  * Use `create(JobsRowSchema)` to create a new message.
  */
 export const JobsRowSchema: GenMessage<JobsRow> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 5);
+  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 6);
 
 /**
  * @generated from message millrace.v1alpha1.EndedJobs
@@ -274,7 +315,7 @@ export type EndedJobs = Message<"millrace.v1alpha1.EndedJobs"> & {
  * Use `create(EndedJobsSchema)` to create a new message.
  */
 export const EndedJobsSchema: GenMessage<EndedJobs> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 6);
+  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 7);
 
 /**
  * The checkpoint of a partition's waiting records and of the ids that it remembers, beside their pages
@@ -311,5 +352,5 @@ export type SchedulesCheckpoint = Message<"millrace.v1alpha1.SchedulesCheckpoint
  * Use `create(SchedulesCheckpointSchema)` to create a new message.
  */
 export const SchedulesCheckpointSchema: GenMessage<SchedulesCheckpoint> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 7);
+  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 8);
 

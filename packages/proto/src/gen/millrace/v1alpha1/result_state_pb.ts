@@ -10,7 +10,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/result_state.proto.
  */
 export const file_millrace_v1alpha1_result_state: GenFile = /*@__PURE__*/
-  fileDesc("CiRtaWxscmFjZS92MWFscGhhMS9yZXN1bHRfc3RhdGUucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIloKEEFkZHJlc3NlZFJlY29yZHMSDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQSEQoJcGFydGl0aW9uGAMgASgNEhIKCnJlY29yZF9zZXQYBCABKAwigQMKDlJlc3VsdHNDb21tYW5kEi0KBmRlY2lkZRgBIAEoCzIbLm1pbGxyYWNlLnYxYWxwaGExLkRlY2lzaW9uSAASMgoJZGVsaXZlcmVkGAIgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuRGVsaXZlcmllc0gAEiwKBmZvcmdldBgDIAEoCzIaLm1pbGxyYWNlLnYxYWxwaGExLlJvd0tleXNIABI0CgpzdGFydF9mbG93GAQgASgLMh4ubWlsbHJhY2UudjFhbHBoYTEuV2FpdGluZ0Zsb3dIABIwCgllbmRfZmxvd3MYBSABKAsyGy5taWxscmFjZS52MWFscGhhMS5GbG93RW5kc0gAEjcKC2ZvcmdldF9qb2JzGAYgASgLMiAubWlsbHJhY2UudjFhbHBoYTEuRm9yZ290dGVuSm9ic0gAEjIKB3Jlc3RhdGUYByABKAsyHy5taWxscmFjZS52MWFscGhhMS5SZXN0YXRlZFJvd3NIAEIJCgdjb21tYW5kInIKCERlY2lzaW9uEg4KBmNhbGxlchgBIAEoDBIOCgZudW1iZXIYAiABKAQSEQoJb3Blbl9mcm9tGAMgASgEEjMKBm90aGVycxgEIAMoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkFkZHJlc3NlZFJlY29yZHMiOwoKRGVsaXZlcmllcxItCgd0YXJnZXRzGAEgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuRGVsaXZlcmVkIl8KCURlbGl2ZXJlZBIQCgh0b3BpY19pZBgBIAEoBBIRCglwYXJ0aXRpb24YAiABKA0SLQoEbGFzdBgDIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLkxhc3RUcmFuc2ZlciJFCgxMYXN0VHJhbnNmZXISDgoGbnVtYmVyGAEgASgEEhIKCmVuZF9vZmZzZXQYAiABKAQSEQoJdGltZXN0YW1wGAMgASgDIhcKB1Jvd0tleXMSDAoEa2V5cxgBIAMoCSI7Cg1GbG93Q29uZGl0aW9uEg0KBXRvcGljGAEgASgJEg0KBWdyb3VwGAIgASgJEgwKBGRvbmUYAyABKAQicAoJSm9iQ291bnRzEhAKCGFwcGVuZGVkGAEgASgEEgwKBGRvbmUYAiABKAQSDwoHZHJvcHBlZBgDIAEoBBIRCgljYW5jZWxsZWQYBCABKAQSDwoHcmVtb3ZlZBgFIAEoBBIOCgZwYXJrZWQYBiABKAQiXgoLV2FpdGluZ0Zsb3cSCgoCaWQYASABKAkSLwoFYWZ0ZXIYAiADKAsyIC5taWxscmFjZS52MWFscGhhMS5GbG93Q29uZGl0aW9uEhIKCnJlY29yZF9zZXQYAyABKAwiNAoIRmxvd0VuZHMSKAoEZW5kcxgBIAMoCzIaLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dFbmQiwAEKB0Zsb3dFbmQSCgoCaWQYASABKAkSEwoLc3RhcnRfaW5kZXgYAiABKAQSMwoGdGFyZ2V0GAMgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuQWRkcmVzc2VkUmVjb3JkcxIsCgZjb3VudHMYBCADKAsyHC5taWxscmFjZS52MWFscGhhMS5Kb2JDb3VudHMSMQoHY2FuY2VscxgFIAMoCzIgLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dDb25kaXRpb24iQAoNRm9yZ290dGVuSm9icxIvCgVmbG93cxgBIAMoCzIgLm1pbGxyYWNlLnYxYWxwaGExLkZvcmdvdHRlbkZsb3ciPAoNRm9yZ290dGVuRmxvdxINCgV0b3BpYxgBIAEoCRIKCgJpZBgCIAEoCRIQCghhcHBlbmRlZBgDIAEoBCJUCgxSZXN0YXRlZFJvd3MSDAoEZnJvbRgBIAEoCRIQCgNlbmQYAiABKAlIAIgBARIMCgRrZXlzGAMgAygJEg4KBnZhbHVlcxgEIAMoDEIGCgRfZW5kKnIKCUZsb3dTdGF0ZRIaChZGTE9XX1NUQVRFX1VOU1BFQ0lGSUVEEAASFgoSRkxPV19TVEFURV9XQUlUSU5HEAESFwoTRkxPV19TVEFURV9GSU5JU0hFRBACEhgKFEZMT1dfU1RBVEVfQ0FOQ0VMTEVEEANiBnByb3RvMw");
+  fileDesc("CiRtaWxscmFjZS92MWFscGhhMS9yZXN1bHRfc3RhdGUucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIloKEEFkZHJlc3NlZFJlY29yZHMSDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQSEQoJcGFydGl0aW9uGAMgASgNEhIKCnJlY29yZF9zZXQYBCABKAwiRQoMTGFzdFRyYW5zZmVyEg4KBm51bWJlchgBIAEoBBISCgplbmRfb2Zmc2V0GAIgASgEEhEKCXRpbWVzdGFtcBgDIAEoAyJmCg1GbG93Q29uZGl0aW9uEg0KBXRvcGljGAEgASgJEg0KBWdyb3VwGAIgASgJEgwKBGRvbmUYAyABKAQSEgoKYXdhaXRzX2FsbBgEIAEoCBIVCg1jb3VudHNfcGFya2VkGAUgASgIInAKCUpvYkNvdW50cxIQCghhcHBlbmRlZBgBIAEoBBIMCgRkb25lGAIgASgEEg8KB2Ryb3BwZWQYAyABKAQSEQoJY2FuY2VsbGVkGAQgASgEEg8KB3JlbW92ZWQYBSABKAQSDgoGcGFya2VkGAYgASgEKnIKCUZsb3dTdGF0ZRIaChZGTE9XX1NUQVRFX1VOU1BFQ0lGSUVEEAASFgoSRkxPV19TVEFURV9XQUlUSU5HEAESFwoTRkxPV19TVEFURV9GSU5JU0hFRBACEhgKFEZMT1dfU1RBVEVfQ0FOQ0VMTEVEEANiBnByb3RvMw");
 
 /**
  * Records for one partition. They are appended there together, as one batch.
@@ -51,155 +51,6 @@ export const AddressedRecordsSchema: GenMessage<AddressedRecords> = /*@__PURE__*
   messageDesc(file_millrace_v1alpha1_result_state, 0);
 
 /**
- * Empty: changes nothing. When it is applied, so is everything that was proposed before.
- *
- * @generated from message millrace.v1alpha1.ResultsCommand
- */
-export type ResultsCommand = Message<"millrace.v1alpha1.ResultsCommand"> & {
-  /**
-   * @generated from oneof millrace.v1alpha1.ResultsCommand.command
-   */
-  command: {
-    /**
-     * @generated from field: millrace.v1alpha1.Decision decide = 1;
-     */
-    value: Decision;
-    case: "decide";
-  } | {
-    /**
-     * @generated from field: millrace.v1alpha1.Deliveries delivered = 2;
-     */
-    value: Deliveries;
-    case: "delivered";
-  } | {
-    /**
-     * Keys of rows about partitions of deleted topics.
-     *
-     * @generated from field: millrace.v1alpha1.RowKeys forget = 3;
-     */
-    value: RowKeys;
-    case: "forget";
-  } | {
-    /**
-     * @generated from field: millrace.v1alpha1.WaitingFlow start_flow = 4;
-     */
-    value: WaitingFlow;
-    case: "startFlow";
-  } | {
-    /**
-     * @generated from field: millrace.v1alpha1.FlowEnds end_flows = 5;
-     */
-    value: FlowEnds;
-    case: "endFlows";
-  } | {
-    /**
-     * @generated from field: millrace.v1alpha1.ForgottenJobs forget_jobs = 6;
-     */
-    value: ForgottenJobs;
-    case: "forgetJobs";
-  } | {
-    /**
-     * After entries were given up, replicas may have different rows. The leader tells them its own.
-     *
-     * @generated from field: millrace.v1alpha1.RestatedRows restate = 7;
-     */
-    value: RestatedRows;
-    case: "restate";
-  } | { case: undefined; value?: undefined };
-};
-
-/**
- * Describes the message millrace.v1alpha1.ResultsCommand.
- * Use `create(ResultsCommandSchema)` to create a new message.
- */
-export const ResultsCommandSchema: GenMessage<ResultsCommand> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_result_state, 1);
-
-/**
- * A call of AppendAll. It counts if the next entry holds the records of the deciding partition, and with that entry.
- *
- * @generated from message millrace.v1alpha1.Decision
- */
-export type Decision = Message<"millrace.v1alpha1.Decision"> & {
-  /**
-   * As in AppendAllRequest.
-   *
-   * @generated from field: bytes caller = 1;
-   */
-  caller: Uint8Array;
-
-  /**
-   * @generated from field: uint64 number = 2;
-   */
-  number: bigint;
-
-  /**
-   * @generated from field: uint64 open_from = 3;
-   */
-  openFrom: bigint;
-
-  /**
-   * @generated from field: repeated millrace.v1alpha1.AddressedRecords others = 4;
-   */
-  others: AddressedRecords[];
-};
-
-/**
- * Describes the message millrace.v1alpha1.Decision.
- * Use `create(DecisionSchema)` to create a new message.
- */
-export const DecisionSchema: GenMessage<Decision> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_result_state, 2);
-
-/**
- * @generated from message millrace.v1alpha1.Deliveries
- */
-export type Deliveries = Message<"millrace.v1alpha1.Deliveries"> & {
-  /**
-   * @generated from field: repeated millrace.v1alpha1.Delivered targets = 1;
-   */
-  targets: Delivered[];
-};
-
-/**
- * Describes the message millrace.v1alpha1.Deliveries.
- * Use `create(DeliveriesSchema)` to create a new message.
- */
-export const DeliveriesSchema: GenMessage<Deliveries> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_result_state, 3);
-
-/**
- * A partition has all records that were addressed to it, up to a number.
- *
- * @generated from message millrace.v1alpha1.Delivered
- */
-export type Delivered = Message<"millrace.v1alpha1.Delivered"> & {
-  /**
-   * @generated from field: uint64 topic_id = 1;
-   */
-  topicId: bigint;
-
-  /**
-   * @generated from field: uint32 partition = 2;
-   */
-  partition: number;
-
-  /**
-   * Absent: its topic was deleted, so all records for it are dropped.
-   *
-   * @generated from field: millrace.v1alpha1.LastTransfer last = 3;
-   */
-  last?: LastTransfer | undefined;
-};
-
-/**
- * Describes the message millrace.v1alpha1.Delivered.
- * Use `create(DeliveredSchema)` to create a new message.
- */
-export const DeliveredSchema: GenMessage<Delivered> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_result_state, 4);
-
-/**
  * The last transfer that a partition has appended for another one.
  *
  * @generated from message millrace.v1alpha1.LastTransfer
@@ -230,24 +81,7 @@ export type LastTransfer = Message<"millrace.v1alpha1.LastTransfer"> & {
  * Use `create(LastTransferSchema)` to create a new message.
  */
 export const LastTransferSchema: GenMessage<LastTransfer> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_result_state, 5);
-
-/**
- * @generated from message millrace.v1alpha1.RowKeys
- */
-export type RowKeys = Message<"millrace.v1alpha1.RowKeys"> & {
-  /**
-   * @generated from field: repeated string keys = 1;
-   */
-  keys: string[];
-};
-
-/**
- * Describes the message millrace.v1alpha1.RowKeys.
- * Use `create(RowKeysSchema)` to create a new message.
- */
-export const RowKeysSchema: GenMessage<RowKeys> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_result_state, 6);
+  messageDesc(file_millrace_v1alpha1_result_state, 1);
 
 /**
  * What the last record of a flow waits for: a consumer group has ended so many of the flow's jobs.
@@ -271,6 +105,21 @@ export type FlowCondition = Message<"millrace.v1alpha1.FlowCondition"> & {
    * @generated from field: uint64 done = 3;
    */
   done: bigint;
+
+  /**
+   * `done` is the number of jobs that callers add. The flow also waits for the jobs that these add by their results, and for
+   * every other job that is known to be open.
+   *
+   * @generated from field: bool awaits_all = 4;
+   */
+  awaitsAll: boolean;
+
+  /**
+   * A parked job has ended, as failed.
+   *
+   * @generated from field: bool counts_parked = 5;
+   */
+  countsParked: boolean;
 };
 
 /**
@@ -278,7 +127,7 @@ export type FlowCondition = Message<"millrace.v1alpha1.FlowCondition"> & {
  * Use `create(FlowConditionSchema)` to create a new message.
  */
 export const FlowConditionSchema: GenMessage<FlowCondition> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_result_state, 7);
+  messageDesc(file_millrace_v1alpha1_result_state, 2);
 
 /**
  * The jobs of a flow, for one consumer group. Each job that has ended counts once, in the way in which it ended first.
@@ -318,7 +167,7 @@ export type JobCounts = Message<"millrace.v1alpha1.JobCounts"> & {
   removed: bigint;
 
   /**
-   * Parked now. These have not ended.
+   * Parked now. These have not ended, unless the condition has `counts_parked`.
    *
    * @generated from field: uint64 parked = 6;
    */
@@ -330,186 +179,7 @@ export type JobCounts = Message<"millrace.v1alpha1.JobCounts"> & {
  * Use `create(JobCountsSchema)` to create a new message.
  */
 export const JobCountsSchema: GenMessage<JobCounts> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_result_state, 8);
-
-/**
- * @generated from message millrace.v1alpha1.WaitingFlow
- */
-export type WaitingFlow = Message<"millrace.v1alpha1.WaitingFlow"> & {
-  /**
-   * @generated from field: string id = 1;
-   */
-  id: string;
-
-  /**
-   * All of them must hold.
-   *
-   * @generated from field: repeated millrace.v1alpha1.FlowCondition after = 2;
-   */
-  after: FlowCondition[];
-
-  /**
-   * An encoded RecordSet with the last record.
-   *
-   * @generated from field: bytes record_set = 3;
-   */
-  recordSet: Uint8Array;
-};
-
-/**
- * Describes the message millrace.v1alpha1.WaitingFlow.
- * Use `create(WaitingFlowSchema)` to create a new message.
- */
-export const WaitingFlowSchema: GenMessage<WaitingFlow> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_result_state, 9);
-
-/**
- * @generated from message millrace.v1alpha1.FlowEnds
- */
-export type FlowEnds = Message<"millrace.v1alpha1.FlowEnds"> & {
-  /**
-   * @generated from field: repeated millrace.v1alpha1.FlowEnd ends = 1;
-   */
-  ends: FlowEnd[];
-};
-
-/**
- * Describes the message millrace.v1alpha1.FlowEnds.
- * Use `create(FlowEndsSchema)` to create a new message.
- */
-export const FlowEndsSchema: GenMessage<FlowEnds> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_result_state, 10);
-
-/**
- * Counts only if the flow still waits as the entry `start_index` has said.
- *
- * @generated from message millrace.v1alpha1.FlowEnd
- */
-export type FlowEnd = Message<"millrace.v1alpha1.FlowEnd"> & {
-  /**
-   * @generated from field: string id = 1;
-   */
-  id: string;
-
-  /**
-   * 0: its last record was not scheduled.
-   *
-   * @generated from field: uint64 start_index = 2;
-   */
-  startIndex: bigint;
-
-  /**
-   * Where the last record goes, without `record_set`. Absent: the flow is cancelled.
-   *
-   * @generated from field: millrace.v1alpha1.AddressedRecords target = 3;
-   */
-  target?: AddressedRecords | undefined;
-
-  /**
-   * One for each condition.
-   *
-   * @generated from field: repeated millrace.v1alpha1.JobCounts counts = 4;
-   */
-  counts: JobCounts[];
-
-  /**
-   * Jobs that have not ended are cancelled for these consumer groups; `done` has no meaning.
-   *
-   * @generated from field: repeated millrace.v1alpha1.FlowCondition cancels = 5;
-   */
-  cancels: FlowCondition[];
-};
-
-/**
- * Describes the message millrace.v1alpha1.FlowEnd.
- * Use `create(FlowEndSchema)` to create a new message.
- */
-export const FlowEndSchema: GenMessage<FlowEnd> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_result_state, 11);
-
-/**
- * A partition need not count the jobs of these flows any more.
- *
- * @generated from message millrace.v1alpha1.ForgottenJobs
- */
-export type ForgottenJobs = Message<"millrace.v1alpha1.ForgottenJobs"> & {
-  /**
-   * @generated from field: repeated millrace.v1alpha1.ForgottenFlow flows = 1;
-   */
-  flows: ForgottenFlow[];
-};
-
-/**
- * Describes the message millrace.v1alpha1.ForgottenJobs.
- * Use `create(ForgottenJobsSchema)` to create a new message.
- */
-export const ForgottenJobsSchema: GenMessage<ForgottenJobs> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_result_state, 12);
-
-/**
- * @generated from message millrace.v1alpha1.ForgottenFlow
- */
-export type ForgottenFlow = Message<"millrace.v1alpha1.ForgottenFlow"> & {
-  /**
-   * @generated from field: string topic = 1;
-   */
-  topic: string;
-
-  /**
-   * @generated from field: string id = 2;
-   */
-  id: string;
-
-  /**
-   * Counts only if the partition still has so many jobs of the flow.
-   *
-   * @generated from field: uint64 appended = 3;
-   */
-  appended: bigint;
-};
-
-/**
- * Describes the message millrace.v1alpha1.ForgottenFlow.
- * Use `create(ForgottenFlowSchema)` to create a new message.
- */
-export const ForgottenFlowSchema: GenMessage<ForgottenFlow> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_result_state, 13);
-
-/**
- * All rows with keys in [from, end).
- *
- * @generated from message millrace.v1alpha1.RestatedRows
- */
-export type RestatedRows = Message<"millrace.v1alpha1.RestatedRows"> & {
-  /**
-   * @generated from field: string from = 1;
-   */
-  from: string;
-
-  /**
-   * Absent: these are the last ones.
-   *
-   * @generated from field: optional string end = 2;
-   */
-  end?: string | undefined;
-
-  /**
-   * @generated from field: repeated string keys = 3;
-   */
-  keys: string[];
-
-  /**
-   * @generated from field: repeated bytes values = 4;
-   */
-  values: Uint8Array[];
-};
-
-/**
- * Describes the message millrace.v1alpha1.RestatedRows.
- * Use `create(RestatedRowsSchema)` to create a new message.
- */
-export const RestatedRowsSchema: GenMessage<RestatedRows> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_result_state, 14);
+  messageDesc(file_millrace_v1alpha1_result_state, 3);
 
 /**
  * @generated from enum millrace.v1alpha1.FlowState

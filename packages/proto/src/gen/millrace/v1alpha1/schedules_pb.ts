@@ -4,110 +4,43 @@
 
 import type { GenFile, GenMessage } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc } from "@bufbuild/protobuf/codegenv2";
-import type { ResultsCommand } from "./result_state_pb.ts";
-import { file_millrace_v1alpha1_result_state } from "./result_state_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
 /**
  * Describes the file millrace/v1alpha1/schedules.proto.
  */
 export const file_millrace_v1alpha1_schedules: GenFile = /*@__PURE__*/
-  fileDesc("CiFtaWxscmFjZS92MWFscGhhMS9zY2hlZHVsZXMucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIrEEChBQYXJ0aXRpb25Db21tYW5kEjcKCHNjaGVkdWxlGBQgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuU2NoZWR1bGVkUmVjb3Jkc0gAEjUKBmNhbmNlbBgVIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkNhbmNlbGxlZFJlY29yZHNIABIwCgRjb3B5GBYgASgLMiAubWlsbHJhY2UudjFhbHBoYTEuQ29waWVkUmVjb3Jkc0gAEjIKBG5leHQYFyABKAsyIi5taWxscmFjZS52MWFscGhhMS5OZXh0T2NjdXJyZW5jZXNIABIyCgVsZWF2ZRgYIAEoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkxlYXZpbmdSZWNvcmRzSAASLQoEbGVmdBgZIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk51bWJlckxpc3RIABIwCgVwYWdlcxgaIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLldhaXRpbmdQYWdlc0gAEjQKB3Jlc3VsdHMYGyABKAsyIS5taWxscmFjZS52MWFscGhhMS5SZXN1bHRzQ29tbWFuZEgAEkIKE3NjaGVkdWxlX3dpdGhfcnVsZXMYHCABKAsyIy5taWxscmFjZS52MWFscGhhMS5TY2hlZHVsZWRSZWNvcmRzSAASLQoEc2tpcBgdIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk51bWJlckxpc3RIAEIJCgdjb21tYW5kIlYKEFNjaGVkdWxlZFJlY29yZHMSEgoKcmVjb3JkX3NldBgBIAEoDBIuCglzY2hlZHVsZXMYAiADKAsyGy5taWxscmFjZS52MWFscGhhMS5TY2hlZHVsZSK8AQoIU2NoZWR1bGUSCgoCaWQYASABKAkSEgoFYXRfbXMYAiABKANIAIgBARIVCghkZWxheV9tcxgDIAEoBEgBiAEBEgwKBGNyb24YBCABKAkSEQoJdGltZV96b25lGAUgASgJEhAKCGV2ZXJ5X21zGAYgASgEEi8KBXJ1bGVzGAcgASgLMiAubWlsbHJhY2UudjFhbHBoYTEuU2NoZWR1bGVSdWxlc0IICgZfYXRfbXNCCwoJX2RlbGF5X21zIpkBCg1TY2hlZHVsZVJ1bGVzEhkKDGF0X2xhdGVzdF9tcxgBIAEoBEgAiAEBEhUKCHVudGlsX21zGAIgASgDSAGIAQESDQoFdGltZXMYAyABKA0SFQoNb3ZlcmxhcF9ncm91cBgEIAEoCRISCgppc191bm5hbWVkGAUgASgIQg8KDV9hdF9sYXRlc3RfbXNCCwoJX3VudGlsX21zIiIKEENhbmNlbGxlZFJlY29yZHMSDgoGaGFzaGVzGAEgAygMIlYKDUNvcGllZFJlY29yZHMSNAoHcmVjb3JkcxgBIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLlNjaGVkdWxlZFJlY29yZHMSDwoHbnVtYmVycxgCIAMoBCKDAQoMV2FpdGluZ1BhZ2VzEg0KBWZpcnN0GAEgASgEEgsKA2VuZBgCIAEoBBItCgVwYWdlcxgDIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLldhaXRpbmdQYWdlEhgKC2xhc3RfbnVtYmVyGAQgASgESACIAQFCDgoMX2xhc3RfbnVtYmVyIm4KC1dhaXRpbmdQYWdlEgwKBHBhZ2UYASABKAQSDAoEcm93cxgCIAEoDBIOCgZzdGF0ZXMYAyABKAwSMwoLcnVsZV9zdGF0ZXMYBCABKAsyHi5taWxscmFjZS52MWFscGhhMS5XYWl0aW5nUGFnZSJCCgpOdW1iZXJMaXN0Eg8KB251bWJlcnMYASADKAQSEgoKcGFydGl0aW9ucxgCIAMoDRIPCgdvZmZzZXRzGAMgAygEIjIKD05leHRPY2N1cnJlbmNlcxIPCgdudW1iZXJzGAEgAygEEg4KBmR1ZV9tcxgCIAMoAyI0Cg5MZWF2aW5nUmVjb3JkcxIRCglwYXJ0aXRpb24YASABKA0SDwoHbnVtYmVycxgCIAMoBGIGcHJvdG8z", [file_millrace_v1alpha1_result_state]);
+  fileDesc("CiFtaWxscmFjZS92MWFscGhhMS9zY2hlZHVsZXMucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIpkBCg9TY2hlZHVsZUNvbW1hbmQSNwoIc2NoZWR1bGUYFCABKAsyIy5taWxscmFjZS52MWFscGhhMS5TY2hlZHVsZWRSZWNvcmRzSAASQgoTc2NoZWR1bGVfd2l0aF9ydWxlcxgcIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLlNjaGVkdWxlZFJlY29yZHNIAEIJCgdjb21tYW5kIlYKEFNjaGVkdWxlZFJlY29yZHMSEgoKcmVjb3JkX3NldBgBIAEoDBIuCglzY2hlZHVsZXMYAiADKAsyGy5taWxscmFjZS52MWFscGhhMS5TY2hlZHVsZSK8AQoIU2NoZWR1bGUSCgoCaWQYASABKAkSEgoFYXRfbXMYAiABKANIAIgBARIVCghkZWxheV9tcxgDIAEoBEgBiAEBEgwKBGNyb24YBCABKAkSEQoJdGltZV96b25lGAUgASgJEhAKCGV2ZXJ5X21zGAYgASgEEi8KBXJ1bGVzGAcgASgLMiAubWlsbHJhY2UudjFhbHBoYTEuU2NoZWR1bGVSdWxlc0IICgZfYXRfbXNCCwoJX2RlbGF5X21zIpkBCg1TY2hlZHVsZVJ1bGVzEhkKDGF0X2xhdGVzdF9tcxgBIAEoBEgAiAEBEhUKCHVudGlsX21zGAIgASgDSAGIAQESDQoFdGltZXMYAyABKA0SFQoNb3ZlcmxhcF9ncm91cBgEIAEoCRISCgppc191bm5hbWVkGAUgASgIQg8KDV9hdF9sYXRlc3RfbXNCCwoJX3VudGlsX21zYgZwcm90bzM");
 
 /**
- * Records that wait in a partition until they are due, and what ends their waiting: the payload of its `command` frames.
- * From feature level 6 on. Empty: takes the producer's number, and changes nothing.
+ * The fields of PartitionCommand that clients send.
  *
- * @generated from message millrace.v1alpha1.PartitionCommand
+ * @generated from message millrace.v1alpha1.ScheduleCommand
  */
-export type PartitionCommand = Message<"millrace.v1alpha1.PartitionCommand"> & {
+export type ScheduleCommand = Message<"millrace.v1alpha1.ScheduleCommand"> & {
   /**
-   * None of these is a field of RecordSet: a leader of older software finds a set without records, and refuses it.
-   *
-   * @generated from oneof millrace.v1alpha1.PartitionCommand.command
+   * @generated from oneof millrace.v1alpha1.ScheduleCommand.command
    */
   command: {
     /**
-     * Comes from clients, in place of a record set.
-     *
      * @generated from field: millrace.v1alpha1.ScheduledRecords schedule = 20;
      */
     value: ScheduledRecords;
     case: "schedule";
   } | {
     /**
-     * @generated from field: millrace.v1alpha1.CancelledRecords cancel = 21;
-     */
-    value: CancelledRecords;
-    case: "cancel";
-  } | {
-    /**
-     * Waiting records that stand in a part of the log which is about to be removed.
-     *
-     * @generated from field: millrace.v1alpha1.CopiedRecords copy = 22;
-     */
-    value: CopiedRecords;
-    case: "copy";
-  } | {
-    /**
-     * @generated from field: millrace.v1alpha1.NextOccurrences next = 23;
-     */
-    value: NextOccurrences;
-    case: "next";
-  } | {
-    /**
-     * @generated from field: millrace.v1alpha1.LeavingRecords leave = 24;
-     */
-    value: LeavingRecords;
-    case: "leave";
-  } | {
-    /**
-     * Numbers of records that their new partition has.
-     *
-     * @generated from field: millrace.v1alpha1.NumberList left = 25;
-     */
-    value: NumberList;
-    case: "left";
-  } | {
-    /**
-     * After entries were given up, replicas may know different records. The leader tells them which ones wait.
-     *
-     * @generated from field: millrace.v1alpha1.WaitingPages pages = 26;
-     */
-    value: WaitingPages;
-    case: "pages";
-  } | {
-    /**
-     * Changes the outbox and the flows instead of what waits for a time.
-     *
-     * @generated from field: millrace.v1alpha1.ResultsCommand results = 27;
-     */
-    value: ResultsCommand;
-    case: "results";
-  } | {
-    /**
-     * As `schedule`, where some of the records have rules. Older leaders refuse it; in `schedule` they would ignore the rules.
-     *
      * @generated from field: millrace.v1alpha1.ScheduledRecords schedule_with_rules = 28;
      */
     value: ScheduledRecords;
     case: "scheduleWithRules";
-  } | {
-    /**
-     * Repeated records that are due, and do not come this time.
-     *
-     * @generated from field: millrace.v1alpha1.NumberList skip = 29;
-     */
-    value: NumberList;
-    case: "skip";
   } | { case: undefined; value?: undefined };
 };
 
 /**
- * Describes the message millrace.v1alpha1.PartitionCommand.
- * Use `create(PartitionCommandSchema)` to create a new message.
+ * Describes the message millrace.v1alpha1.ScheduleCommand.
+ * Use `create(ScheduleCommandSchema)` to create a new message.
  */
-export const PartitionCommandSchema: GenMessage<PartitionCommand> = /*@__PURE__*/
+export const ScheduleCommandSchema: GenMessage<ScheduleCommand> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_schedules, 0);
 
 /**
@@ -243,198 +176,4 @@ export type ScheduleRules = Message<"millrace.v1alpha1.ScheduleRules"> & {
  */
 export const ScheduleRulesSchema: GenMessage<ScheduleRules> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_schedules, 3);
-
-/**
- * @generated from message millrace.v1alpha1.CancelledRecords
- */
-export type CancelledRecords = Message<"millrace.v1alpha1.CancelledRecords"> & {
-  /**
-   * Each 16 bytes.
-   *
-   * @generated from field: repeated bytes hashes = 1;
-   */
-  hashes: Uint8Array[];
-};
-
-/**
- * Describes the message millrace.v1alpha1.CancelledRecords.
- * Use `create(CancelledRecordsSchema)` to create a new message.
- */
-export const CancelledRecordsSchema: GenMessage<CancelledRecords> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_schedules, 4);
-
-/**
- * @generated from message millrace.v1alpha1.CopiedRecords
- */
-export type CopiedRecords = Message<"millrace.v1alpha1.CopiedRecords"> & {
-  /**
-   * @generated from field: millrace.v1alpha1.ScheduledRecords records = 1;
-   */
-  records?: ScheduledRecords | undefined;
-
-  /**
-   * Under which they wait. Each record that still does gets a new number.
-   *
-   * @generated from field: repeated uint64 numbers = 2;
-   */
-  numbers: bigint[];
-};
-
-/**
- * Describes the message millrace.v1alpha1.CopiedRecords.
- * Use `create(CopiedRecordsSchema)` to create a new message.
- */
-export const CopiedRecordsSchema: GenMessage<CopiedRecords> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_schedules, 5);
-
-/**
- * All waiting records with numbers of the pages [first, end), in the form of checkpoints.
- *
- * @generated from message millrace.v1alpha1.WaitingPages
- */
-export type WaitingPages = Message<"millrace.v1alpha1.WaitingPages"> & {
-  /**
-   * @generated from field: uint64 first = 1;
-   */
-  first: bigint;
-
-  /**
-   * @generated from field: uint64 end = 2;
-   */
-  end: bigint;
-
-  /**
-   * @generated from field: repeated millrace.v1alpha1.WaitingPage pages = 3;
-   */
-  pages: WaitingPage[];
-
-  /**
-   * These were the last ones: the highest number that was given. Absent: more follow.
-   *
-   * @generated from field: optional uint64 last_number = 4;
-   */
-  lastNumber?: bigint | undefined;
-};
-
-/**
- * Describes the message millrace.v1alpha1.WaitingPages.
- * Use `create(WaitingPagesSchema)` to create a new message.
- */
-export const WaitingPagesSchema: GenMessage<WaitingPages> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_schedules, 6);
-
-/**
- * @generated from message millrace.v1alpha1.WaitingPage
- */
-export type WaitingPage = Message<"millrace.v1alpha1.WaitingPage"> & {
-  /**
-   * @generated from field: uint64 page = 1;
-   */
-  page: bigint;
-
-  /**
-   * @generated from field: bytes rows = 2;
-   */
-  rows: Uint8Array;
-
-  /**
-   * Two bits for each of its numbers.
-   *
-   * @generated from field: bytes states = 3;
-   */
-  states: Uint8Array;
-
-  /**
-   * The page with the same numbers that says how far the records with rules are. Absent: none has rules.
-   *
-   * @generated from field: millrace.v1alpha1.WaitingPage rule_states = 4;
-   */
-  ruleStates?: WaitingPage | undefined;
-};
-
-/**
- * Describes the message millrace.v1alpha1.WaitingPage.
- * Use `create(WaitingPageSchema)` to create a new message.
- */
-export const WaitingPageSchema: GenMessage<WaitingPage> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_schedules, 7);
-
-/**
- * @generated from message millrace.v1alpha1.NumberList
- */
-export type NumberList = Message<"millrace.v1alpha1.NumberList"> & {
-  /**
-   * @generated from field: repeated uint64 numbers = 1;
-   */
-  numbers: bigint[];
-
-  /**
-   * In `left`: where each record is now. Empty: not known, or none of them has rules.
-   *
-   * @generated from field: repeated uint32 partitions = 2;
-   */
-  partitions: number[];
-
-  /**
-   * @generated from field: repeated uint64 offsets = 3;
-   */
-  offsets: bigint[];
-};
-
-/**
- * Describes the message millrace.v1alpha1.NumberList.
- * Use `create(NumberListSchema)` to create a new message.
- */
-export const NumberListSchema: GenMessage<NumberList> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_schedules, 8);
-
-/**
- * When repeated records come again.
- *
- * @generated from message millrace.v1alpha1.NextOccurrences
- */
-export type NextOccurrences = Message<"millrace.v1alpha1.NextOccurrences"> & {
-  /**
-   * @generated from field: repeated uint64 numbers = 1;
-   */
-  numbers: bigint[];
-
-  /**
-   * 0: never.
-   *
-   * @generated from field: repeated int64 due_ms = 2;
-   */
-  dueMs: bigint[];
-};
-
-/**
- * Describes the message millrace.v1alpha1.NextOccurrences.
- * Use `create(NextOccurrencesSchema)` to create a new message.
- */
-export const NextOccurrencesSchema: GenMessage<NextOccurrences> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_schedules, 9);
-
-/**
- * Records that are due, and whose key belongs to another partition since there are more.
- *
- * @generated from message millrace.v1alpha1.LeavingRecords
- */
-export type LeavingRecords = Message<"millrace.v1alpha1.LeavingRecords"> & {
-  /**
-   * @generated from field: uint32 partition = 1;
-   */
-  partition: number;
-
-  /**
-   * @generated from field: repeated uint64 numbers = 2;
-   */
-  numbers: bigint[];
-};
-
-/**
- * Describes the message millrace.v1alpha1.LeavingRecords.
- * Use `create(LeavingRecordsSchema)` to create a new message.
- */
-export const LeavingRecordsSchema: GenMessage<LeavingRecords> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_schedules, 10);
 

@@ -63,6 +63,8 @@ export type GroupCommit = CommittedPosition & CommitFence
 
 export interface GroupChange {
   readonly group: number
+  /** Only while the partition has jobs of flows. */
+  readonly name?: string | undefined
   /** All but `open` counts only if the group is in this epoch. */
   readonly epoch: number
   /** The offset with which the group begins here. */
@@ -81,6 +83,14 @@ export interface GroupChange {
   readonly deadlines?: readonly MemberDeadline[]
 }
 
+/** A job that was acknowledged with results. Fence and offset identify it in its partition. */
+export interface AcknowledgedJob {
+  readonly group: number
+  readonly fence: number
+  readonly offset: number
+  readonly lock: number
+}
+
 /** Where a change stands, and what it may refer to. */
 export interface ChangePosition {
   readonly index: number
@@ -90,5 +100,7 @@ export interface ChangePosition {
   readonly logStartOffset: number
   readonly nextOffset: number
   /** Takes the results of a record, at the moment at which it is done. */
-  readonly onResults?: (fence: number, offset: number, results: readonly AddressedRecords[]) => void
+  readonly onResults?: (job: AcknowledgedJob, results: readonly AddressedRecords[]) => void
+  /** Returns the change that is applied in place of the stored one. It must be the same on all replicas. */
+  readonly amend?: (change: GroupChange) => GroupChange
 }

@@ -14,6 +14,7 @@ import {
 } from '@millrace/proto'
 import { Fifo, MillraceError, recordSetIndex } from '@millrace/record'
 import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
+import type { AcknowledgedJob } from '../../groups/state/consumer-change.ts'
 import { messageCodec, type Row, type RowCodec, RowTable } from './row-table.ts'
 
 /** Which records of a call of `appendAll`. */
@@ -23,13 +24,19 @@ export interface CallPart {
   readonly part: number
 }
 
-export interface OutboxItem {
+/** Where an item comes from. The last record of a flow has neither member. */
+interface ItemOrigin {
+  /** The call that waits for the place of the records. */
+  readonly of?: CallPart | undefined
+  /** The job that ends when all of its items have arrived. */
+  readonly job?: AcknowledgedJob | undefined
+}
+
+export interface OutboxItem extends ItemOrigin {
   readonly number: number
   readonly records: AddressedRecords
   /** How many they are. */
   readonly count: number
-  /** Somebody wants to know where the records are stored. */
-  readonly of: CallPart | undefined
 }
 
 export type Target = Pick<AddressedRecords, 'topicId' | 'partition'>
@@ -81,6 +88,8 @@ export class Outbox {
   lastNumber: number
   bytes = 0
   readonly #queues = new Map<string, TargetQueue>()
+  /** The number of items of each job, by {@link jobKey}. */
+  readonly #itemsOfJob = new Map<string, number>()
 
   constructor(rows: readonly Row[], lastNumber: number) {
     this.items = new RowTable('o', ITEM_CODEC, rows)
@@ -100,12 +109,17 @@ export class Outbox {
     return item !== undefined && targetKey(item.records) === key
   }
 
+  /** Whether results of the job are still here. */
+  hasJob(job: Pick<AcknowledgedJob, 'fence' | 'offset'>): boolean {
+    return this.#itemsOfJob.has(jobKey(job))
+  }
+
   /** @param timeMs of the entry */
-  add({ topic, topicId, partition, recordSet }: AddressedRecords, timeMs: number, of?: CallPart): void {
+  add({ topic, topicId, partition, recordSet }: AddressedRecords, timeMs: number, { of, job }: ItemOrigin = {}): void {
     this.lastNumber = Math.max(this.lastNumber + 1, NUMBERS_PER_MS * timeMs)
     // A view would keep the whole entry.
     const records = create(AddressedRecordsSchema, { topic, topicId, partition, recordSet: new Uint8Array(recordSet) })
-    const item = { number: this.lastNumber, records, count: countOf(records), of }
+    const item = { number: this.lastNumber, records, count: countOf(records), of, job }
     this.items.set(String(item.number), item)
     this.#enqueue(item)
   }
@@ -127,6 +141,7 @@ export class Outbox {
       queue.records -= item.count
       queue.bytes -= bytesOf(item.records)
       this.bytes -= bytesOf(item.records)
+      this.#countForJob(item, -1)
       removed.push(item)
     }
     if (queue?.items.length === 0) this.#queues.delete(key)
@@ -143,17 +158,44 @@ export class Outbox {
     queue.records += item.count
     queue.bytes += bytesOf(item.records)
     this.bytes += bytesOf(item.records)
+    this.#countForJob(item, 1)
   }
+
+  #countForJob({ job }: OutboxItem, step: 1 | -1): void {
+    if (job === undefined) return
+    const key = jobKey(job)
+    const items = (this.#itemsOfJob.get(key) ?? 0) + step
+    if (items === 0) this.#itemsOfJob.delete(key)
+    else this.#itemsOfJob.set(key, items)
+  }
+}
+
+function jobKey({ fence, offset }: Pick<AcknowledgedJob, 'fence' | 'offset'>): string {
+  return `${fence} ${offset}`
 }
 
 const ROW = messageCodec(OutboxRowSchema)
 
 const ITEM_CODEC: RowCodec<OutboxItem> = {
-  encode: ({ records, of }) =>
-    ROW.encode(create(OutboxRowSchema, { records, ...(of && { ...of, call: BigInt(of.call) }) })),
+  encode: ({ records, of, job }) =>
+    ROW.encode(
+      create(OutboxRowSchema, {
+        records,
+        ...(of && { ...of, call: BigInt(of.call) }),
+        ...(job && {
+          job: { group: BigInt(job.group), fence: BigInt(job.fence), offset: BigInt(job.offset), lock: job.lock },
+        }),
+      }),
+    ),
   decode: (bytes, key) => {
-    const { records, caller, call, part } = ROW.decode(bytes, key)
+    const { records, caller, call, part, job: stored } = ROW.decode(bytes, key)
     const of = caller.length === 0 ? undefined : { caller, call: Number(call), part }
-    return { number: Number(key), records: records!, count: countOf(records!), of }
+    const job = stored && {
+      group: Number(stored.group),
+      fence: Number(stored.fence),
+      offset: Number(stored.offset),
+      lock: stored.lock,
+    }
+    return { number: Number(key), records: records!, count: countOf(records!), of, job }
   },
 }

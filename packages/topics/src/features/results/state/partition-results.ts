@@ -10,6 +10,7 @@ import {
   type AddressedRecords,
   type Delivered,
   LastTransferSchema,
+  OutboxRowSchema,
   PartitionCommandSchema,
   type RestatedRows,
   type ResultsCommand,
@@ -18,6 +19,7 @@ import {
 import { type Frame, type FrameHeader, framePayload, MillraceError, recordSetFlows } from '@millrace/record'
 import type { StateEntry } from '../../../checkpoints/state-store.ts'
 import { isMarked, readMark } from '../../../partition/frame-marks.ts'
+import type { AcknowledgedJob } from '../../groups/state/consumer-change.ts'
 import type { AppliedChange, ConsumerChanges, PartitionConsumers } from '../../groups/state/partition-consumers.ts'
 import { DROPPED } from './callers.ts'
 import { CountedJobs } from './counted-jobs.ts'
@@ -28,6 +30,8 @@ import { ResultTables } from './result-tables.ts'
 import type { Row } from './row-table.ts'
 
 export const RESULTS_LEVEL: number = storedLevel(PartitionCommandSchema.field.results)
+/** From this level on a job ends when its results have arrived, and the home of a flow stores its counts. */
+export const JOB_ENDS_LEVEL: number = storedLevel(OutboxRowSchema.field.job)
 
 const KIND = 0x52 // R
 
@@ -71,6 +75,11 @@ export class PartitionResults {
       return new MillraceError('LEADER_STARTING', 'the partition is restoring its flows, after a loss of entries')
     if (jobs.bytes < bytesMax) return undefined
     return new MillraceError('SCHEDULE_FULL', `the partition has jobs of ${jobs.size} open flows, and no room for more`)
+  }
+
+  /** Whether the changes of consumer groups have to carry the names of their groups. */
+  needsGroupNames(level: number): boolean {
+    return level >= JOB_ENDS_LEVEL && this.tables.jobs.size > 0
   }
 
   /** @returns whether so much has changed that the next checkpoint has to hold everything */
@@ -122,9 +131,9 @@ export class PartitionResults {
   }
 
   /** A job is done by the entry that is being applied, so its results count. */
-  acknowledged(fence: number, offset: number, results: readonly AddressedRecords[], timeMs: number): void {
-    for (const records of results) this.tables.outbox.add(records, timeMs)
-    this.counted.add(fence, offset)
+  acknowledged(job: AcknowledgedJob, results: readonly AddressedRecords[], { timestamp, level }: FrameHeader): void {
+    for (const records of results) this.tables.outbox.add(records, timestamp, level < JOB_ENDS_LEVEL ? {} : { job })
+    this.counted.add(job.fence, job.offset)
     this.onChange?.()
   }
 
@@ -182,7 +191,8 @@ export class PartitionResults {
     } else if (staged !== undefined) {
       const call = { caller: new Uint8Array(staged.caller), call: Number(staged.number) }
       callers.decided(staged, header)
-      for (const [i, records] of staged.others.entries()) outbox.add(records, timestamp, { ...call, part: i + 1 })
+      for (const [i, records] of staged.others.entries())
+        outbox.add(records, timestamp, { of: { ...call, part: i + 1 } })
     }
     this.onChange?.()
   }
