@@ -105,6 +105,7 @@ function callsOf(own: string): Calls {
     ['FlowService/DescribeFlow', flow],
     ['FlowService/ListFlows', { topic: own }],
     ['FlowService/ReportJobs', { topic: own, partition: 1, fromTopic: own }, forNodes],
+    ['FlowService/CloseJobs', { topic: own, partition: 1, closed: { topic: own } }, forNodes],
     ['FlowService/EndFlow', { ...flow, cancelJobs: true }],
     ['GroupService/DeleteGroup', group],
     ['TopicService/TrimPartition', { topic: own, partition: 1, beforeOffset: '1' }],

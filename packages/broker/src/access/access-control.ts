@@ -324,6 +324,14 @@ export class AccessControl {
     if (!isGranted(identity.grants, need, target)) throw denied(identity.name, need, target)
   }
 
+  /** @see CallRights.consumable */
+  consumableBy(caller: Caller): readonly string[] {
+    if (caller.type === 'anyone' || caller.type === 'node') return ['*']
+    const grants = caller.type === 'signed' ? [] : (this.#grantsOf(caller) ?? [])
+    if (grants.some(({ permission }) => permission === 'administer')) return ['*']
+    return grants.filter(({ permission }) => permission === 'consume').map(({ topics }) => topics)
+  }
+
   /** What the caller uses of this node; undefined for callers without limits. */
   useOf(caller: Caller): IdentityUse | undefined {
     if (caller.type === 'account') return this.isKnown(caller) ? this.#uses.ofAccount(caller) : undefined

@@ -117,6 +117,10 @@ export class CallAccess implements CallRights {
     return this.#holds
   }
 
+  get consumable(): readonly string[] {
+    return this.#control.consumableBy(this.caller)
+  }
+
   may(need: Permission, topic = '', group = ''): boolean {
     try {
       this.#control.check(this.caller, need, { topic, group })

@@ -14,6 +14,8 @@ export interface CallRights {
   readonly topic: string
   /** Whether the identity has limits, so that its records are counted. */
   readonly isLimited: boolean
+  /** The topics and groups that the caller may consume, as patterns of grants. */
+  readonly consumable: readonly string[]
   /** What the caller may make this node hold. */
   readonly held: Allowance
   /**

@@ -1,7 +1,7 @@
 /** Whether grants include what a call needs. Pure. */
 import { isWithinPrefix, type StreamScope } from '@millrace/credentials'
 import { Permission } from '@millrace/proto'
-import { type GrantInfo, grantedNames, grantedPermission, wirePermission } from '@millrace/topics'
+import { type GrantInfo, grantedNames, grantedPermission, matchesName, wirePermission } from '@millrace/topics'
 import { shortened } from '../base/support/shortened.ts'
 
 /** What a call is about. Empty: no topic, or the topic as a whole. */
@@ -74,7 +74,7 @@ function covers(topics: string, target: Target): boolean {
 function matches(pattern: string, name: string): boolean {
   if (name === '' || pattern === '') return false
   if (name === ANY) return true
-  return pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : pattern === name
+  return matchesName(pattern, name)
 }
 
 const WORDS: ReadonlyMap<Permission, string> = new Map<Permission, string>([

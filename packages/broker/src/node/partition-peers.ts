@@ -4,7 +4,7 @@ import { appendAsNode } from '../core/append/append-as-node.ts'
 import { askIds } from '../core/append/find-ids.ts'
 import type { BrokerContext } from '../core/cluster/broker-context.ts'
 import { askOpenKeys } from '../features/groups/open-keys.ts'
-import { sendJobsReport, sendTransfer } from '../features/results/outbox-calls.ts'
+import { sendCloseJobs, sendJobsReport, sendTransfer } from '../features/results/outbox-calls.ts'
 import { askUnfinished } from '../features/schedules/find-unfinished.ts'
 
 /** @param context is created after the topics, and before a partition can lead */
@@ -16,5 +16,6 @@ export function partitionPeers(context: () => BrokerContext): PartitionPeers {
     openKeys: (group, question) => askOpenKeys(context(), group, question),
     transfer: request => sendTransfer(context(), request),
     reportJobs: request => sendJobsReport(context(), request),
+    closeJobs: request => sendCloseJobs(context(), request),
   }
 }

@@ -256,6 +256,7 @@ const NEEDED: Readonly<Record<string, () => Json>> = {
   Transfer: () => ({ source: made++, number: 1, recordSet }),
   StartFlow: () => ({ id: `f${made++}`, after: [{ group: 'g', done: 1 }], recordSet }),
   EndFlow: () => ({ id: `f${made++}`, cancels: [{ group: 'g' }] }),
+  CloseJobs: () => ({ closed: { topic: 'demo', flows: [{ id: 'f' }] } }),
   ReportJobs: () => ({ fromTopic: 'demo', flows: [{ id: 'f', groups: [{ group: 'g' }] }] }),
   AppendToStream: () => ({
     topic: 'keyed',

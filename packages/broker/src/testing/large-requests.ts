@@ -160,6 +160,8 @@ const USUAL: Readonly<Record<string, (at: number) => JsonObject>> = {
   DescribeFlowRequest: () => ({ id: 'flow' }),
   EndFlowRequest: () => ({ id: 'flow' }),
   ReportJobsRequest: () => ({ fromTopic: LARGE.topic }),
+  CloseJobsRequest: () => ({ closed: { topic: LARGE.topic } }),
+  ClosedFlow: at => ({ id: `flow-${at}` }),
   JobsReport: at => ({ id: `flow-${at}`, appended: 1 }),
   GroupJobs: at => ({ group: `${LARGE.group}-${at}`, counts: { appended: 1 } }),
   SeekGroupRequest: () => ({ to: { earliest: true } }),

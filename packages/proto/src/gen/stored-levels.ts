@@ -8,6 +8,10 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     offset: 16,
     lock: 16,
   },
+  'millrace.v1alpha1.AddedJobs': {
+    key: 16,
+    jobs: 16,
+  },
   'millrace.v1alpha1.AddressedRecords': {
     topic: 12,
     topic_id: 12,
@@ -28,6 +32,12 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     config: 3,
     id: 3,
     nodes: 3,
+  },
+  'millrace.v1alpha1.AnnouncedJobs': {
+    source: 16,
+    number: 16,
+    source_key: 16,
+    added: 16,
   },
   'millrace.v1alpha1.CallerRow': {
     index: 12,
@@ -134,6 +144,17 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     client_url: 1,
     peer_address: 1,
   },
+  'millrace.v1alpha1.ClosedFlow': {
+    id: 16,
+    cancel_groups: 16,
+    rights: 16,
+    until_time: 16,
+  },
+  'millrace.v1alpha1.ClosedFlows': {
+    topic: 16,
+    topic_id: 16,
+    flows: 16,
+  },
   'millrace.v1alpha1.Codec': {
     CODEC_UNSPECIFIED: 1,
     CODEC_ZSTD: 1,
@@ -196,6 +217,10 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     records: 6,
     numbers: 6,
   },
+  'millrace.v1alpha1.CountsRow': {
+    sources: 16,
+    cancelled_by: 16,
+  },
   'millrace.v1alpha1.CreateConsumerGroupCommand': {
     topic_id: 2,
     name: 2,
@@ -256,6 +281,8 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     group: 12,
     jobs: 12,
     counts: 12,
+    name: 16,
+    delivering: 16,
   },
   'millrace.v1alpha1.FlowCondition': {
     topic: 12,
@@ -270,6 +297,10 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     target: 12,
     counts: 12,
     cancels: 12,
+    rights: 16,
+    notified: 16,
+    cancelled_by: 16,
+    summary: 16,
   },
   'millrace.v1alpha1.FlowEnds': {
     ends: 12,
@@ -283,6 +314,8 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     end_time: 12,
     counts: 12,
     cancels: 12,
+    rights: 16,
+    key_hash: 16,
   },
   'millrace.v1alpha1.FlowState': {
     FLOW_STATE_UNSPECIFIED: 12,
@@ -290,8 +323,16 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     FLOW_STATE_FINISHED: 12,
     FLOW_STATE_CANCELLED: 12,
   },
+  'millrace.v1alpha1.FlowTopic': {
+    topic: 16,
+    topic_id: 16,
+  },
   'millrace.v1alpha1.ForgetNodesCommand': {
     nodes: 1,
+  },
+  'millrace.v1alpha1.ForgottenCounts': {
+    sources: 16,
+    topic_ids: 16,
   },
   'millrace.v1alpha1.ForgottenFlow': {
     topic: 12,
@@ -300,6 +341,10 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
   },
   'millrace.v1alpha1.ForgottenJobs': {
     flows: 12,
+  },
+  'millrace.v1alpha1.ForgottenSource': {
+    source: 16,
+    ids: 16,
   },
   'millrace.v1alpha1.Grant': {
     permission: 4,
@@ -326,6 +371,10 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
   'millrace.v1alpha1.GroupEnd': {
     group: 15,
     next_offset: 15,
+  },
+  'millrace.v1alpha1.GroupJobs': {
+    group: 16,
+    counts: 16,
   },
   'millrace.v1alpha1.GroupRange': {
     first: 3,
@@ -395,10 +444,33 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     removed: 12,
     parked: 12,
   },
+  'millrace.v1alpha1.JobReports': {
+    source: 16,
+    flows: 16,
+  },
+  'millrace.v1alpha1.JobSource': {
+    topic: 16,
+    topic_id: 16,
+    partition: 16,
+    index: 16,
+    report: 16,
+  },
+  'millrace.v1alpha1.JobsReport': {
+    id: 16,
+    appended: 16,
+    groups: 16,
+    sent: 16,
+    received: 16,
+    cancelled_flows: 16,
+    time: 16,
+  },
   'millrace.v1alpha1.JobsRow': {
     jobs: 12,
     time: 12,
     groups: 12,
+    sent: 16,
+    received: 16,
+    cancelled_flows: 16,
   },
   'millrace.v1alpha1.LastTransfer': {
     number: 12,
@@ -461,6 +533,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     call: 12,
     part: 12,
     job: 16,
+    added: 16,
   },
   'millrace.v1alpha1.PartitionCommand': {
     schedule: 6,
@@ -563,12 +636,19 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     end_flows: 12,
     forget_jobs: 12,
     restate: 12,
+    count_jobs: 16,
+    forget_counts: 16,
+    close_jobs: 16,
+    bind_topic: 16,
+    forget_topic: 16,
+    announce: 16,
   },
   'millrace.v1alpha1.ResultsRow': {
     last_number: 12,
     forgotten_time: 12,
     is_restoring: 12,
     staged: 12,
+    announced: 16,
   },
   'millrace.v1alpha1.RevokeAccountCommand': {
     name: 13,

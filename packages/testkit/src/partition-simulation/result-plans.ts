@@ -54,15 +54,18 @@ export function flowsPlan(random: RandomStream): FocusPlan {
   const forgetting = abandons && { endedFlowMs: FORGETTING_MS, unscheduledFlowMs: FORGETTING_MS }
   const operations = ['seek', 'seek', 'cancelled record', 'dropped records', 'removed open records'] as const
   const workers = workersPlan(random, operations)
+  const common = clusterPlan(random)
+  // Other runs have to end without a recount.
+  const recounting = (abandons || common.faults.includes('lost range')) && { recountMs: 2_000 }
   return {
-    ...clusterPlan(random),
+    ...common,
     otherPartitions,
     growths: random.chance(0.15) ? [1] : [],
-    limits: [[RESULT_LIMITS, { ...smallLimits(random), ...forgetting }]],
+    limits: [[RESULT_LIMITS, { ...smallLimits(random), ...forgetting, ...recounting }]],
     workloads: cluster => {
       const log = new ResultLog(cluster)
       const outputs = new Outputs(cluster, otherPartitions, 0.7)
-      const results = new Acknowledgements(cluster, log, outputs, random.pick([0, 0.25]))
+      const results = new Acknowledgements(cluster, log, outputs, random.pick([0, 0.25, 0.5]))
       const failures = ['failed', 'parked', 'parked', 'returned'] as const
       const consumers = [
         new Workers(cluster, { ...workers, failures, results }),

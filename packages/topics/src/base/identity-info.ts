@@ -181,6 +181,11 @@ export function grantedNames(topics: string): { readonly topic: string; readonly
   return { topic: topics.slice(0, slash), group: topics.slice(slash + 1) }
 }
 
+/** @param pattern a name, or the beginning of names, followed by `*` */
+export function matchesName(pattern: string, name: string): boolean {
+  return pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : pattern === name
+}
+
 /** Whether an identity has a permission for one consumer group. */
 export function hasGroupGrant({ grants }: NewIdentity): boolean {
   return grants.some(({ permission, topics }) => permission === 'consume' && grantedNames(topics).group !== undefined)

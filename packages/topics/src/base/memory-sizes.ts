@@ -7,13 +7,20 @@ export const MEMORY_SIZES = {
   /** In addition, for `until`, `times`, `overlap` or `atLatest`. */
   scheduleRules: 35,
   recordId: 160,
-  /** A flow that has jobs in a partition, with the totals that the flow's home keeps of them. */
-  flowWithJobs: 1_300,
+  /** A flow that has jobs in a partition. */
+  flowWithJobs: 750,
   /** In addition, for each run of jobs that follow each other, and for each consumer group of the topic. */
   jobRange: 100,
-  jobsOfGroup: 700,
+  jobsOfGroup: 350,
+  /** In the home of a flow: the report of a partition, each consumer group in it, and each partition in its added jobs. */
+  jobSource: 550,
+  groupOfSource: 300,
+  addedJobs: 200,
   waitingFlow: 750,
-  endedFlow: 850,
+  /** Without its encoded row. */
+  endedFlow: 100,
+  /** In each partition that refuses its jobs. */
+  cancelledFlow: 600,
   flowCondition: 200,
   /** The records of one job or call for one partition, in an outbox. */
   outboxItem: 400,

@@ -34,6 +34,12 @@ const RESULTS: Readonly<Record<NonNullable<ResultsCommand['command']['case']>, E
   forget: 'control',
   endFlows: 'control',
   forgetJobs: 'control',
+  countJobs: 'control',
+  forgetCounts: 'control',
+  closeJobs: 'control',
+  bindTopic: 'control',
+  forgetTopic: 'control',
+  announce: 'data',
 }
 
 export function contentOf({ kind, payload }: Pick<FrameBody, 'kind' | 'payload'>): EntryContent {

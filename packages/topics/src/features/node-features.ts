@@ -144,6 +144,7 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
     const replicas = this.#options.replicas()
     for (const replica of replicas) this.#indexKeys(replica)
     for (const replica of replicas) replica.groups.catalogueChanged()
+    this.results.catalogueChanged()
   }
 
   /**

@@ -1,5 +1,12 @@
 /** The calls that features make from one partition to the leader of another, wherever it runs. */
-import type { LastTransfer, ReportJobsRequest, ReportJobsResponse, TransferRequest } from '@millrace/proto'
+import type {
+  CloseJobsRequest,
+  CloseJobsResponse,
+  LastTransfer,
+  ReportJobsRequest,
+  ReportJobsResponse,
+  TransferRequest,
+} from '@millrace/proto'
 import type { ConsumerGroupInfo } from '../catalogue/consumer-group-info.ts'
 import type { AppendBatch, Appended } from '../partition/partition.ts'
 import type { KeyAnswer, KeyQuestion } from './groups/dispatch/moved-keys.ts'
@@ -23,4 +30,6 @@ export interface PartitionPeers {
   transfer(request: TransferRequest): Promise<LastTransfer>
   /** Answered by `FlowLeader.report`. */
   reportJobs(request: ReportJobsRequest): Promise<ReportJobsResponse>
+  /** Answered by `ResultsHost.closeJobs`. */
+  closeJobs(request: CloseJobsRequest): Promise<CloseJobsResponse>
 }

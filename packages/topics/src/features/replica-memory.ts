@@ -11,11 +11,11 @@ export const REPLICA_MEMORY: Readonly<Record<string, Measure>> = {
     schedules.waiting.ruleRows.size * MEMORY_SIZES.scheduleRules,
   recordIds: replica => replica.rememberedIds * MEMORY_SIZES.recordId,
   flowJobs: ({ machine, groups }) => {
-    const { jobs } = machine.results.tables
-    return jobs.bytes + jobs.size * Math.max(1, groups.size) * MEMORY_SIZES.jobsOfGroup
+    const { jobs, flows } = machine.results.tables
+    return flows.counts.bytes + jobs.bytes + jobs.size * Math.max(1, groups.size) * MEMORY_SIZES.jobsOfGroup
   },
   waitingFlows: ({ machine }) => machine.results.tables.flows.bytes,
-  endedFlows: ({ machine }) => machine.results.tables.flows.endedBytes,
+  endedFlows: ({ machine }) => machine.results.tables.flows.endedBytes + machine.results.tables.cancelled.bytes,
   outboxes: ({ machine }) => machine.results.tables.outbox.bytes,
   callers: ({ machine }) => machine.results.tables.callers.bytes,
   // Groups count before they have begun to read the partition: only their creation can be refused.

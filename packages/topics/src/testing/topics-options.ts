@@ -26,6 +26,7 @@ export function noPeers(): TopicsOptions['peers'] {
     openKeys: unreachable,
     transfer: unreachable,
     reportJobs: unreachable,
+    closeJobs: unreachable,
   }
 }
 

@@ -9,7 +9,7 @@ import { onThisNode } from '../../core/calls/row.ts'
 import type { BrokerFeature } from '../contract/broker-feature.ts'
 import { appendAll, withCaller } from './append-all.ts'
 import { asPage, describeFlow, endFlow, listFlows, shown, startFlow, withCancels } from './flow-calls.ts'
-import { describeOutbox, reportJobs, transfer } from './outbox-calls.ts'
+import { closeJobs, describeOutbox, reportJobs, transfer } from './outbox-calls.ts'
 import { addResultMetrics } from './result-metrics.ts'
 
 declare module '../../core/cluster/broker-context.ts' {
@@ -35,6 +35,7 @@ export const RESULTS: BrokerFeature<'results'> = {
     onThisNode(flows.listFlows, asPage(onPartitionLeaders(flows.listFlows, listFlows).run)),
     onThisNode(flows.endFlow, shown(withCancels(onPartitionLeaders(flows.endFlow, endFlow).run))),
     onPartitionLeaders(flows.reportJobs, reportJobs),
+    onPartitionLeaders(flows.closeJobs, closeJobs),
   ],
   requestLimits: {
     lists: {
@@ -46,6 +47,13 @@ export const RESULTS: BrokerFeature<'results'> = {
       'ListFlowsRequest.states': 4,
       'ReportJobsRequest.flows': 1_000,
       'JobsReport.groups': 10_000,
+      'JobsReport.sent': 10_000,
+      'JobsReport.received': 10_000,
+      'TransferRequest.added': LIMITS.recordsPerSetMax,
+      'EndFlowRequest.rights': 4_096,
+      'ClosedFlows.flows': 1_000,
+      'ClosedFlow.cancelGroups': 10_000,
+      'ClosedFlow.rights': 4_096,
     },
     longTexts: {},
   },

@@ -33,7 +33,12 @@ export const startFlow: PartitionMethod<Calls['startFlow']> = {
     if (request.after.length === 0)
       throw new MillraceError('INVALID_ARGUMENT', 'after: a flow has to wait for something')
     for (const condition of request.after) await checkCondition(context, condition)
-    return toHome(context, { ...request, after: request.after.map(known) }, request.topicId)
+    const split = await toHome(context, { ...request, after: request.after.map(known) }, request.topicId)
+    // An older leader would ignore these fields.
+    for (const field of ['awaitsAll', 'countsParked'] as const)
+      if (request.after.some(condition => condition[field]))
+        context.topics.level.assert(FlowConditionSchema.field[field])
+    return split
   },
   handle: async (_context, partition, request, call) => ({
     flow: await inTime(partition.results.flows.start(request), cutoffsOf(call)),
@@ -94,7 +99,9 @@ export function withCancels(run: Run<Calls['endFlow']>): Run<Calls['endFlow']> {
     access?.recheck()
     // Any caller can say that it passes a call on.
     if (access !== undefined) for (const one of cancels) alsoRequire(access, Permission.CONSUME, one.topic, one.group)
-    return run(context, { ...request, cancels }, call)
+    const isFromNode = forwarded && (access === undefined || ['node', 'anyone'].includes(access.caller.type))
+    const ownRights = request.cancelJobs ? (access?.consumable ?? ['*']) : []
+    return run(context, { ...request, cancels, rights: isFromNode ? request.rights : [...ownRights] }, call)
   }
 }
 
@@ -145,8 +152,8 @@ async function cancelsOf(
 }
 
 /** Without unknown fields, which would be stored. */
-function known({ topic, group, done }: FlowCondition): FlowCondition {
-  return create(FlowConditionSchema, { topic, group, done })
+function known({ topic, group, done, awaitsAll, countsParked }: FlowCondition): FlowCondition {
+  return create(FlowConditionSchema, { topic, group, done, awaitsAll, countsParked })
 }
 
 /** The group may be created later, by its first worker. A topic with a wrong name would be waited for indefinitely. */

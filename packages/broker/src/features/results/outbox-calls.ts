@@ -1,5 +1,7 @@
 /** What outboxes and flows ask of other partitions, and what an outbox holds. */
 import {
+  type CloseJobsRequest,
+  type CloseJobsResponse,
   FlowService,
   type LastTransfer,
   type ReportJobsRequest,
@@ -7,6 +9,7 @@ import {
   ResultService,
   type TransferRequest,
 } from '@millrace/proto'
+import { MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { TopicInfo } from '@millrace/topics'
 import { cutoffsOf, inTime } from '../../core/calls/in-time.ts'
@@ -14,7 +17,7 @@ import { checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { PartitionMethod } from '../../core/cluster/node-call.ts'
 
-/** A leader that is frozen is given up after this time. Both calls may be repeated. */
+/** A leader that is frozen is given up after this time. The calls may be repeated. */
 const ANSWER_TIMEOUT_MS = 2_000
 
 export async function sendTransfer(context: BrokerContext, request: TransferRequest): Promise<LastTransfer> {
@@ -24,6 +27,10 @@ export async function sendTransfer(context: BrokerContext, request: TransferRequ
 
 export function sendJobsReport(context: BrokerContext, request: ReportJobsRequest): Promise<ReportJobsResponse> {
   return context.call(FlowService.method.reportJobs, request, { deadline: performance.now() + ANSWER_TIMEOUT_MS })
+}
+
+export function sendCloseJobs(context: BrokerContext, request: CloseJobsRequest): Promise<CloseJobsResponse> {
+  return context.call(FlowService.method.closeJobs, request, { deadline: performance.now() + ANSWER_TIMEOUT_MS })
 }
 
 export const transfer: PartitionMethod<typeof ResultService.method.transfer> = {
@@ -37,10 +44,21 @@ export const transfer: PartitionMethod<typeof ResultService.method.transfer> = {
 
 export const reportJobs: PartitionMethod<typeof FlowService.method.reportJobs> = {
   isBackground: true,
-  split: (context, request) => toPartition(context, request),
-  handle: async (_context, partition, request) => ({
-    flows: partition.results.flows.report(request),
+  split: (context, request) => toPartition(context, request, request.topicId),
+  handle: async (_context, partition, request, call) => ({
+    flows: await inTime(partition.results.flows.report(request), cutoffsOf(call)),
   }),
+  join: ([answer]) => answer!,
+}
+
+export const closeJobs: PartitionMethod<typeof FlowService.method.closeJobs> = {
+  isBackground: true,
+  split: (context, request) => toPartition(context, request, request.topicId),
+  handle: async (context, partition, { closed }, call) => {
+    if (closed === undefined) throw new MillraceError('INVALID_ARGUMENT', 'closed: is missing')
+    const topicId = BigInt((await findTopic(context, closed.topic, closed.topicId)).id)
+    return await inTime(partition.results.closeJobs({ ...closed, topicId }), cutoffsOf(call))
+  },
   join: ([answer]) => answer!,
 }
 
@@ -74,7 +92,7 @@ export function forPartitions<R extends { readonly partition?: number | undefine
 async function toPartition<R extends { readonly topic: string; readonly partition: number }>(
   context: BrokerContext,
   request: R,
-  topicId = 0n,
+  topicId: bigint,
 ): Promise<{ readonly topic: TopicInfo; readonly requests: ReadonlyMap<number, R> }> {
   const topic = await findTopic(context, request.topic, topicId, request.partition)
   return { topic, requests: forPartitions(topic, request) }

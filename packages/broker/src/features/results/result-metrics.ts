@@ -26,10 +26,26 @@ const METRICS: readonly LabelledMetric<ResultProgress>[] = [
   },
 ]
 
+/** Flows that have waited for less get no series, so that the ids of healthy flows do not become labels. */
+const STALLED_MIN_MS = 60_000
+
+const STALLED: LabelledMetric<ResultProgress> = {
+  name: 'millrace_flow_stalled_seconds',
+  type: 'gauge',
+  help: 'The longest time without progress among the waiting flows of a topic, from a minute on.',
+  read: ({ stalled }) => (stalled !== undefined && stalled.ms > STALLED_MIN_MS ? stalled.ms / 1_000 : undefined),
+}
+
 export const addResultMetrics: AddMetrics = (registry, { results }) => {
   const help = 'Results that this node has dropped, since the topic that they were meant for was deleted.'
   addCounter(registry, 'millrace_outbox_dropped_records_total', help, () =>
     [...results.dropped.values()].reduce((total, records) => total + records, 0),
   )
-  return () => renderLabelled(METRICS, results.progress(), ({ topic }) => ({ topic }))
+  return () => {
+    const rows = results.progress()
+    return (
+      renderLabelled(METRICS, rows, ({ topic }) => ({ topic })) +
+      renderLabelled([STALLED], rows, ({ topic, stalled }) => ({ topic, flow: stalled?.id ?? '' }))
+    )
+  }
 }

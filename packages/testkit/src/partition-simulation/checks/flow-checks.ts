@@ -1,15 +1,17 @@
-/**
- * What must hold of flows. Counts their jobs from the committed records and the states of consumer groups, apart from how the
- * partitions count them, and compares that with the entry that ends a flow and with what programs are told.
- */
+/** What must hold of flows. Compares their jobs with the entry that ends a flow, and with what programs are told. */
 import { type FlowName, FrameKind, framePayload } from '@millrace/record'
 import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
-import { decodePartitionCommand, type Flow, type FlowCondition, FlowState } from '@millrace/topics/partitions'
+import {
+  decodePartitionCommand,
+  type Flow,
+  type FlowCondition,
+  FlowState,
+  JOB_ENDS_LEVEL,
+} from '@millrace/topics/partitions'
 import { invariant } from '../../simulation/invariants/violation.ts'
 import type { SimCluster } from '../cluster/sim-cluster.ts'
 import type { Committed, SimPartition } from '../cluster/sim-partition.ts'
-import { TOPIC } from '../cluster/sim-process.ts'
-import { changeOf } from './group-checks.ts'
+import { type Job, JobLog } from './job-log.ts'
 import type { ResultLog, Unit } from './result-log.ts'
 
 /** A last record, and what it waits for. */
@@ -17,19 +19,19 @@ export interface Version {
   readonly unit: Unit
   readonly after: readonly FlowCondition[]
   readonly recordSet: Uint8Array
-}
-
-interface Job {
-  readonly partition: SimPartition
-  readonly offset: number
-  /** Names of the groups that have had it settled at some time, and of those whose member had done it then. */
-  readonly ended: Set<string>
-  readonly done: Set<string>
+  readonly partOf: FlowName | undefined
 }
 
 export interface KnownFlow extends FlowName {
   readonly home: SimPartition
-  readonly jobs: Job[]
+  /** How many of its inner flows were cancelled. */
+  cancelledFlows: number
+  /** The inner flows that waited when it ended, each with its last record of that time. */
+  inner: ReadonlyMap<KnownFlow, Version>
+  /** The groups for which its jobs are cancelled at the hand-out. */
+  cancelGroups: readonly string[]
+  /** The outer flow whose cancel has ended it. */
+  cancelledBy?: KnownFlow | undefined
   /** All that were sent. */
   readonly versions: Version[]
   /** The one that was committed last while the flow was open. */
@@ -44,6 +46,7 @@ export function isOver({ state }: Pick<KnownFlow, 'state'>): boolean {
 }
 
 export class FlowChecks {
+  readonly jobs: JobLog
   readonly #cluster: SimCluster
   readonly #log: ResultLog
   readonly #groups: readonly ConsumerGroupInfo[]
@@ -54,28 +57,67 @@ export class FlowChecks {
     this.#cluster = cluster
     this.#log = log
     this.#groups = groups
-    cluster.onCommitted.push(committed => this.#countJobs(committed))
+    this.jobs = new JobLog(cluster, groups)
     cluster.onAnyCommitted.push(committed => this.#followFlows(committed))
   }
 
   begin({ topic, id }: FlowName, home: SimPartition): KnownFlow {
-    const nothing = { jobs: [], versions: [], waiting: undefined, state: FlowState.UNSPECIFIED }
+    const nothing = {
+      cancelledFlows: 0,
+      inner: new Map(),
+      cancelGroups: [],
+      versions: [],
+      waiting: undefined,
+      state: FlowState.UNSPECIFIED,
+    }
     const flow = { topic, id, home, ...nothing, asked: new Set<FlowState>() }
     this.#flows.set(id, flow)
     return flow
   }
 
-  /** Jobs that have ended for a group. */
-  ended({ jobs }: KnownFlow, { topic, group }: Pick<FlowCondition, 'topic' | 'group'>): number {
-    return topic === '' || topic === TOPIC ? jobs.filter(({ ended }) => ended.has(group)).length : 0
+  /** Whether a group has ended all jobs of the flow. */
+  hasEndedAll({ id }: KnownFlow, group: string): boolean {
+    return this.jobs.of(id).every(job => this.jobs.hasEnded(job, { group, countsParked: false }))
   }
 
-  /** The same without those that a partition may have lost count of, when entries were given up. */
-  surelyEnded(flow: KnownFlow, condition: FlowCondition): number {
-    const { id } = this.#groups.find(({ name }) => name === condition.group)!
+  /** The most that may count towards the number of a condition. */
+  ended({ id, cancelledFlows }: KnownFlow, condition: FlowCondition): number {
+    const { jobs } = this
+    const counts = (job: Job): boolean =>
+      condition.awaitsAll && !jobs.hasLosses
+        ? !job.isAdded && jobs.isComplete(job, condition)
+        : jobs.hasEnded(job, condition)
+    return cancelledFlows + jobs.of(id).filter(counts).length
+  }
+
+  /** The jobs that have ended, without those that a partition may have lost count of when entries were given up. */
+  surelyEnded(flow: KnownFlow, group: string): number {
+    const { id } = this.#groups.find(({ name }) => name === group)!
     const isSure = ({ partition: { lostRanges, state }, offset }: Job): boolean =>
       lostRanges.length === 0 || state.consumers.get(id)?.isSettled(offset) === true
-    return this.ended({ ...flow, jobs: flow.jobs.filter(isSure) }, condition)
+    const jobs = this.jobs
+      .of(flow.id)
+      .filter(job => isSure(job) && this.jobs.hasEnded(job, { group, countsParked: false }))
+    return jobs.length + (this.jobs.hasLosses ? 0 : flow.cancelledFlows)
+  }
+
+  /** Whether a condition has to be found fulfilled. */
+  surelyHolds(flow: KnownFlow, condition: FlowCondition): boolean {
+    const { group, done, awaitsAll } = condition
+    if (!awaitsAll) return this.surelyEnded(flow, group) >= done
+    return !this.jobs.hasLosses && this.hasEndedAll(flow, group) && this.ended(flow, condition) >= done
+  }
+
+  /** A program was told that the flow is over, and that its jobs are cancelled. */
+  toldCancelled(flow: KnownFlow): void {
+    if (flow.cancelGroups.length === 0 || this.jobs.hasLosses) return
+    this.#cluster.world.count('cancels with jobs')
+    this.jobs.cancelled(flow.id, flow.cancelGroups)
+    for (const [inner, version] of flow.inner) {
+      if (inner.waiting !== version) continue
+      invariant(isOver(inner), 'a cancel passes down to inner flows', () => `${inner.id} in ${flow.id}`)
+      if (inner.cancelledBy === flow) this.toldCancelled(inner)
+    }
   }
 
   /** @param before the state of the flow when a leader began to answer; undefined: the answer may be older */
@@ -86,32 +128,13 @@ export class FlowChecks {
     invariant(state === flow.state || isPast, 'a flow is as its program is told', detail)
     for (const { condition, counts } of after) {
       const { appended, done, dropped, cancelled, removed } = counts!
-      const isRight =
-        appended <= flow.jobs.length && done + dropped + cancelled + removed <= this.ended(flow, condition!)
-      const hasLosses = flow.jobs.some(({ partition }) => partition.lostRanges.length > 0)
-      const isDone = hasLosses || done <= flow.jobs.filter(job => job.done.has(condition!.group)).length
+      const jobs = this.jobs.of(flow.id)
+      const ended = this.ended(flow, { ...condition!, awaitsAll: false, countsParked: false })
+      const isRight = appended <= jobs.length + flow.cancelledFlows && done + dropped + cancelled + removed <= ended
+      const isDone = this.jobs.hasLosses || done <= jobs.filter(job => job.done.has(condition!.group)).length
       invariant(isRight && isDone, 'progress counts no job that has not ended so', () => {
         return `${flow.id}, ${condition!.group}: ${[appended, done, dropped, cancelled, removed].join(' ')}`
       })
-    }
-  }
-
-  #countJobs(committed: Committed): void {
-    const { partition, frame, records, isLost } = committed
-    for (const { partOf, offset } of records)
-      if (partOf !== undefined && !isLost)
-        this.#flows.get(partOf.id)!.jobs.push({ partition, offset, ended: new Set(), done: new Set() })
-    if (frame.header.kind !== FrameKind.cursor && frame.header.kind !== FrameKind.logStart) return
-    for (const { id, name } of this.#groups) {
-      const state = partition.state.consumers.get(id)
-      const { ended = [], commit } = changeOf(committed, id)?.effect ?? {}
-      for (const { jobs } of this.#flows.values())
-        for (const job of jobs) {
-          if (job.partition !== partition || job.ended.has(name) || state?.isSettled(job.offset) !== true) continue
-          job.ended.add(name)
-          const isHandled = ended.some(({ outcome, offsets }) => outcome === 'done' && offsets.includes(job.offset))
-          if (isHandled || commit === 'forward') job.done.add(name)
-        }
     }
   }
 
@@ -123,10 +146,16 @@ export class FlowChecks {
     this.#cluster.world.trace?.(`  ${command.case}`)
     if (command.case === 'startFlow') this.#started(this.#flows.get(command.value.id)!, command.value.recordSet)
     if (command.case !== 'endFlows') return
-    for (const { id } of command.value.ends) {
+    for (const { id, cancels, rights, cancelledBy } of command.value.ends) {
       const flow = this.#flows.get(id)!
-      const state = partition.state.results.tables.flows.table.get(id)?.state ?? FlowState.UNSPECIFIED
-      if (state !== flow.state) this.#ended(flow, state)
+      const state = partition.state.results.tables.flows.stateOf(id)
+      if (state === flow.state) continue
+      const outer = this.#flows.get(flow.waiting?.partOf?.id ?? '')
+      if (cancelledBy !== '') flow.cancelledBy = outer
+      if (rights.length > 0) flow.cancelGroups = cancels.map(({ group }) => group)
+      this.#ended(flow, state)
+      if (outer !== undefined && state === FlowState.CANCELLED && frame.header.level >= JOB_ENDS_LEVEL)
+        outer.cancelledFlows++
     }
   }
 
@@ -140,9 +169,15 @@ export class FlowChecks {
     const { id, waiting, asked } = flow
     invariant(!isOver(flow) && isOver({ state }), 'a flow ends once, and is remembered', () => id)
     flow.state = state
+    const inner = [...this.#flows.values()].filter(other => !isOver(other) && other.waiting?.partOf?.id === id)
+    flow.inner = new Map(inner.map(other => [other, other.waiting!]))
     this.#cluster.world.count(state === FlowState.FINISHED ? 'finished flows' : 'cancelled flows')
     if (state === FlowState.CANCELLED) {
-      invariant(asked.has(state), 'a flow is cancelled only by a program', () => id)
+      invariant(
+        asked.has(state) || (flow.cancelledBy?.cancelGroups.length ?? 0) > 0,
+        'a flow is cancelled only by a program',
+        () => id,
+      )
       return
     }
     const open = waiting!.after.find(condition => this.ended(flow, condition) < condition.done)

@@ -50,7 +50,7 @@ export class SimCluster implements Peers {
   /** The latest time of day by which any partition has gone. */
   latestMs = 0
   readonly #settings: ClusterSettings
-  readonly #network: SimNetwork
+  readonly network: SimNetwork
   /** As it is committed. Nodes follow it. */
   readonly #catalogue = new CatalogueState(undefined, () => undefined)
   #catalogueIndex = 1
@@ -59,7 +59,7 @@ export class SimCluster implements Peers {
     const { partitions, level, retentionBytes, hasKeys } = settings
     this.world = world
     this.#settings = settings
-    this.#network = new SimNetwork(world, settings.lostAnswersShare)
+    this.network = new SimNetwork(world, settings.lostAnswersShare)
     this.level = level
     this.nodes = NODES.map(id => new SimNode(world, id, this, world.random.int(settings.skewMs), settings.diskMs))
     for (const node of NODES) this.#found({ type: 'registerNode', node, clientUrl: '', peerAddress: '' })
@@ -81,7 +81,7 @@ export class SimCluster implements Peers {
 
   /** When the last of the late requests arrives. */
   get lastArrivalMs(): number {
-    return this.#network.lastArrivalMs
+    return this.network.lastArrivalMs
   }
 
   /** Whether all nodes know that the feature level allows results and flows. */
@@ -146,24 +146,24 @@ export class SimCluster implements Peers {
 
   /** The same for a partition of either topic. */
   callAt<T>(partition: SimPartition, run: (replica: SimReplica) => Promise<T>): Promise<T> {
-    return this.#network.call(() => this.addressed(partition), run)
+    return this.network.call(() => this.addressed(partition), run)
   }
 
   /** The same where the request may arrive late. */
   callLate<T>(partition: SimPartition, run: (replica: SimReplica) => Promise<T>): Promise<T> {
-    return this.#network.callLate(() => this.addressed(partition), run)
+    return this.network.callLate(() => this.addressed(partition), run)
   }
 
   /** A call of a node that may arrive late, twice, or at a leader that was deposed. @throws as {@link call} */
   callUnreliably<T>(topic: string, partition: number, run: (replica: SimReplica) => Promise<T>): Promise<T> {
     const found = (topic === TOPIC ? this.partitions : this.others)[partition]
     if (found === undefined) return this.#refuse(topic)
-    return this.#network.callUnreliably(() => this.addressed(found), run)
+    return this.network.callUnreliably(() => this.addressed(found), run)
   }
 
   /** A call of another node. @throws as {@link call} */
   callLeader<T>(partition: number, run: (leader: SimReplica) => Promise<T>): Promise<T> {
-    return this.#network.call(() => this.partitions[partition]?.leader, run)
+    return this.network.call(() => this.partitions[partition]?.leader, run)
   }
 
   /** The replica that a client takes for the leader. */

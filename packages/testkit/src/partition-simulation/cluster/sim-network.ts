@@ -16,6 +16,8 @@ type Target = () => SimReplica | undefined
 export class SimNetwork {
   /** When the last of the late requests arrives. */
   lastArrivalMs = 0
+  /** Excuses a final refusal, such as that of a job of a cancelled flow. */
+  isDeserved: (error: MillraceError) => boolean = () => false
   readonly #world: World
   readonly #lostAnswersShare: number
 
@@ -44,7 +46,7 @@ export class SimNetwork {
         value => answer(() => resolve(value)),
         (error: unknown) => {
           if (!(error instanceof MillraceError)) world.fail(error)
-          else if (UNEXPECTED.has(error.code))
+          else if (UNEXPECTED.has(error.code) && !this.isDeserved(error))
             world.fail(new Violation('a valid call is not refused for good', `${error.code}: ${error.message}`))
           else answer(() => reject(error))
         },

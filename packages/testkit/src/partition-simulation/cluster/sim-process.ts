@@ -173,8 +173,10 @@ export class SimProcess {
       reportJobs: request =>
         peers.callUnreliably(request.topic, request.partition, async to => ({
           $typeName: 'millrace.v1alpha1.ReportJobsResponse',
-          flows: to.results.flows.report(request),
+          flows: await to.results.flows.report(request),
         })),
+      closeJobs: request =>
+        peers.callUnreliably(request.topic, request.partition, to => to.results.closeJobs(request.closed!)),
     }
   }
 

@@ -4,7 +4,7 @@
  */
 import { type FlowName, keyHash, partitionOf } from '@millrace/record'
 import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
-import { type FlowCondition, FlowState } from '@millrace/topics/partitions'
+import { type FlowCondition, FlowState, JOB_ENDS_LEVEL } from '@millrace/topics/partitions'
 import { invariant } from '../../simulation/invariants/violation.ts'
 import { FlowChecks, isOver, type KnownFlow, type Version } from '../checks/flow-checks.ts'
 import type { ResultLog } from '../checks/result-log.ts'
@@ -42,6 +42,8 @@ export class Flows implements Workload {
     this.#groups = groups
     this.#plan = plan
     this.#checks = new FlowChecks(cluster, log, groups)
+    cluster.network.isDeserved = ({ details }) =>
+      this.#flows.some(({ id, state }) => id === details.flowId && isOver({ state }))
     for (let i = 0; i < plan.flows; i++) void this.#run(`flow${i}`)
   }
 
@@ -58,7 +60,9 @@ export class Flows implements Workload {
     for (const { name, state } of this.#cluster.allPartitions) {
       const { jobs, flows } = state.results.tables
       if (jobs.size > 0 || jobs.bytes !== 0) return `${name} keeps the jobs of ${[...jobs.table.all.keys()].join(', ')}`
-      if (flows.waiting !== 0 || flows.bytes !== 0) return `${name} has flows that wait`
+      if (flows.waiting.size !== 0 || flows.bytes !== 0) return `${name} has flows that wait`
+      if (flows.counts.bytes !== 0)
+        return `${name} keeps the counts of ${[...flows.counts.table.all.keys()].join(', ')}`
     }
     return undefined
   }
@@ -69,7 +73,7 @@ export class Flows implements Workload {
     this.#running.set(id, 'an answer')
     await world.sleep(1 + random.int(this.#plan.spanMs))
     if (this.#cluster.hasResults) {
-      const topic = random.chance(0.7) ? OTHER_TOPIC : TOPIC
+      const topic = random.chance(0.5) ? OTHER_TOPIC : TOPIC
       const home = (topic === TOPIC ? partitions : others)[nodes[0]!.process.features.results.homeOf(topic, id)]!
       const flow = this.#checks.begin({ topic, id }, home)
       const jobs = random.int(7)
@@ -101,8 +105,13 @@ export class Flows implements Workload {
     const { random } = world
     await world.sleep(random.int(random.pick([1, 500, 1_500])))
     if (random.chance(0.1)) await this.#end(flow, false)
-    let version = this.#newVersion(flow, jobs)
-    while (!(await this.#start(flow, version))) await world.sleep(random.between(20, 120))
+    const key = random.chance(0.7) ? Buffer.from(`key${random.int(6)}`) : null
+    let version = this.#newVersion(flow, jobs, key)
+    while (!(await this.#start(flow, version))) {
+      await world.sleep(random.between(20, 120))
+      // Its outer flow may have been cancelled.
+      if (version.partOf !== undefined) version = this.#newVersion(flow, jobs, key)
+    }
     while (world.hasFaults) {
       // Changes that meet the end of the flow are the hard ones.
       const isClose = !isOver(flow) && version.after.every(one => this.#checks.ended(flow, one) + 1 >= one.done)
@@ -110,7 +119,7 @@ export class Flows implements Workload {
       const step = random.int(20)
       if (step < 2) await this.#end(flow, step === 0)
       else if (step < 8) {
-        if (step < 6) version = this.#newVersion(flow, jobs)
+        if (step < 6) version = this.#newVersion(flow, jobs, key)
         await this.#start(flow, version)
       } else await this.#describe(flow)
     }
@@ -122,25 +131,26 @@ export class Flows implements Workload {
     const group = this.#groups[0]!.name
     for (; !isOver(flow); await this.#cluster.world.sleep(POLL_MS)) {
       const { after } = flow.waiting!
-      const isDue = after.every(condition => checks.surelyEnded(flow, condition) >= condition.done)
+      const isDue = after.every(condition => checks.surelyHolds(flow, condition))
       this.#running.set(flow.id, isDue ? 'its last record' : 'its jobs to be done and shown')
-      if (isDue || checks.ended(flow, { topic: '', group }) < flow.jobs.length) continue
+      if (isDue || !checks.hasEndedAll(flow, group)) continue
       const isShown = (await this.#describe(flow))?.after.every(({ condition, counts }) => {
         const { done, dropped, cancelled, removed } = counts!
         const ended = Number(done + dropped + cancelled + removed)
-        return ended >= checks.surelyEnded(flow, condition!)
+        return ended >= checks.surelyEnded(flow, condition!.group)
       })
       if (isShown === true) await this.#end(flow, false)
     }
-    const { cancels = [] } = flow.home.state.results.tables.flows.table.get(flow.id) ?? {}
+    const { cancels = [] } = flow.home.state.results.tables.flows.stored(flow.id) ?? {}
     this.#running.set(flow.id, 'its jobs to be cancelled')
-    while (cancels.some(condition => checks.ended(flow, condition) < flow.jobs.length))
+    while (cancels.some(condition => !checks.hasEndedAll(flow, condition.group)))
       await this.#cluster.world.sleep(POLL_MS)
   }
 
-  #newVersion(flow: KnownFlow, jobs: number): Version {
+  #newVersion(flow: KnownFlow, jobs: number, key: Uint8Array | null): Version {
     const { world, others } = this.#cluster
     const { random } = world
+    const hasJobEnds = this.#cluster.level >= JOB_ENDS_LEVEL
     const groups = this.#groups.filter((_, i) => random.chance(i === 0 ? 0.9 : 0.3))
     const after = (groups.length === 0 ? this.#groups : groups).map(({ name }): FlowCondition => {
       const done = BigInt(Math.max(0, jobs + random.pick([0, 0, 0, 0, -1, 1, 3])))
@@ -149,19 +159,18 @@ export class Flows implements Workload {
         topic: random.pick(['', TOPIC]),
         group: name,
         done,
-        awaitsAll: false,
-        countsParked: false,
+        awaitsAll: hasJobEnds && random.chance(0.6),
+        countsParked: hasJobEnds && random.chance(0.2),
       }
     })
     const { topic, topicId, number } = flow.home
     const value = `last${this.#values++}`
-    const key = random.chance(0.7) ? Buffer.from(`key${random.int(6)}`) : null
     // The first topic may get more partitions meanwhile.
     const partition = key === null ? number : topic === TOPIC ? undefined : partitionOf(keyHash(key), others.length)
     const parts = [{ topic, topicId, partition, values: [value] }]
     const unit = this.#log.begin({ name: `the last record of ${flow.id}`, parts, lane: undefined, isCall: false })
     const partOf = topic === TOPIC ? this.anyFlow() : undefined
-    const version = { unit, after, recordSet: batchOf([{ key, value, createTime: 1, partOf }]).payload }
+    const version = { unit, after, partOf, recordSet: batchOf([{ key, value, createTime: 1, partOf }]).payload }
     flow.versions.push(version)
     return version
   }
@@ -192,7 +201,7 @@ export class Flows implements Workload {
     const wanted = finish ? FlowState.FINISHED : FlowState.CANCELLED
     const cancelJobs = random.chance(0.5)
     const cancels = cancelJobs ? [...(flow.waiting?.after ?? [])] : []
-    const request = { topic: flow.topic, id: flow.id, finish, cancelJobs, cancels }
+    const request = { topic: flow.topic, id: flow.id, finish, cancelJobs, cancels, rights: cancelJobs ? ['*'] : [] }
     flow.asked.add(wanted)
     const ending = this.#cluster.callAt(flow.home, async ({ results }) => {
       const before = flow.state
@@ -203,6 +212,7 @@ export class Flows implements Workload {
       this.#checks.told(flow, told, before)
       const isRight = ended ? flow.state === wanted && before !== wanted : before !== FlowState.WAITING || isOver(flow)
       invariant(isRight, 'a flow is ended by the call that is told so', () => flow.id)
+      if (cancelJobs && isOver({ state: told?.state ?? FlowState.UNSPECIFIED })) this.#checks.toldCancelled(flow)
     })
     await ending.catch(ignoreRefusal)
   }

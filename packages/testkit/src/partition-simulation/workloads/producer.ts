@@ -17,7 +17,7 @@ import type { SimReplica } from '../cluster/sim-replica.ts'
 export type ProducerKind = 'sdk' | 'kafka' | 'none'
 
 /** After these the batch is not sent again. */
-const FINAL = new Set(['PRODUCER_UNKNOWN', 'EXPECTATION_FAILED'])
+const FINAL = new Set(['PRODUCER_UNKNOWN', 'EXPECTATION_FAILED', 'INVALID_ARGUMENT'])
 /** A producer that keeps the rules never gets these. */
 const UNDESERVED = new Set(['PRODUCER_CONFLICT', 'PRODUCER_FENCED', 'PRODUCER_SEQUENCE_GAP'])
 

@@ -4,9 +4,9 @@
 
 import type { GenFile, GenMessage } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc } from "@bufbuild/protobuf/codegenv2";
-import type { Decision, LeavingRecords } from "./partition_commands_pb.ts";
+import type { AnnouncedJobs, Decision, JobSource, LeavingRecords } from "./partition_commands_pb.ts";
 import { file_millrace_v1alpha1_partition_commands } from "./partition_commands_pb.ts";
-import type { AddressedRecords, FlowCondition, FlowState, JobCounts } from "./result_state_pb.ts";
+import type { AddedJobs, AddressedRecords, FlowCondition, FlowState, JobCounts } from "./result_state_pb.ts";
 import { file_millrace_v1alpha1_result_state } from "./result_state_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/checkpoint_rows.proto.
  */
 export const file_millrace_v1alpha1_checkpoint_rows: GenFile = /*@__PURE__*/
-  fileDesc("CidtaWxscmFjZS92MWFscGhhMS9jaGVja3BvaW50X3Jvd3MucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExInwKClJlc3VsdHNSb3cSEwoLbGFzdF9udW1iZXIYASABKAQSFgoOZm9yZ290dGVuX3RpbWUYAiABKAMSFAoMaXNfcmVzdG9yaW5nGAMgASgIEisKBnN0YWdlZBgEIAEoCzIbLm1pbGxyYWNlLnYxYWxwaGExLkRlY2lzaW9uIp4BCglPdXRib3hSb3cSNAoHcmVjb3JkcxgBIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkFkZHJlc3NlZFJlY29yZHMSDgoGY2FsbGVyGAIgASgMEgwKBGNhbGwYAyABKAQSDAoEcGFydBgEIAEoDRIvCgNqb2IYBSABKAsyIi5taWxscmFjZS52MWFscGhhMS5BY2tub3dsZWRnZWRKb2IiTQoPQWNrbm93bGVkZ2VkSm9iEg0KBWdyb3VwGAEgASgEEg0KBWZlbmNlGAIgASgEEg4KBm9mZnNldBgDIAEoBBIMCgRsb2NrGAQgASgNImoKCUNhbGxlclJvdxINCgVpbmRleBgBIAEoBBIMCgR0aW1lGAIgASgDEhEKCW9wZW5fZnJvbRgDIAEoBBItCgVjYWxscxgEIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkRlY2lkZWRDYWxsIkIKC0RlY2lkZWRDYWxsEg4KBm51bWJlchgBIAEoBBIPCgdvZmZzZXRzGAIgAygSEhIKCnRpbWVzdGFtcHMYAyADKAMikQIKB0Zsb3dSb3cSKwoFc3RhdGUYASABKA4yHC5taWxscmFjZS52MWFscGhhMS5GbG93U3RhdGUSLwoFYWZ0ZXIYAiADKAsyIC5taWxscmFjZS52MWFscGhhMS5GbG93Q29uZGl0aW9uEhIKCnJlY29yZF9zZXQYAyABKAwSDQoFaW5kZXgYBCABKAQSEgoKc3RhcnRfdGltZRgFIAEoAxIQCghlbmRfdGltZRgGIAEoAxIsCgZjb3VudHMYByADKAsyHC5taWxscmFjZS52MWFscGhhMS5Kb2JDb3VudHMSMQoHY2FuY2VscxgIIAMoCzIgLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dDb25kaXRpb24iUwoHSm9ic1JvdxIMCgRqb2JzGAEgAygEEgwKBHRpbWUYAiABKAMSLAoGZ3JvdXBzGAMgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuRW5kZWRKb2JzIlYKCUVuZGVkSm9icxINCgVncm91cBgBIAEoBBIMCgRqb2JzGAIgAygEEiwKBmNvdW50cxgDIAEoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkpvYkNvdW50cyKMAQoTU2NoZWR1bGVzQ2hlY2twb2ludBITCgtsYXN0X251bWJlchgBIAEoBBIWCg5sYXN0X2lkX251bWJlchgCIAEoBBIyCgdsZWF2aW5nGAMgAygLMiEubWlsbHJhY2UudjFhbHBoYTEuTGVhdmluZ1JlY29yZHMSFAoMaXNfcmVzdG9yaW5nGAQgASgIYgZwcm90bzM", [file_millrace_v1alpha1_partition_commands, file_millrace_v1alpha1_result_state]);
+  fileDesc("CidtaWxscmFjZS92MWFscGhhMS9jaGVja3BvaW50X3Jvd3MucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIrEBCgpSZXN1bHRzUm93EhMKC2xhc3RfbnVtYmVyGAEgASgEEhYKDmZvcmdvdHRlbl90aW1lGAIgASgDEhQKDGlzX3Jlc3RvcmluZxgDIAEoCBIrCgZzdGFnZWQYBCABKAsyGy5taWxscmFjZS52MWFscGhhMS5EZWNpc2lvbhIzCglhbm5vdW5jZWQYBSABKAsyIC5taWxscmFjZS52MWFscGhhMS5Bbm5vdW5jZWRKb2JzIssBCglPdXRib3hSb3cSNAoHcmVjb3JkcxgBIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkFkZHJlc3NlZFJlY29yZHMSDgoGY2FsbGVyGAIgASgMEgwKBGNhbGwYAyABKAQSDAoEcGFydBgEIAEoDRIvCgNqb2IYBSABKAsyIi5taWxscmFjZS52MWFscGhhMS5BY2tub3dsZWRnZWRKb2ISKwoFYWRkZWQYBiABKAsyHC5taWxscmFjZS52MWFscGhhMS5BZGRlZEpvYnMiTQoPQWNrbm93bGVkZ2VkSm9iEg0KBWdyb3VwGAEgASgEEg0KBWZlbmNlGAIgASgEEg4KBm9mZnNldBgDIAEoBBIMCgRsb2NrGAQgASgNImoKCUNhbGxlclJvdxINCgVpbmRleBgBIAEoBBIMCgR0aW1lGAIgASgDEhEKCW9wZW5fZnJvbRgDIAEoBBItCgVjYWxscxgEIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkRlY2lkZWRDYWxsIkIKC0RlY2lkZWRDYWxsEg4KBm51bWJlchgBIAEoBBIPCgdvZmZzZXRzGAIgAygSEhIKCnRpbWVzdGFtcHMYAyADKAMixQIKB0Zsb3dSb3cSKwoFc3RhdGUYASABKA4yHC5taWxscmFjZS52MWFscGhhMS5GbG93U3RhdGUSLwoFYWZ0ZXIYAiADKAsyIC5taWxscmFjZS52MWFscGhhMS5GbG93Q29uZGl0aW9uEhIKCnJlY29yZF9zZXQYAyABKAwSDQoFaW5kZXgYBCABKAQSEgoKc3RhcnRfdGltZRgFIAEoAxIQCghlbmRfdGltZRgGIAEoAxIsCgZjb3VudHMYByADKAsyHC5taWxscmFjZS52MWFscGhhMS5Kb2JDb3VudHMSMQoHY2FuY2VscxgIIAMoCzIgLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dDb25kaXRpb24SDgoGcmlnaHRzGAkgAygJEhUKCGtleV9oYXNoGAogASgHSACIAQFCCwoJX2tleV9oYXNoIlAKCUNvdW50c1JvdxItCgdzb3VyY2VzGAEgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuSm9iU291cmNlEhQKDGNhbmNlbGxlZF9ieRgCIAEoCSLIAQoHSm9ic1JvdxIMCgRqb2JzGAEgAygEEgwKBHRpbWUYAiABKAMSLAoGZ3JvdXBzGAMgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuRW5kZWRKb2JzEioKBHNlbnQYBCADKAsyHC5taWxscmFjZS52MWFscGhhMS5BZGRlZEpvYnMSLgoIcmVjZWl2ZWQYBSADKAsyHC5taWxscmFjZS52MWFscGhhMS5BZGRlZEpvYnMSFwoPY2FuY2VsbGVkX2Zsb3dzGAYgASgEIngKCUVuZGVkSm9icxINCgVncm91cBgBIAEoBBIMCgRqb2JzGAIgAygEEiwKBmNvdW50cxgDIAEoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkpvYkNvdW50cxIMCgRuYW1lGAQgASgJEhIKCmRlbGl2ZXJpbmcYBSADKAQijAEKE1NjaGVkdWxlc0NoZWNrcG9pbnQSEwoLbGFzdF9udW1iZXIYASABKAQSFgoObGFzdF9pZF9udW1iZXIYAiABKAQSMgoHbGVhdmluZxgDIAMoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkxlYXZpbmdSZWNvcmRzEhQKDGlzX3Jlc3RvcmluZxgEIAEoCGIGcHJvdG8z", [file_millrace_v1alpha1_partition_commands, file_millrace_v1alpha1_result_state]);
 
 /**
  * @generated from message millrace.v1alpha1.ResultsRow
@@ -47,6 +47,11 @@ export type ResultsRow = Message<"millrace.v1alpha1.ResultsRow"> & {
    * @generated from field: millrace.v1alpha1.Decision staged = 4;
    */
   staged?: Decision | undefined;
+
+  /**
+   * @generated from field: millrace.v1alpha1.AnnouncedJobs announced = 5;
+   */
+  announced?: AnnouncedJobs | undefined;
 };
 
 /**
@@ -88,6 +93,13 @@ export type OutboxRow = Message<"millrace.v1alpha1.OutboxRow"> & {
    * @generated from field: millrace.v1alpha1.AcknowledgedJob job = 5;
    */
   job?: AcknowledgedJob | undefined;
+
+  /**
+   * The records that are jobs of the same flow as `job`.
+   *
+   * @generated from field: millrace.v1alpha1.AddedJobs added = 6;
+   */
+  added?: AddedJobs | undefined;
 };
 
 /**
@@ -245,6 +257,18 @@ export type FlowRow = Message<"millrace.v1alpha1.FlowRow"> & {
    * @generated from field: repeated millrace.v1alpha1.FlowCondition cancels = 8;
    */
   cancels: FlowCondition[];
+
+  /**
+   * @generated from field: repeated string rights = 9;
+   */
+  rights: string[];
+
+  /**
+   * Once it is over: the hash of the key of its last record, 0 for none. Absent: unknown.
+   *
+   * @generated from field: optional fixed32 key_hash = 10;
+   */
+  keyHash?: number | undefined;
 };
 
 /**
@@ -253,6 +277,32 @@ export type FlowRow = Message<"millrace.v1alpha1.FlowRow"> & {
  */
 export const FlowRowSchema: GenMessage<FlowRow> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_checkpoint_rows, 5);
+
+/**
+ * The latest reports about a flow, in its home. When the flow is over: the partitions that have not confirmed that yet.
+ *
+ * @generated from message millrace.v1alpha1.CountsRow
+ */
+export type CountsRow = Message<"millrace.v1alpha1.CountsRow"> & {
+  /**
+   * @generated from field: repeated millrace.v1alpha1.JobSource sources = 1;
+   */
+  sources: JobSource[];
+
+  /**
+   * As in FlowEnd.
+   *
+   * @generated from field: string cancelled_by = 2;
+   */
+  cancelledBy: string;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.CountsRow.
+ * Use `create(CountsRowSchema)` to create a new message.
+ */
+export const CountsRowSchema: GenMessage<CountsRow> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 6);
 
 /**
  * A flow in a partition that has jobs of it. A set of offsets lists alternately how many are left out, from 0 on, and how
@@ -277,6 +327,23 @@ export type JobsRow = Message<"millrace.v1alpha1.JobsRow"> & {
    * @generated from field: repeated millrace.v1alpha1.EndedJobs groups = 3;
    */
   groups: EndedJobs[];
+
+  /**
+   * As in JobsReport.
+   *
+   * @generated from field: repeated millrace.v1alpha1.AddedJobs sent = 4;
+   */
+  sent: AddedJobs[];
+
+  /**
+   * @generated from field: repeated millrace.v1alpha1.AddedJobs received = 5;
+   */
+  received: AddedJobs[];
+
+  /**
+   * @generated from field: uint64 cancelled_flows = 6;
+   */
+  cancelledFlows: bigint;
 };
 
 /**
@@ -284,7 +351,7 @@ export type JobsRow = Message<"millrace.v1alpha1.JobsRow"> & {
  * Use `create(JobsRowSchema)` to create a new message.
  */
 export const JobsRowSchema: GenMessage<JobsRow> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 6);
+  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 7);
 
 /**
  * @generated from message millrace.v1alpha1.EndedJobs
@@ -308,6 +375,20 @@ export type EndedJobs = Message<"millrace.v1alpha1.EndedJobs"> & {
    * @generated from field: millrace.v1alpha1.JobCounts counts = 3;
    */
   counts?: JobCounts | undefined;
+
+  /**
+   * Empty: no entry has named the group.
+   *
+   * @generated from field: string name = 4;
+   */
+  name: string;
+
+  /**
+   * Jobs that are in `jobs` and not yet in `counts`, because their results are in the outbox: pairs of offset and fence.
+   *
+   * @generated from field: repeated uint64 delivering = 5;
+   */
+  delivering: bigint[];
 };
 
 /**
@@ -315,7 +396,7 @@ export type EndedJobs = Message<"millrace.v1alpha1.EndedJobs"> & {
  * Use `create(EndedJobsSchema)` to create a new message.
  */
 export const EndedJobsSchema: GenMessage<EndedJobs> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 7);
+  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 8);
 
 /**
  * The checkpoint of a partition's waiting records and of the ids that it remembers, beside their pages
@@ -352,5 +433,5 @@ export type SchedulesCheckpoint = Message<"millrace.v1alpha1.SchedulesCheckpoint
  * Use `create(SchedulesCheckpointSchema)` to create a new message.
  */
 export const SchedulesCheckpointSchema: GenMessage<SchedulesCheckpoint> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 8);
+  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 9);
 

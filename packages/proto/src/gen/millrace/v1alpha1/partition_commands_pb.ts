@@ -4,7 +4,7 @@
 
 import type { GenFile, GenMessage } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc } from "@bufbuild/protobuf/codegenv2";
-import type { AddressedRecords, FlowCondition, JobCounts, LastTransfer } from "./result_state_pb.ts";
+import type { AddedJobs, AddressedRecords, ClosedFlows, FlowCondition, JobCounts, JobsReport, LastTransfer } from "./result_state_pb.ts";
 import { file_millrace_v1alpha1_result_state } from "./result_state_pb.ts";
 import type { ScheduledRecords } from "./schedules_pb.ts";
 import { file_millrace_v1alpha1_schedules } from "./schedules_pb.ts";
@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/partition_commands.proto.
  */
 export const file_millrace_v1alpha1_partition_commands: GenFile = /*@__PURE__*/
-  fileDesc("CiptaWxscmFjZS92MWFscGhhMS9wYXJ0aXRpb25fY29tbWFuZHMucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIrEEChBQYXJ0aXRpb25Db21tYW5kEjcKCHNjaGVkdWxlGBQgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuU2NoZWR1bGVkUmVjb3Jkc0gAEjUKBmNhbmNlbBgVIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkNhbmNlbGxlZFJlY29yZHNIABIwCgRjb3B5GBYgASgLMiAubWlsbHJhY2UudjFhbHBoYTEuQ29waWVkUmVjb3Jkc0gAEjIKBG5leHQYFyABKAsyIi5taWxscmFjZS52MWFscGhhMS5OZXh0T2NjdXJyZW5jZXNIABIyCgVsZWF2ZRgYIAEoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkxlYXZpbmdSZWNvcmRzSAASLQoEbGVmdBgZIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk51bWJlckxpc3RIABIwCgVwYWdlcxgaIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLldhaXRpbmdQYWdlc0gAEjQKB3Jlc3VsdHMYGyABKAsyIS5taWxscmFjZS52MWFscGhhMS5SZXN1bHRzQ29tbWFuZEgAEkIKE3NjaGVkdWxlX3dpdGhfcnVsZXMYHCABKAsyIy5taWxscmFjZS52MWFscGhhMS5TY2hlZHVsZWRSZWNvcmRzSAASLQoEc2tpcBgdIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk51bWJlckxpc3RIAEIJCgdjb21tYW5kIiIKEENhbmNlbGxlZFJlY29yZHMSDgoGaGFzaGVzGAEgAygMIlYKDUNvcGllZFJlY29yZHMSNAoHcmVjb3JkcxgBIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLlNjaGVkdWxlZFJlY29yZHMSDwoHbnVtYmVycxgCIAMoBCKDAQoMV2FpdGluZ1BhZ2VzEg0KBWZpcnN0GAEgASgEEgsKA2VuZBgCIAEoBBItCgVwYWdlcxgDIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLldhaXRpbmdQYWdlEhgKC2xhc3RfbnVtYmVyGAQgASgESACIAQFCDgoMX2xhc3RfbnVtYmVyIm4KC1dhaXRpbmdQYWdlEgwKBHBhZ2UYASABKAQSDAoEcm93cxgCIAEoDBIOCgZzdGF0ZXMYAyABKAwSMwoLcnVsZV9zdGF0ZXMYBCABKAsyHi5taWxscmFjZS52MWFscGhhMS5XYWl0aW5nUGFnZSJCCgpOdW1iZXJMaXN0Eg8KB251bWJlcnMYASADKAQSEgoKcGFydGl0aW9ucxgCIAMoDRIPCgdvZmZzZXRzGAMgAygEIjIKD05leHRPY2N1cnJlbmNlcxIPCgdudW1iZXJzGAEgAygEEg4KBmR1ZV9tcxgCIAMoAyI0Cg5MZWF2aW5nUmVjb3JkcxIRCglwYXJ0aXRpb24YASABKA0SDwoHbnVtYmVycxgCIAMoBCKBAwoOUmVzdWx0c0NvbW1hbmQSLQoGZGVjaWRlGAEgASgLMhsubWlsbHJhY2UudjFhbHBoYTEuRGVjaXNpb25IABIyCglkZWxpdmVyZWQYAiABKAsyHS5taWxscmFjZS52MWFscGhhMS5EZWxpdmVyaWVzSAASLAoGZm9yZ2V0GAMgASgLMhoubWlsbHJhY2UudjFhbHBoYTEuUm93S2V5c0gAEjQKCnN0YXJ0X2Zsb3cYBCABKAsyHi5taWxscmFjZS52MWFscGhhMS5XYWl0aW5nRmxvd0gAEjAKCWVuZF9mbG93cxgFIAEoCzIbLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dFbmRzSAASNwoLZm9yZ2V0X2pvYnMYBiABKAsyIC5taWxscmFjZS52MWFscGhhMS5Gb3Jnb3R0ZW5Kb2JzSAASMgoHcmVzdGF0ZRgHIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLlJlc3RhdGVkUm93c0gAQgkKB2NvbW1hbmQicgoIRGVjaXNpb24SDgoGY2FsbGVyGAEgASgMEg4KBm51bWJlchgCIAEoBBIRCglvcGVuX2Zyb20YAyABKAQSMwoGb3RoZXJzGAQgAygLMiMubWlsbHJhY2UudjFhbHBoYTEuQWRkcmVzc2VkUmVjb3JkcyI7CgpEZWxpdmVyaWVzEi0KB3RhcmdldHMYASADKAsyHC5taWxscmFjZS52MWFscGhhMS5EZWxpdmVyZWQiXwoJRGVsaXZlcmVkEhAKCHRvcGljX2lkGAEgASgEEhEKCXBhcnRpdGlvbhgCIAEoDRItCgRsYXN0GAMgASgLMh8ubWlsbHJhY2UudjFhbHBoYTEuTGFzdFRyYW5zZmVyIhcKB1Jvd0tleXMSDAoEa2V5cxgBIAMoCSJeCgtXYWl0aW5nRmxvdxIKCgJpZBgBIAEoCRIvCgVhZnRlchgCIAMoCzIgLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dDb25kaXRpb24SEgoKcmVjb3JkX3NldBgDIAEoDCI0CghGbG93RW5kcxIoCgRlbmRzGAEgAygLMhoubWlsbHJhY2UudjFhbHBoYTEuRmxvd0VuZCLAAQoHRmxvd0VuZBIKCgJpZBgBIAEoCRITCgtzdGFydF9pbmRleBgCIAEoBBIzCgZ0YXJnZXQYAyABKAsyIy5taWxscmFjZS52MWFscGhhMS5BZGRyZXNzZWRSZWNvcmRzEiwKBmNvdW50cxgEIAMoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkpvYkNvdW50cxIxCgdjYW5jZWxzGAUgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuRmxvd0NvbmRpdGlvbiJACg1Gb3Jnb3R0ZW5Kb2JzEi8KBWZsb3dzGAEgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuRm9yZ290dGVuRmxvdyI8Cg1Gb3Jnb3R0ZW5GbG93Eg0KBXRvcGljGAEgASgJEgoKAmlkGAIgASgJEhAKCGFwcGVuZGVkGAMgASgEIlQKDFJlc3RhdGVkUm93cxIMCgRmcm9tGAEgASgJEhAKA2VuZBgCIAEoCUgAiAEBEgwKBGtleXMYAyADKAkSDgoGdmFsdWVzGAQgAygMQgYKBF9lbmRiBnByb3RvMw", [file_millrace_v1alpha1_result_state, file_millrace_v1alpha1_schedules]);
+  fileDesc("CiptaWxscmFjZS92MWFscGhhMS9wYXJ0aXRpb25fY29tbWFuZHMucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIrEEChBQYXJ0aXRpb25Db21tYW5kEjcKCHNjaGVkdWxlGBQgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuU2NoZWR1bGVkUmVjb3Jkc0gAEjUKBmNhbmNlbBgVIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkNhbmNlbGxlZFJlY29yZHNIABIwCgRjb3B5GBYgASgLMiAubWlsbHJhY2UudjFhbHBoYTEuQ29waWVkUmVjb3Jkc0gAEjIKBG5leHQYFyABKAsyIi5taWxscmFjZS52MWFscGhhMS5OZXh0T2NjdXJyZW5jZXNIABIyCgVsZWF2ZRgYIAEoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkxlYXZpbmdSZWNvcmRzSAASLQoEbGVmdBgZIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk51bWJlckxpc3RIABIwCgVwYWdlcxgaIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLldhaXRpbmdQYWdlc0gAEjQKB3Jlc3VsdHMYGyABKAsyIS5taWxscmFjZS52MWFscGhhMS5SZXN1bHRzQ29tbWFuZEgAEkIKE3NjaGVkdWxlX3dpdGhfcnVsZXMYHCABKAsyIy5taWxscmFjZS52MWFscGhhMS5TY2hlZHVsZWRSZWNvcmRzSAASLQoEc2tpcBgdIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk51bWJlckxpc3RIAEIJCgdjb21tYW5kIiIKEENhbmNlbGxlZFJlY29yZHMSDgoGaGFzaGVzGAEgAygMIlYKDUNvcGllZFJlY29yZHMSNAoHcmVjb3JkcxgBIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLlNjaGVkdWxlZFJlY29yZHMSDwoHbnVtYmVycxgCIAMoBCKDAQoMV2FpdGluZ1BhZ2VzEg0KBWZpcnN0GAEgASgEEgsKA2VuZBgCIAEoBBItCgVwYWdlcxgDIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLldhaXRpbmdQYWdlEhgKC2xhc3RfbnVtYmVyGAQgASgESACIAQFCDgoMX2xhc3RfbnVtYmVyIm4KC1dhaXRpbmdQYWdlEgwKBHBhZ2UYASABKAQSDAoEcm93cxgCIAEoDBIOCgZzdGF0ZXMYAyABKAwSMwoLcnVsZV9zdGF0ZXMYBCABKAsyHi5taWxscmFjZS52MWFscGhhMS5XYWl0aW5nUGFnZSJCCgpOdW1iZXJMaXN0Eg8KB251bWJlcnMYASADKAQSEgoKcGFydGl0aW9ucxgCIAMoDRIPCgdvZmZzZXRzGAMgAygEIjIKD05leHRPY2N1cnJlbmNlcxIPCgdudW1iZXJzGAEgAygEEg4KBmR1ZV9tcxgCIAMoAyI0Cg5MZWF2aW5nUmVjb3JkcxIRCglwYXJ0aXRpb24YASABKA0SDwoHbnVtYmVycxgCIAMoBCLJBQoOUmVzdWx0c0NvbW1hbmQSLQoGZGVjaWRlGAEgASgLMhsubWlsbHJhY2UudjFhbHBoYTEuRGVjaXNpb25IABIyCglkZWxpdmVyZWQYAiABKAsyHS5taWxscmFjZS52MWFscGhhMS5EZWxpdmVyaWVzSAASLAoGZm9yZ2V0GAMgASgLMhoubWlsbHJhY2UudjFhbHBoYTEuUm93S2V5c0gAEjQKCnN0YXJ0X2Zsb3cYBCABKAsyHi5taWxscmFjZS52MWFscGhhMS5XYWl0aW5nRmxvd0gAEjAKCWVuZF9mbG93cxgFIAEoCzIbLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dFbmRzSAASNwoLZm9yZ2V0X2pvYnMYBiABKAsyIC5taWxscmFjZS52MWFscGhhMS5Gb3Jnb3R0ZW5Kb2JzSAASMgoHcmVzdGF0ZRgHIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLlJlc3RhdGVkUm93c0gAEjMKCmNvdW50X2pvYnMYCCABKAsyHS5taWxscmFjZS52MWFscGhhMS5Kb2JSZXBvcnRzSAASOwoNZm9yZ2V0X2NvdW50cxgJIAEoCzIiLm1pbGxyYWNlLnYxYWxwaGExLkZvcmdvdHRlbkNvdW50c0gAEjQKCmNsb3NlX2pvYnMYCiABKAsyHi5taWxscmFjZS52MWFscGhhMS5DbG9zZWRGbG93c0gAEjIKCmJpbmRfdG9waWMYCyABKAsyHC5taWxscmFjZS52MWFscGhhMS5GbG93VG9waWNIABI0Cgxmb3JnZXRfdG9waWMYDCABKAsyHC5taWxscmFjZS52MWFscGhhMS5GbG93VG9waWNIABI0Cghhbm5vdW5jZRgNIAEoCzIgLm1pbGxyYWNlLnYxYWxwaGExLkFubm91bmNlZEpvYnNIAEIJCgdjb21tYW5kInIKCERlY2lzaW9uEg4KBmNhbGxlchgBIAEoDBIOCgZudW1iZXIYAiABKAQSEQoJb3Blbl9mcm9tGAMgASgEEjMKBm90aGVycxgEIAMoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkFkZHJlc3NlZFJlY29yZHMiOwoKRGVsaXZlcmllcxItCgd0YXJnZXRzGAEgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuRGVsaXZlcmVkIl8KCURlbGl2ZXJlZBIQCgh0b3BpY19pZBgBIAEoBBIRCglwYXJ0aXRpb24YAiABKA0SLQoEbGFzdBgDIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLkxhc3RUcmFuc2ZlciIXCgdSb3dLZXlzEgwKBGtleXMYASADKAkiXgoLV2FpdGluZ0Zsb3cSCgoCaWQYASABKAkSLwoFYWZ0ZXIYAiADKAsyIC5taWxscmFjZS52MWFscGhhMS5GbG93Q29uZGl0aW9uEhIKCnJlY29yZF9zZXQYAyABKAwiNAoIRmxvd0VuZHMSKAoEZW5kcxgBIAMoCzIaLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dFbmQipwIKB0Zsb3dFbmQSCgoCaWQYASABKAkSEwoLc3RhcnRfaW5kZXgYAiABKAQSMwoGdGFyZ2V0GAMgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuQWRkcmVzc2VkUmVjb3JkcxIsCgZjb3VudHMYBCADKAsyHC5taWxscmFjZS52MWFscGhhMS5Kb2JDb3VudHMSMQoHY2FuY2VscxgFIAMoCzIgLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dDb25kaXRpb24SDgoGcmlnaHRzGAYgAygJEi4KCG5vdGlmaWVkGAcgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuSm9iU291cmNlEhQKDGNhbmNlbGxlZF9ieRgIIAEoCRIPCgdzdW1tYXJ5GAkgASgJIkAKDUZvcmdvdHRlbkpvYnMSLwoFZmxvd3MYASADKAsyIC5taWxscmFjZS52MWFscGhhMS5Gb3Jnb3R0ZW5GbG93IjwKDUZvcmdvdHRlbkZsb3cSDQoFdG9waWMYASABKAkSCgoCaWQYAiABKAkSEAoIYXBwZW5kZWQYAyABKAQiVAoMUmVzdGF0ZWRSb3dzEgwKBGZyb20YASABKAkSEAoDZW5kGAIgASgJSACIAQESDAoEa2V5cxgDIAMoCRIOCgZ2YWx1ZXMYBCADKAxCBgoEX2VuZCJ9CglKb2JTb3VyY2USDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQSEQoJcGFydGl0aW9uGAMgASgNEg0KBWluZGV4GAQgASgEEi0KBnJlcG9ydBgFIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLkpvYnNSZXBvcnQiaAoKSm9iUmVwb3J0cxIsCgZzb3VyY2UYASABKAsyHC5taWxscmFjZS52MWFscGhhMS5Kb2JTb3VyY2USLAoFZmxvd3MYAiADKAsyHS5taWxscmFjZS52MWFscGhhMS5Kb2JzUmVwb3J0IlkKD0ZvcmdvdHRlbkNvdW50cxIzCgdzb3VyY2VzGAEgAygLMiIubWlsbHJhY2UudjFhbHBoYTEuRm9yZ290dGVuU291cmNlEhEKCXRvcGljX2lkcxgCIAMoBCJMCg9Gb3Jnb3R0ZW5Tb3VyY2USLAoGc291cmNlGAEgASgLMhwubWlsbHJhY2UudjFhbHBoYTEuSm9iU291cmNlEgsKA2lkcxgCIAMoCSIsCglGbG93VG9waWMSDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQicAoNQW5ub3VuY2VkSm9icxIOCgZzb3VyY2UYASABKAQSDgoGbnVtYmVyGAIgASgEEhIKCnNvdXJjZV9rZXkYAyABKAkSKwoFYWRkZWQYBCADKAsyHC5taWxscmFjZS52MWFscGhhMS5BZGRlZEpvYnNiBnByb3RvMw", [file_millrace_v1alpha1_result_state, file_millrace_v1alpha1_schedules]);
 
 /**
  * Records that wait in a partition until they are due, and what ends their waiting: the payload of its `command` frames.
@@ -361,6 +361,50 @@ export type ResultsCommand = Message<"millrace.v1alpha1.ResultsCommand"> & {
      */
     value: RestatedRows;
     case: "restate";
+  } | {
+    /**
+     * In the home of flows.
+     *
+     * @generated from field: millrace.v1alpha1.JobReports count_jobs = 8;
+     */
+    value: JobReports;
+    case: "countJobs";
+  } | {
+    /**
+     * @generated from field: millrace.v1alpha1.ForgottenCounts forget_counts = 9;
+     */
+    value: ForgottenCounts;
+    case: "forgetCounts";
+  } | {
+    /**
+     * In a partition of jobs. Without flows it removes expired refusals.
+     *
+     * @generated from field: millrace.v1alpha1.ClosedFlows close_jobs = 10;
+     */
+    value: ClosedFlows;
+    case: "closeJobs";
+  } | {
+    /**
+     * @generated from field: millrace.v1alpha1.FlowTopic bind_topic = 11;
+     */
+    value: FlowTopic;
+    case: "bindTopic";
+  } | {
+    /**
+     * The topic was deleted. Counts only if the partition is bound to it.
+     *
+     * @generated from field: millrace.v1alpha1.FlowTopic forget_topic = 12;
+     */
+    value: FlowTopic;
+    case: "forgetTopic";
+  } | {
+    /**
+     * Precedes a transfer with added jobs.
+     *
+     * @generated from field: millrace.v1alpha1.AnnouncedJobs announce = 13;
+     */
+    value: AnnouncedJobs;
+    case: "announce";
   } | { case: undefined; value?: undefined };
 };
 
@@ -558,6 +602,34 @@ export type FlowEnd = Message<"millrace.v1alpha1.FlowEnd"> & {
    * @generated from field: repeated millrace.v1alpha1.FlowCondition cancels = 5;
    */
   cancels: FlowCondition[];
+
+  /**
+   * As in ClosedFlow. Limits `cancels`, unless it is empty.
+   *
+   * @generated from field: repeated string rights = 6;
+   */
+  rights: string[];
+
+  /**
+   * Partitions that have to hear of the cancel even if they have reported no jobs.
+   *
+   * @generated from field: repeated millrace.v1alpha1.JobSource notified = 7;
+   */
+  notified: JobSource[];
+
+  /**
+   * The outer flow whose cancel has passed down to this one, as in AddedJobs.key.
+   *
+   * @generated from field: string cancelled_by = 8;
+   */
+  cancelledBy: string;
+
+  /**
+   * The value of the header that the last record gets.
+   *
+   * @generated from field: string summary = 9;
+   */
+  summary: string;
 };
 
 /**
@@ -650,4 +722,175 @@ export type RestatedRows = Message<"millrace.v1alpha1.RestatedRows"> & {
  */
 export const RestatedRowsSchema: GenMessage<RestatedRows> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_partition_commands, 18);
+
+/**
+ * A partition that has jobs of a flow.
+ *
+ * @generated from message millrace.v1alpha1.JobSource
+ */
+export type JobSource = Message<"millrace.v1alpha1.JobSource"> & {
+  /**
+   * @generated from field: string topic = 1;
+   */
+  topic: string;
+
+  /**
+   * @generated from field: uint64 topic_id = 2;
+   */
+  topicId: bigint;
+
+  /**
+   * @generated from field: uint32 partition = 3;
+   */
+  partition: number;
+
+  /**
+   * As ReportJobsRequest.from_index.
+   *
+   * @generated from field: uint64 index = 4;
+   */
+  index: bigint;
+
+  /**
+   * Only in a CountsRow, and without its id.
+   *
+   * @generated from field: millrace.v1alpha1.JobsReport report = 5;
+   */
+  report?: JobsReport | undefined;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.JobSource.
+ * Use `create(JobSourceSchema)` to create a new message.
+ */
+export const JobSourceSchema: GenMessage<JobSource> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_partition_commands, 19);
+
+/**
+ * @generated from message millrace.v1alpha1.JobReports
+ */
+export type JobReports = Message<"millrace.v1alpha1.JobReports"> & {
+  /**
+   * @generated from field: millrace.v1alpha1.JobSource source = 1;
+   */
+  source?: JobSource | undefined;
+
+  /**
+   * @generated from field: repeated millrace.v1alpha1.JobsReport flows = 2;
+   */
+  flows: JobsReport[];
+};
+
+/**
+ * Describes the message millrace.v1alpha1.JobReports.
+ * Use `create(JobReportsSchema)` to create a new message.
+ */
+export const JobReportsSchema: GenMessage<JobReports> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_partition_commands, 20);
+
+/**
+ * @generated from message millrace.v1alpha1.ForgottenCounts
+ */
+export type ForgottenCounts = Message<"millrace.v1alpha1.ForgottenCounts"> & {
+  /**
+   * @generated from field: repeated millrace.v1alpha1.ForgottenSource sources = 1;
+   */
+  sources: ForgottenSource[];
+
+  /**
+   * After a restore: all reports from these topics, whose partitions report again.
+   *
+   * @generated from field: repeated uint64 topic_ids = 2;
+   */
+  topicIds: bigint[];
+};
+
+/**
+ * Describes the message millrace.v1alpha1.ForgottenCounts.
+ * Use `create(ForgottenCountsSchema)` to create a new message.
+ */
+export const ForgottenCountsSchema: GenMessage<ForgottenCounts> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_partition_commands, 21);
+
+/**
+ * Counts for each flow unless the source has a later report than `source.index`.
+ *
+ * @generated from message millrace.v1alpha1.ForgottenSource
+ */
+export type ForgottenSource = Message<"millrace.v1alpha1.ForgottenSource"> & {
+  /**
+   * @generated from field: millrace.v1alpha1.JobSource source = 1;
+   */
+  source?: JobSource | undefined;
+
+  /**
+   * @generated from field: repeated string ids = 2;
+   */
+  ids: string[];
+};
+
+/**
+ * Describes the message millrace.v1alpha1.ForgottenSource.
+ * Use `create(ForgottenSourceSchema)` to create a new message.
+ */
+export const ForgottenSourceSchema: GenMessage<ForgottenSource> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_partition_commands, 22);
+
+/**
+ * The topic that jobs mean by this name in `partOf`.
+ *
+ * @generated from message millrace.v1alpha1.FlowTopic
+ */
+export type FlowTopic = Message<"millrace.v1alpha1.FlowTopic"> & {
+  /**
+   * @generated from field: string topic = 1;
+   */
+  topic: string;
+
+  /**
+   * @generated from field: uint64 topic_id = 2;
+   */
+  topicId: bigint;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.FlowTopic.
+ * Use `create(FlowTopicSchema)` to create a new message.
+ */
+export const FlowTopicSchema: GenMessage<FlowTopic> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_partition_commands, 23);
+
+/**
+ * Counts if the next entry is this transfer. The fields are those of TransferRequest.
+ *
+ * @generated from message millrace.v1alpha1.AnnouncedJobs
+ */
+export type AnnouncedJobs = Message<"millrace.v1alpha1.AnnouncedJobs"> & {
+  /**
+   * @generated from field: uint64 source = 1;
+   */
+  source: bigint;
+
+  /**
+   * @generated from field: uint64 number = 2;
+   */
+  number: bigint;
+
+  /**
+   * @generated from field: string source_key = 3;
+   */
+  sourceKey: string;
+
+  /**
+   * @generated from field: repeated millrace.v1alpha1.AddedJobs added = 4;
+   */
+  added: AddedJobs[];
+};
+
+/**
+ * Describes the message millrace.v1alpha1.AnnouncedJobs.
+ * Use `create(AnnouncedJobsSchema)` to create a new message.
+ */
+export const AnnouncedJobsSchema: GenMessage<AnnouncedJobs> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_partition_commands, 24);
 

@@ -10,7 +10,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/result_state.proto.
  */
 export const file_millrace_v1alpha1_result_state: GenFile = /*@__PURE__*/
-  fileDesc("CiRtaWxscmFjZS92MWFscGhhMS9yZXN1bHRfc3RhdGUucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIloKEEFkZHJlc3NlZFJlY29yZHMSDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQSEQoJcGFydGl0aW9uGAMgASgNEhIKCnJlY29yZF9zZXQYBCABKAwiRQoMTGFzdFRyYW5zZmVyEg4KBm51bWJlchgBIAEoBBISCgplbmRfb2Zmc2V0GAIgASgEEhEKCXRpbWVzdGFtcBgDIAEoAyJmCg1GbG93Q29uZGl0aW9uEg0KBXRvcGljGAEgASgJEg0KBWdyb3VwGAIgASgJEgwKBGRvbmUYAyABKAQSEgoKYXdhaXRzX2FsbBgEIAEoCBIVCg1jb3VudHNfcGFya2VkGAUgASgIInAKCUpvYkNvdW50cxIQCghhcHBlbmRlZBgBIAEoBBIMCgRkb25lGAIgASgEEg8KB2Ryb3BwZWQYAyABKAQSEQoJY2FuY2VsbGVkGAQgASgEEg8KB3JlbW92ZWQYBSABKAQSDgoGcGFya2VkGAYgASgEKnIKCUZsb3dTdGF0ZRIaChZGTE9XX1NUQVRFX1VOU1BFQ0lGSUVEEAASFgoSRkxPV19TVEFURV9XQUlUSU5HEAESFwoTRkxPV19TVEFURV9GSU5JU0hFRBACEhgKFEZMT1dfU1RBVEVfQ0FOQ0VMTEVEEANiBnByb3RvMw");
+  fileDesc("CiRtaWxscmFjZS92MWFscGhhMS9yZXN1bHRfc3RhdGUucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIloKEEFkZHJlc3NlZFJlY29yZHMSDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQSEQoJcGFydGl0aW9uGAMgASgNEhIKCnJlY29yZF9zZXQYBCABKAwiRQoMTGFzdFRyYW5zZmVyEg4KBm51bWJlchgBIAEoBBISCgplbmRfb2Zmc2V0GAIgASgEEhEKCXRpbWVzdGFtcBgDIAEoAyJmCg1GbG93Q29uZGl0aW9uEg0KBXRvcGljGAEgASgJEg0KBWdyb3VwGAIgASgJEgwKBGRvbmUYAyABKAQSEgoKYXdhaXRzX2FsbBgEIAEoCBIVCg1jb3VudHNfcGFya2VkGAUgASgIInAKCUpvYkNvdW50cxIQCghhcHBlbmRlZBgBIAEoBBIMCgRkb25lGAIgASgEEg8KB2Ryb3BwZWQYAyABKAQSEQoJY2FuY2VsbGVkGAQgASgEEg8KB3JlbW92ZWQYBSABKAQSDgoGcGFya2VkGAYgASgEItsBCgpKb2JzUmVwb3J0EgoKAmlkGAEgASgJEhAKCGFwcGVuZGVkGAIgASgEEiwKBmdyb3VwcxgDIAMoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkdyb3VwSm9icxIqCgRzZW50GAQgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuQWRkZWRKb2JzEi4KCHJlY2VpdmVkGAUgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuQWRkZWRKb2JzEhcKD2NhbmNlbGxlZF9mbG93cxgGIAEoBBIMCgR0aW1lGAcgASgDIkgKCUdyb3VwSm9icxINCgVncm91cBgBIAEoCRIsCgZjb3VudHMYAiABKAsyHC5taWxscmFjZS52MWFscGhhMS5Kb2JDb3VudHMiJgoJQWRkZWRKb2JzEgsKA2tleRgBIAEoCRIMCgRqb2JzGAIgASgEIlwKC0Nsb3NlZEZsb3dzEg0KBXRvcGljGAEgASgJEhAKCHRvcGljX2lkGAIgASgEEiwKBWZsb3dzGAMgAygLMh0ubWlsbHJhY2UudjFhbHBoYTEuQ2xvc2VkRmxvdyJTCgpDbG9zZWRGbG93EgoKAmlkGAEgASgJEhUKDWNhbmNlbF9ncm91cHMYAiADKAkSDgoGcmlnaHRzGAMgAygJEhIKCnVudGlsX3RpbWUYBCABKAMqcgoJRmxvd1N0YXRlEhoKFkZMT1dfU1RBVEVfVU5TUEVDSUZJRUQQABIWChJGTE9XX1NUQVRFX1dBSVRJTkcQARIXChNGTE9XX1NUQVRFX0ZJTklTSEVEEAISGAoURkxPV19TVEFURV9DQU5DRUxMRUQQA2IGcHJvdG8z");
 
 /**
  * Records for one partition. They are appended there together, as one batch.
@@ -180,6 +180,178 @@ export type JobCounts = Message<"millrace.v1alpha1.JobCounts"> & {
  */
 export const JobCountsSchema: GenMessage<JobCounts> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_result_state, 3);
+
+/**
+ * The totals of one flow in one partition of its jobs.
+ *
+ * @generated from message millrace.v1alpha1.JobsReport
+ */
+export type JobsReport = Message<"millrace.v1alpha1.JobsReport"> & {
+  /**
+   * @generated from field: string id = 1;
+   */
+  id: string;
+
+  /**
+   * @generated from field: uint64 appended = 2;
+   */
+  appended: bigint;
+
+  /**
+   * @generated from field: repeated millrace.v1alpha1.GroupJobs groups = 3;
+   */
+  groups: GroupJobs[];
+
+  /**
+   * Jobs that the flow's jobs in this partition have added to the flow, by the partition to which they go.
+   *
+   * @generated from field: repeated millrace.v1alpha1.AddedJobs sent = 4;
+   */
+  sent: AddedJobs[];
+
+  /**
+   * The part of `appended` that was added so, by the partition from which it has come.
+   *
+   * @generated from field: repeated millrace.v1alpha1.AddedJobs received = 5;
+   */
+  received: AddedJobs[];
+
+  /**
+   * Inner flows that were cancelled. Each counts as a cancelled job for all groups.
+   *
+   * @generated from field: uint64 cancelled_flows = 6;
+   */
+  cancelledFlows: bigint;
+
+  /**
+   * When a job was last appended or has ended, in milliseconds since 1970.
+   *
+   * @generated from field: int64 time = 7;
+   */
+  time: bigint;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.JobsReport.
+ * Use `create(JobsReportSchema)` to create a new message.
+ */
+export const JobsReportSchema: GenMessage<JobsReport> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_result_state, 4);
+
+/**
+ * @generated from message millrace.v1alpha1.GroupJobs
+ */
+export type GroupJobs = Message<"millrace.v1alpha1.GroupJobs"> & {
+  /**
+   * @generated from field: string group = 1;
+   */
+  group: string;
+
+  /**
+   * @generated from field: millrace.v1alpha1.JobCounts counts = 2;
+   */
+  counts?: JobCounts | undefined;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.GroupJobs.
+ * Use `create(GroupJobsSchema)` to create a new message.
+ */
+export const GroupJobsSchema: GenMessage<GroupJobs> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_result_state, 5);
+
+/**
+ * A number of jobs that jobs of the same flow have added by their results.
+ *
+ * @generated from message millrace.v1alpha1.AddedJobs
+ */
+export type AddedJobs = Message<"millrace.v1alpha1.AddedJobs"> & {
+  /**
+   * A partition, as `topic id/partition`; or a flow, as `topic id`, with the name of its topic.
+   *
+   * @generated from field: string key = 1;
+   */
+  key: string;
+
+  /**
+   * @generated from field: uint64 jobs = 2;
+   */
+  jobs: bigint;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.AddedJobs.
+ * Use `create(AddedJobsSchema)` to create a new message.
+ */
+export const AddedJobsSchema: GenMessage<AddedJobs> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_result_state, 6);
+
+/**
+ * Flows of one topic that are over.
+ *
+ * @generated from message millrace.v1alpha1.ClosedFlows
+ */
+export type ClosedFlows = Message<"millrace.v1alpha1.ClosedFlows"> & {
+  /**
+   * @generated from field: string topic = 1;
+   */
+  topic: string;
+
+  /**
+   * @generated from field: uint64 topic_id = 2;
+   */
+  topicId: bigint;
+
+  /**
+   * @generated from field: repeated millrace.v1alpha1.ClosedFlow flows = 3;
+   */
+  flows: ClosedFlow[];
+};
+
+/**
+ * Describes the message millrace.v1alpha1.ClosedFlows.
+ * Use `create(ClosedFlowsSchema)` to create a new message.
+ */
+export const ClosedFlowsSchema: GenMessage<ClosedFlows> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_result_state, 7);
+
+/**
+ * @generated from message millrace.v1alpha1.ClosedFlow
+ */
+export type ClosedFlow = Message<"millrace.v1alpha1.ClosedFlow"> & {
+  /**
+   * @generated from field: string id = 1;
+   */
+  id: string;
+
+  /**
+   * The open jobs are cancelled for these consumer groups. The other fields count only if there are some.
+   *
+   * @generated from field: repeated string cancel_groups = 2;
+   */
+  cancelGroups: string[];
+
+  /**
+   * What the caller of the cancel may consume, as in Grant.topics. It limits the cancel of inner flows.
+   *
+   * @generated from field: repeated string rights = 3;
+   */
+  rights: string[];
+
+  /**
+   * New jobs of the flow are refused until then.
+   *
+   * @generated from field: int64 until_time = 4;
+   */
+  untilTime: bigint;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.ClosedFlow.
+ * Use `create(ClosedFlowSchema)` to create a new message.
+ */
+export const ClosedFlowSchema: GenMessage<ClosedFlow> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_result_state, 8);
 
 /**
  * @generated from enum millrace.v1alpha1.FlowState

@@ -7,7 +7,7 @@ import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2
 import { file_millrace_v1alpha1_access } from "./access_pb.ts";
 import type { Appended, Expectation, KeyCondition } from "./log_pb.ts";
 import { file_millrace_v1alpha1_log } from "./log_pb.ts";
-import type { AddressedRecords, FlowCondition, FlowState, JobCounts, LastTransfer } from "./result_state_pb.ts";
+import type { AddedJobs, AddressedRecords, ClosedFlows, FlowCondition, FlowState, JobCounts, JobsReport, LastTransfer } from "./result_state_pb.ts";
 import { file_millrace_v1alpha1_result_state } from "./result_state_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
@@ -15,7 +15,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/results.proto.
  */
 export const file_millrace_v1alpha1_results: GenFile = /*@__PURE__*/
-  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9yZXN1bHRzLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSLDAgoQQXBwZW5kQWxsUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIQCgh0b3BpY19pZBgCIAEoBBIRCglwYXJ0aXRpb24YAyABKA0SEgoKcmVjb3JkX3NldBgEIAEoDBIuCgZleHBlY3QYBSABKAsyHi5taWxscmFjZS52MWFscGhhMS5FeHBlY3RhdGlvbhI3Cg5rZXlfY29uZGl0aW9ucxgGIAMoCzIfLm1pbGxyYWNlLnYxYWxwaGExLktleUNvbmRpdGlvbhIzCgZvdGhlcnMYByADKAsyIy5taWxscmFjZS52MWFscGhhMS5BZGRyZXNzZWRSZWNvcmRzEg4KBmNhbGxlchgIIAEoDBIOCgZudW1iZXIYCSABKAQSEQoJb3Blbl9mcm9tGAogASgEEhYKDnJldHJ5X2FmdGVyX21zGAsgASgNIkIKEUFwcGVuZEFsbFJlc3BvbnNlEi0KCGFwcGVuZGVkGAEgAygLMhsubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kZWQiZAoVRGVzY3JpYmVPdXRib3hSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhYKCXBhcnRpdGlvbhgCIAEoDUgAiAEBEhYKDndpdGhfcmVjZWl2ZXJzGAMgASgIQgwKCl9wYXJ0aXRpb24iXQoWRGVzY3JpYmVPdXRib3hSZXNwb25zZRIwCgd0YXJnZXRzGAEgAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuT3V0Ym94VGFyZ2V0EhEKCXJlY2VpdmVycxgCIAMoBCKMAQoMT3V0Ym94VGFyZ2V0EhYKDmZyb21fcGFydGl0aW9uGAEgASgNEg0KBXRvcGljGAIgASgJEhEKCXBhcnRpdGlvbhgDIAEoDRIPCgdyZWNvcmRzGAQgASgEEg0KBWJ5dGVzGAUgASgEEhMKC29sZGVzdF90aW1lGAYgASgDEg0KBWVycm9yGAcgASgJIogBCg9UcmFuc2ZlclJlcXVlc3QSDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQSEQoJcGFydGl0aW9uGAMgASgNEg4KBnNvdXJjZRgEIAEoBBINCgVhZnRlchgFIAEoBBIOCgZudW1iZXIYBiABKAQSEgoKcmVjb3JkX3NldBgHIAEoDCJBChBUcmFuc2ZlclJlc3BvbnNlEi0KBGxhc3QYASABKAsyHy5taWxscmFjZS52MWFscGhhMS5MYXN0VHJhbnNmZXIipAEKBEZsb3cSDQoFdG9waWMYASABKAkSCgoCaWQYAiABKAkSKwoFc3RhdGUYAyABKA4yHC5taWxscmFjZS52MWFscGhhMS5GbG93U3RhdGUSLgoFYWZ0ZXIYBCADKAsyHy5taWxscmFjZS52MWFscGhhMS5GbG93UHJvZ3Jlc3MSEgoKc3RhcnRfdGltZRgFIAEoAxIQCghlbmRfdGltZRgGIAEoAyKhAQoMRmxvd1Byb2dyZXNzEjMKCWNvbmRpdGlvbhgBIAEoCzIgLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dDb25kaXRpb24SLAoGY291bnRzGAIgASgLMhwubWlsbHJhY2UudjFhbHBoYTEuSm9iQ291bnRzEi4KBG9wZW4YAyADKAsyIC5taWxscmFjZS52MWFscGhhMS5QYXJ0aXRpb25Kb2JzIl8KDVBhcnRpdGlvbkpvYnMSDQoFdG9waWMYASABKAkSEQoJcGFydGl0aW9uGAIgASgNEiwKBmNvdW50cxgDIAEoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkpvYkNvdW50cyKEAQoQU3RhcnRGbG93UmVxdWVzdBINCgV0b3BpYxgBIAEoCRIQCgh0b3BpY19pZBgCIAEoBBIKCgJpZBgDIAEoCRIvCgVhZnRlchgEIAMoCzIgLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dDb25kaXRpb24SEgoKcmVjb3JkX3NldBgFIAEoDCI6ChFTdGFydEZsb3dSZXNwb25zZRIlCgRmbG93GAEgASgLMhcubWlsbHJhY2UudjFhbHBoYTEuRmxvdyIwChNEZXNjcmliZUZsb3dSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEgoKAmlkGAIgASgJIj0KFERlc2NyaWJlRmxvd1Jlc3BvbnNlEiUKBGZsb3cYASABKAsyFy5taWxscmFjZS52MWFscGhhMS5GbG93IqUBChBMaXN0Rmxvd3NSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg4KBnByZWZpeBgCIAEoCRIsCgZzdGF0ZXMYAyADKA4yHC5taWxscmFjZS52MWFscGhhMS5GbG93U3RhdGUSEAoIYWZ0ZXJfaWQYBCABKAkSDAoEc2l6ZRgFIAEoDRIWCglwYXJ0aXRpb24YBiABKA1IAIgBAUIMCgpfcGFydGl0aW9uIkkKEUxpc3RGbG93c1Jlc3BvbnNlEiYKBWZsb3dzGAEgAygLMhcubWlsbHJhY2UudjFhbHBoYTEuRmxvdxIMCgRtb3JlGAIgASgIIoMBCg5FbmRGbG93UmVxdWVzdBINCgV0b3BpYxgBIAEoCRIKCgJpZBgCIAEoCRIOCgZmaW5pc2gYAyABKAgSEwoLY2FuY2VsX2pvYnMYBCABKAgSMQoHY2FuY2VscxgFIAMoCzIgLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dDb25kaXRpb24iRwoPRW5kRmxvd1Jlc3BvbnNlEiUKBGZsb3cYASABKAsyFy5taWxscmFjZS52MWFscGhhMS5GbG93Eg0KBWVuZGVkGAIgASgIIqYBChFSZXBvcnRKb2JzUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SEgoKZnJvbV90b3BpYxgDIAEoCRIWCg5mcm9tX3BhcnRpdGlvbhgEIAEoDRIsCgVmbG93cxgFIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLkpvYnNSZXBvcnQSFQoNZnJvbV90b3BpY19pZBgGIAEoBCJYCgpKb2JzUmVwb3J0EgoKAmlkGAEgASgJEhAKCGFwcGVuZGVkGAIgASgEEiwKBmdyb3VwcxgDIAMoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkdyb3VwSm9icyJICglHcm91cEpvYnMSDQoFZ3JvdXAYASABKAkSLAoGY291bnRzGAIgASgLMhwubWlsbHJhY2UudjFhbHBoYTEuSm9iQ291bnRzIkIKElJlcG9ydEpvYnNSZXNwb25zZRIsCgVmbG93cxgBIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLkpvYnNBbnN3ZXIiUAoKSm9ic0Fuc3dlchIrCgVzdGF0ZRgBIAEoDjIcLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dTdGF0ZRIVCg1jYW5jZWxfZ3JvdXBzGAIgAygJMrUCCg1SZXN1bHRTZXJ2aWNlElwKCUFwcGVuZEFsbBIjLm1pbGxyYWNlLnYxYWxwaGExLkFwcGVuZEFsbFJlcXVlc3QaJC5taWxscmFjZS52MWFscGhhMS5BcHBlbmRBbGxSZXNwb25zZSIE4OAYARJrCg5EZXNjcmliZU91dGJveBIoLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlT3V0Ym94UmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlT3V0Ym94UmVzcG9uc2UiBODgGGQSWQoIVHJhbnNmZXISIi5taWxscmFjZS52MWFscGhhMS5UcmFuc2ZlclJlcXVlc3QaIy5taWxscmFjZS52MWFscGhhMS5UcmFuc2ZlclJlc3BvbnNlIgTg4BhmMukDCgtGbG93U2VydmljZRJcCglTdGFydEZsb3cSIy5taWxscmFjZS52MWFscGhhMS5TdGFydEZsb3dSZXF1ZXN0GiQubWlsbHJhY2UudjFhbHBoYTEuU3RhcnRGbG93UmVzcG9uc2UiBODgGAESZQoMRGVzY3JpYmVGbG93EiYubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVGbG93UmVxdWVzdBonLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlRmxvd1Jlc3BvbnNlIgTg4BhkElwKCUxpc3RGbG93cxIjLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RGbG93c1JlcXVlc3QaJC5taWxscmFjZS52MWFscGhhMS5MaXN0Rmxvd3NSZXNwb25zZSIE4OAYZBJWCgdFbmRGbG93EiEubWlsbHJhY2UudjFhbHBoYTEuRW5kRmxvd1JlcXVlc3QaIi5taWxscmFjZS52MWFscGhhMS5FbmRGbG93UmVzcG9uc2UiBODgGAESXwoKUmVwb3J0Sm9icxIkLm1pbGxyYWNlLnYxYWxwaGExLlJlcG9ydEpvYnNSZXF1ZXN0GiUubWlsbHJhY2UudjFhbHBoYTEuUmVwb3J0Sm9ic1Jlc3BvbnNlIgTg4BhmYgZwcm90bzM", [file_millrace_v1alpha1_access, file_millrace_v1alpha1_log, file_millrace_v1alpha1_result_state]);
+  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9yZXN1bHRzLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSLDAgoQQXBwZW5kQWxsUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIQCgh0b3BpY19pZBgCIAEoBBIRCglwYXJ0aXRpb24YAyABKA0SEgoKcmVjb3JkX3NldBgEIAEoDBIuCgZleHBlY3QYBSABKAsyHi5taWxscmFjZS52MWFscGhhMS5FeHBlY3RhdGlvbhI3Cg5rZXlfY29uZGl0aW9ucxgGIAMoCzIfLm1pbGxyYWNlLnYxYWxwaGExLktleUNvbmRpdGlvbhIzCgZvdGhlcnMYByADKAsyIy5taWxscmFjZS52MWFscGhhMS5BZGRyZXNzZWRSZWNvcmRzEg4KBmNhbGxlchgIIAEoDBIOCgZudW1iZXIYCSABKAQSEQoJb3Blbl9mcm9tGAogASgEEhYKDnJldHJ5X2FmdGVyX21zGAsgASgNIkIKEUFwcGVuZEFsbFJlc3BvbnNlEi0KCGFwcGVuZGVkGAEgAygLMhsubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kZWQiZAoVRGVzY3JpYmVPdXRib3hSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhYKCXBhcnRpdGlvbhgCIAEoDUgAiAEBEhYKDndpdGhfcmVjZWl2ZXJzGAMgASgIQgwKCl9wYXJ0aXRpb24iXQoWRGVzY3JpYmVPdXRib3hSZXNwb25zZRIwCgd0YXJnZXRzGAEgAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuT3V0Ym94VGFyZ2V0EhEKCXJlY2VpdmVycxgCIAMoBCKMAQoMT3V0Ym94VGFyZ2V0EhYKDmZyb21fcGFydGl0aW9uGAEgASgNEg0KBXRvcGljGAIgASgJEhEKCXBhcnRpdGlvbhgDIAEoDRIPCgdyZWNvcmRzGAQgASgEEg0KBWJ5dGVzGAUgASgEEhMKC29sZGVzdF90aW1lGAYgASgDEg0KBWVycm9yGAcgASgJIskBCg9UcmFuc2ZlclJlcXVlc3QSDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQSEQoJcGFydGl0aW9uGAMgASgNEg4KBnNvdXJjZRgEIAEoBBINCgVhZnRlchgFIAEoBBIOCgZudW1iZXIYBiABKAQSEgoKcmVjb3JkX3NldBgHIAEoDBIrCgVhZGRlZBgIIAMoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkFkZGVkSm9icxISCgpzb3VyY2Vfa2V5GAkgASgJIkEKEFRyYW5zZmVyUmVzcG9uc2USLQoEbGFzdBgBIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLkxhc3RUcmFuc2ZlciKkAQoERmxvdxINCgV0b3BpYxgBIAEoCRIKCgJpZBgCIAEoCRIrCgVzdGF0ZRgDIAEoDjIcLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dTdGF0ZRIuCgVhZnRlchgEIAMoCzIfLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dQcm9ncmVzcxISCgpzdGFydF90aW1lGAUgASgDEhAKCGVuZF90aW1lGAYgASgDIqEBCgxGbG93UHJvZ3Jlc3MSMwoJY29uZGl0aW9uGAEgASgLMiAubWlsbHJhY2UudjFhbHBoYTEuRmxvd0NvbmRpdGlvbhIsCgZjb3VudHMYAiABKAsyHC5taWxscmFjZS52MWFscGhhMS5Kb2JDb3VudHMSLgoEb3BlbhgDIAMoCzIgLm1pbGxyYWNlLnYxYWxwaGExLlBhcnRpdGlvbkpvYnMiXwoNUGFydGl0aW9uSm9icxINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SLAoGY291bnRzGAMgASgLMhwubWlsbHJhY2UudjFhbHBoYTEuSm9iQ291bnRzIoQBChBTdGFydEZsb3dSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhAKCHRvcGljX2lkGAIgASgEEgoKAmlkGAMgASgJEi8KBWFmdGVyGAQgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuRmxvd0NvbmRpdGlvbhISCgpyZWNvcmRfc2V0GAUgASgMIjoKEVN0YXJ0Rmxvd1Jlc3BvbnNlEiUKBGZsb3cYASABKAsyFy5taWxscmFjZS52MWFscGhhMS5GbG93IjAKE0Rlc2NyaWJlRmxvd1JlcXVlc3QSDQoFdG9waWMYASABKAkSCgoCaWQYAiABKAkiPQoURGVzY3JpYmVGbG93UmVzcG9uc2USJQoEZmxvdxgBIAEoCzIXLm1pbGxyYWNlLnYxYWxwaGExLkZsb3cipQEKEExpc3RGbG93c1JlcXVlc3QSDQoFdG9waWMYASABKAkSDgoGcHJlZml4GAIgASgJEiwKBnN0YXRlcxgDIAMoDjIcLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dTdGF0ZRIQCghhZnRlcl9pZBgEIAEoCRIMCgRzaXplGAUgASgNEhYKCXBhcnRpdGlvbhgGIAEoDUgAiAEBQgwKCl9wYXJ0aXRpb24iSQoRTGlzdEZsb3dzUmVzcG9uc2USJgoFZmxvd3MYASADKAsyFy5taWxscmFjZS52MWFscGhhMS5GbG93EgwKBG1vcmUYAiABKAgikwEKDkVuZEZsb3dSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEgoKAmlkGAIgASgJEg4KBmZpbmlzaBgDIAEoCBITCgtjYW5jZWxfam9icxgEIAEoCBIxCgdjYW5jZWxzGAUgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuRmxvd0NvbmRpdGlvbhIOCgZyaWdodHMYBiADKAkiRwoPRW5kRmxvd1Jlc3BvbnNlEiUKBGZsb3cYASABKAsyFy5taWxscmFjZS52MWFscGhhMS5GbG93Eg0KBWVuZGVkGAIgASgIIswBChFSZXBvcnRKb2JzUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIRCglwYXJ0aXRpb24YAiABKA0SEgoKZnJvbV90b3BpYxgDIAEoCRIWCg5mcm9tX3BhcnRpdGlvbhgEIAEoDRIsCgVmbG93cxgFIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLkpvYnNSZXBvcnQSFQoNZnJvbV90b3BpY19pZBgGIAEoBBISCgpmcm9tX2luZGV4GAcgASgEEhAKCHRvcGljX2lkGAggASgEIkIKElJlcG9ydEpvYnNSZXNwb25zZRIsCgVmbG93cxgBIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLkpvYnNBbnN3ZXIiYwoKSm9ic0Fuc3dlchIrCgVzdGF0ZRgBIAEoDjIcLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dTdGF0ZRIVCg1jYW5jZWxfZ3JvdXBzGAIgAygJEhEKCWlzX3N0b3JlZBgDIAEoCCJ2ChBDbG9zZUpvYnNSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhAKCHRvcGljX2lkGAIgASgEEhEKCXBhcnRpdGlvbhgDIAEoDRIuCgZjbG9zZWQYBCABKAsyHi5taWxscmFjZS52MWFscGhhMS5DbG9zZWRGbG93cyIzChFDbG9zZUpvYnNSZXNwb25zZRINCgVpbmRleBgBIAEoBBIPCgdwZW5kaW5nGAIgAygJMrUCCg1SZXN1bHRTZXJ2aWNlElwKCUFwcGVuZEFsbBIjLm1pbGxyYWNlLnYxYWxwaGExLkFwcGVuZEFsbFJlcXVlc3QaJC5taWxscmFjZS52MWFscGhhMS5BcHBlbmRBbGxSZXNwb25zZSIE4OAYARJrCg5EZXNjcmliZU91dGJveBIoLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlT3V0Ym94UmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlT3V0Ym94UmVzcG9uc2UiBODgGGQSWQoIVHJhbnNmZXISIi5taWxscmFjZS52MWFscGhhMS5UcmFuc2ZlclJlcXVlc3QaIy5taWxscmFjZS52MWFscGhhMS5UcmFuc2ZlclJlc3BvbnNlIgTg4BhmMscECgtGbG93U2VydmljZRJcCglTdGFydEZsb3cSIy5taWxscmFjZS52MWFscGhhMS5TdGFydEZsb3dSZXF1ZXN0GiQubWlsbHJhY2UudjFhbHBoYTEuU3RhcnRGbG93UmVzcG9uc2UiBODgGAESZQoMRGVzY3JpYmVGbG93EiYubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVGbG93UmVxdWVzdBonLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlRmxvd1Jlc3BvbnNlIgTg4BhkElwKCUxpc3RGbG93cxIjLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RGbG93c1JlcXVlc3QaJC5taWxscmFjZS52MWFscGhhMS5MaXN0Rmxvd3NSZXNwb25zZSIE4OAYZBJWCgdFbmRGbG93EiEubWlsbHJhY2UudjFhbHBoYTEuRW5kRmxvd1JlcXVlc3QaIi5taWxscmFjZS52MWFscGhhMS5FbmRGbG93UmVzcG9uc2UiBODgGAESXwoKUmVwb3J0Sm9icxIkLm1pbGxyYWNlLnYxYWxwaGExLlJlcG9ydEpvYnNSZXF1ZXN0GiUubWlsbHJhY2UudjFhbHBoYTEuUmVwb3J0Sm9ic1Jlc3BvbnNlIgTg4BhmElwKCUNsb3NlSm9icxIjLm1pbGxyYWNlLnYxYWxwaGExLkNsb3NlSm9ic1JlcXVlc3QaJC5taWxscmFjZS52MWFscGhhMS5DbG9zZUpvYnNSZXNwb25zZSIE4OAYZmIGcHJvdG8z", [file_millrace_v1alpha1_access, file_millrace_v1alpha1_log, file_millrace_v1alpha1_result_state]);
 
 /**
  * The first fields are about the partition that decides, and mean the same as in AppendRequest.
@@ -268,6 +268,20 @@ export type TransferRequest = Message<"millrace.v1alpha1.TransferRequest"> & {
    * @generated from field: bytes record_set = 7;
    */
   recordSet: Uint8Array;
+
+  /**
+   * By flow. Needs feature level 16.
+   *
+   * @generated from field: repeated millrace.v1alpha1.AddedJobs added = 8;
+   */
+  added: AddedJobs[];
+
+  /**
+   * The sender, as in AddedJobs.key. Only with `added`.
+   *
+   * @generated from field: string source_key = 9;
+   */
+  sourceKey: string;
 };
 
 /**
@@ -597,7 +611,7 @@ export type EndFlowRequest = Message<"millrace.v1alpha1.EndFlowRequest"> & {
   finish: boolean;
 
   /**
-   * The jobs that have not ended are cancelled too, within seconds, for the consumer groups of the conditions. The caller
+   * The jobs that have not ended are cancelled too, for the consumer groups of the conditions. The caller
    * must be allowed to consume with them.
    *
    * @generated from field: bool cancel_jobs = 4;
@@ -610,6 +624,13 @@ export type EndFlowRequest = Message<"millrace.v1alpha1.EndFlowRequest"> & {
    * @generated from field: repeated millrace.v1alpha1.FlowCondition cancels = 5;
    */
   cancels: FlowCondition[];
+
+  /**
+   * Set by the same node. As in ClosedFlow.
+   *
+   * @generated from field: repeated string rights = 6;
+   */
+  rights: string[];
 };
 
 /**
@@ -684,6 +705,20 @@ export type ReportJobsRequest = Message<"millrace.v1alpha1.ReportJobsRequest"> &
    * @generated from field: uint64 from_topic_id = 6;
    */
   fromTopicId: bigint;
+
+  /**
+   * The entry that the sender had applied last. A report with a lower index is stale. 0: the sender is an older version.
+   *
+   * @generated from field: uint64 from_index = 7;
+   */
+  fromIndex: bigint;
+
+  /**
+   * The id of `topic`, as in AppendRequest.
+   *
+   * @generated from field: uint64 topic_id = 8;
+   */
+  topicId: bigint;
 };
 
 /**
@@ -692,55 +727,6 @@ export type ReportJobsRequest = Message<"millrace.v1alpha1.ReportJobsRequest"> &
  */
 export const ReportJobsRequestSchema: GenMessage<ReportJobsRequest> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_results, 18);
-
-/**
- * @generated from message millrace.v1alpha1.JobsReport
- */
-export type JobsReport = Message<"millrace.v1alpha1.JobsReport"> & {
-  /**
-   * @generated from field: string id = 1;
-   */
-  id: string;
-
-  /**
-   * @generated from field: uint64 appended = 2;
-   */
-  appended: bigint;
-
-  /**
-   * @generated from field: repeated millrace.v1alpha1.GroupJobs groups = 3;
-   */
-  groups: GroupJobs[];
-};
-
-/**
- * Describes the message millrace.v1alpha1.JobsReport.
- * Use `create(JobsReportSchema)` to create a new message.
- */
-export const JobsReportSchema: GenMessage<JobsReport> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_results, 19);
-
-/**
- * @generated from message millrace.v1alpha1.GroupJobs
- */
-export type GroupJobs = Message<"millrace.v1alpha1.GroupJobs"> & {
-  /**
-   * @generated from field: string group = 1;
-   */
-  group: string;
-
-  /**
-   * @generated from field: millrace.v1alpha1.JobCounts counts = 2;
-   */
-  counts?: JobCounts | undefined;
-};
-
-/**
- * Describes the message millrace.v1alpha1.GroupJobs.
- * Use `create(GroupJobsSchema)` to create a new message.
- */
-export const GroupJobsSchema: GenMessage<GroupJobs> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_results, 20);
 
 /**
  * @generated from message millrace.v1alpha1.ReportJobsResponse
@@ -759,7 +745,7 @@ export type ReportJobsResponse = Message<"millrace.v1alpha1.ReportJobsResponse">
  * Use `create(ReportJobsResponseSchema)` to create a new message.
  */
 export const ReportJobsResponseSchema: GenMessage<ReportJobsResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_results, 21);
+  messageDesc(file_millrace_v1alpha1_results, 19);
 
 /**
  * @generated from message millrace.v1alpha1.JobsAnswer
@@ -776,6 +762,13 @@ export type JobsAnswer = Message<"millrace.v1alpha1.JobsAnswer"> & {
    * @generated from field: repeated string cancel_groups = 2;
    */
   cancelGroups: string[];
+
+  /**
+   * The report is stored, and CloseJobs follows when the flow is over. Otherwise the sender repeats it until then.
+   *
+   * @generated from field: bool is_stored = 3;
+   */
+  isStored: boolean;
 };
 
 /**
@@ -783,6 +776,66 @@ export type JobsAnswer = Message<"millrace.v1alpha1.JobsAnswer"> & {
  * Use `create(JobsAnswerSchema)` to create a new message.
  */
 export const JobsAnswerSchema: GenMessage<JobsAnswer> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_results, 20);
+
+/**
+ * @generated from message millrace.v1alpha1.CloseJobsRequest
+ */
+export type CloseJobsRequest = Message<"millrace.v1alpha1.CloseJobsRequest"> & {
+  /**
+   * The partition of the jobs.
+   *
+   * @generated from field: string topic = 1;
+   */
+  topic: string;
+
+  /**
+   * @generated from field: uint64 topic_id = 2;
+   */
+  topicId: bigint;
+
+  /**
+   * @generated from field: uint32 partition = 3;
+   */
+  partition: number;
+
+  /**
+   * @generated from field: millrace.v1alpha1.ClosedFlows closed = 4;
+   */
+  closed?: ClosedFlows | undefined;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.CloseJobsRequest.
+ * Use `create(CloseJobsRequestSchema)` to create a new message.
+ */
+export const CloseJobsRequestSchema: GenMessage<CloseJobsRequest> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_results, 21);
+
+/**
+ * @generated from message millrace.v1alpha1.CloseJobsResponse
+ */
+export type CloseJobsResponse = Message<"millrace.v1alpha1.CloseJobsResponse"> & {
+  /**
+   * Reports up to this index are about jobs that are closed now.
+   *
+   * @generated from field: uint64 index = 1;
+   */
+  index: bigint;
+
+  /**
+   * Ids of flows whose inner flows are still being cancelled. The caller asks again.
+   *
+   * @generated from field: repeated string pending = 2;
+   */
+  pending: string[];
+};
+
+/**
+ * Describes the message millrace.v1alpha1.CloseJobsResponse.
+ * Use `create(CloseJobsResponseSchema)` to create a new message.
+ */
+export const CloseJobsResponseSchema: GenMessage<CloseJobsResponse> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_results, 22);
 
 /**
@@ -877,6 +930,16 @@ export const FlowService: GenService<{
     methodKind: "unary";
     input: typeof ReportJobsRequestSchema;
     output: typeof ReportJobsResponseSchema;
+  },
+  /**
+   * Asked by nodes: tells a partition of jobs that flows are over. Needs feature level 16.
+   *
+   * @generated from rpc millrace.v1alpha1.FlowService.CloseJobs
+   */
+  closeJobs: {
+    methodKind: "unary";
+    input: typeof CloseJobsRequestSchema;
+    output: typeof CloseJobsResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_millrace_v1alpha1_results, 1);

@@ -2,35 +2,27 @@
  * The records of a partition that are jobs of flows, and how many of them each consumer group has ended. Changed by committed
  * entries only.
  *
- * Invariant: a job is counted for a group by the first entry after which it is settled there, and never again. So totals only
- * rise, also when a seek has the group handle its jobs a second time.
+ * Invariant: a job is counted once for each name of a group: by the first entry after which it is settled there, or, if it has
+ * results, by the entry that records their arrival. So totals only rise, also after a seek or the deletion of a group.
  */
-import { create } from '@bufbuild/protobuf'
-import { type ForgottenFlow, JobsRowSchema } from '@millrace/proto'
+import type { AddedJobs } from '@millrace/proto'
 import type { FlowName } from '@millrace/record'
 import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
+import type { AcknowledgedJob } from '../../groups/state/consumer-change.ts'
 import type { ConsumerGroupState } from '../../groups/state/consumer-group-state.ts'
 import type { AppliedChange } from '../../groups/state/partition-consumers.ts'
+import { flowKey } from './flow-names.ts'
 import { JobIndex } from './job-index.ts'
+import { type EndedJobs, JOBS_CODEC, type JobEnd, type JobsOfFlow, noEndedJobs, withAdded } from './jobs-of-flow.ts'
 import { OffsetRanges } from './offset-ranges.ts'
-import { messageCodec, type Row, type RowCodec, RowTable } from './row-table.ts'
-
-export type JobEnd = 'done' | 'dropped' | 'cancelled' | 'removed'
-
-export type EndedJobs = Record<JobEnd, number> & { readonly jobs: OffsetRanges }
-
-export interface JobsOfFlow extends FlowName {
-  readonly key: string
-  readonly jobs: OffsetRanges
-  /** When a job was last appended, or has ended. */
-  timeMs: number
-  /** By the id of the consumer group. */
-  readonly groups: Map<number, EndedJobs>
-}
+import { type Row, RowTable } from './row-table.ts'
+import { SettledRanges } from './settled-ranges.ts'
 
 /** A consumer group, right after an entry has changed it. */
 export interface GroupAt {
   readonly id: number
+  /** Undefined: the entry does not carry it. */
+  readonly name?: string | undefined
   readonly state: ConsumerGroupState
   /** Of the entry. */
   readonly timeMs: number
@@ -64,8 +56,9 @@ export class FlowJobs {
   /** The memory that a batch adds, with the counts of one group. @param names as for {@link appended} */
   growthBy(names: readonly (FlowName | undefined)[]): { readonly bytes: number; readonly newFlows: number } {
     const runs = names.filter((name, i): name is FlowName => name !== undefined && name !== names[i - 1])
-    const added = Array.from(new Set(runs), keyOf).filter(key => this.table.get(key) === undefined)
-    const flowBytes = added.reduce((sum, key) => sum + bytesOf(key) + MEMORY_SIZES.jobsOfGroup, 0)
+    const added = Array.from(new Set(runs), flowKey).filter(key => this.table.get(key) === undefined)
+    const { jobsOfGroup, jobSource, groupOfSource } = MEMORY_SIZES
+    const flowBytes = added.reduce((sum, key) => sum + bytesOf(key) + jobsOfGroup + jobSource + groupOfSource, 0)
     return { bytes: flowBytes + runs.length * MEMORY_SIZES.jobRange, newFlows: added.length }
   }
 
@@ -91,38 +84,87 @@ export class FlowJobs {
     for (const flow of flows.values()) this.#changed(flow, timeMs)
   }
 
-  /** Counts the jobs that a change of a group has settled. */
-  groupChanged(group: GroupAt, { change, effect }: AppliedChange): void {
+  /** Jobs of the flow have added jobs to it. @param added its key is that of the other partition */
+  added(flow: JobsOfFlow, direction: 'sent' | 'received', added: AddedJobs, timeMs: number): void {
+    flow[direction] = withAdded(flow[direction], added)
+    this.#changed(flow, timeMs)
+  }
+
+  /** An inner flow has begun to wait here, or was cancelled. The report tells the outer flow where its cancel has to go. */
+  innerFlowChanged(outer: FlowName, isCancelled: boolean, timeMs: number): void {
+    const flow = this.#open(outer, timeMs)
+    if (isCancelled) flow.cancelledFlows++
+    this.#changed(flow, timeMs)
+  }
+
+  /** Counts the jobs that a change of a group has settled. @param hasResults whether results of a job are in the outbox */
+  groupChanged(
+    group: GroupAt,
+    { change, effect }: AppliedChange,
+    hasResults: (fence: number, offset: number) => boolean,
+  ): void {
     const { cursor } = group.state
     const isCommit = effect.commit === 'forward'
-    const count = (offsets: readonly number[], end: JobEnd): void => {
-      for (const offset of offsets) this.#count(group, offset, this.flowOf(offset), end)
+    const isSeek = change.seek !== undefined || effect.commit === 'back'
+    const count = (offsets: readonly number[], end: JobEnd, fence?: number): void => {
+      for (const offset of offsets) {
+        const flow = this.flowOf(offset)
+        if (flow === undefined) continue
+        // The job may have been parked or released.
+        if (!group.state.isSettled(offset)) this.onChange?.(flow)
+        else if (fence !== undefined && hasResults(fence, offset)) this.#awaitResults(group, flow, fence, offset)
+        else this.#count(group, flow, offset, offset + 1, end)
+      }
     }
-    for (const { outcome, offsets } of effect.ended) if (outcome === 'done') count(offsets, 'done')
+    if (change.open !== undefined) this.#inherit(group)
+    for (const { outcome, offsets, fence } of effect.ended) if (outcome === 'done') count(offsets, 'done', fence)
     for (const { offsets } of change.releases ?? []) count(offsets, 'dropped')
     count(effect.cancelled, isCommit ? 'done' : 'cancelled')
-    if (change.seek !== undefined || effect.commit === 'back') this.countSettled(group, 0, cursor, 'cancelled')
+    if (isSeek) this.countSettled(group, 0, cursor, 'cancelled')
     else if (change.open !== undefined) this.countSettled(group, 0, cursor, 'removed')
     else if (isCommit) this.countSettled(group, this.#cursors.get(group.id) ?? 0, cursor, 'done')
     // A job that fails after retention has removed it cannot come again.
     for (const { outcome, offsets } of effect.ended)
       if (outcome !== 'done') count(offsets, isCommit ? 'done' : 'removed')
     this.#cursors.set(group.id, cursor)
+    // After a seek no job is parked.
+    if (isSeek) for (const flow of this.table.all.values()) this.onChange?.(flow)
   }
 
   /** Counts the jobs in [from, to) that are settled. */
-  countSettled(group: GroupAt, from: number, to: number, end: JobEnd): void {
-    this.#index.each(from, to, (offset, flow) => this.#count(group, offset, flow, end))
+  countSettled(group: GroupAt, from: number, to: number, how: JobEnd): void {
+    const settled = new SettledRanges(group.state)
+    this.#index.each(from, to, (jobsFrom, jobsTo, flow) =>
+      settled.each(jobsFrom, jobsTo, (first, end) => this.#count(group, flow, first, end, how)),
+    )
   }
 
+  /** The last results of a job have left the outbox. */
+  delivered({ fence, offset }: AcknowledgedJob, timeMs: number): void {
+    const flow = this.flowOf(offset)
+    if (flow === undefined) return
+    for (const ended of flow.groups.values()) {
+      if (ended.delivering?.get(offset) !== fence) continue
+      ended.delivering.delete(offset)
+      if (ended.delivering.size === 0) ended.delivering = undefined
+      ended.done++
+      this.#changed(flow, timeMs)
+    }
+  }
+
+  /** Counts with a name stay. Those without one cannot be reported any more. */
   groupClosed(id: number): void {
     this.#cursors.delete(id)
-    for (const flow of this.table.all.values()) if (flow.groups.delete(id)) this.table.set(flow.key, flow)
+    for (const flow of this.table.all.values()) {
+      if (flow.groups.get(id)?.name === '') {
+        flow.groups.delete(id)
+        this.table.set(flow.key, flow)
+      }
+      this.onChange?.(flow)
+    }
   }
 
-  forget({ topic, id, appended }: ForgottenFlow): void {
-    const flow = this.table.get(keyOf({ topic, id }))
-    if (flow?.jobs.size !== Number(appended)) return
+  forget(flow: JobsOfFlow): void {
     this.table.delete(flow.key)
     this.#flowBytes -= bytesOf(flow.key)
     this.#index.removed(flow.jobs.bounds.length / 2)
@@ -130,24 +172,54 @@ export class FlowJobs {
     if (this.size === 0) this.#cursors.clear()
   }
 
-  #open(name: FlowName, timeMs: number): JobsOfFlow {
-    const key = keyOf(name)
-    if (this.table.get(key) === undefined) this.#flowBytes += bytesOf(key)
-    const flow = this.table.get(key) ?? { ...name, key, jobs: new OffsetRanges(), timeMs, groups: new Map() }
+  #open({ topic, id }: FlowName, timeMs: number): JobsOfFlow {
+    const key = flowKey({ topic, id })
+    const known = this.table.get(key)
+    if (known !== undefined) return known
+    const flow: JobsOfFlow = {
+      topic,
+      id,
+      key,
+      jobs: new OffsetRanges(),
+      timeMs,
+      groups: new Map(),
+      sent: [],
+      received: [],
+      cancelledFlows: 0,
+    }
+    this.#flowBytes += bytesOf(key)
     this.table.set(key, flow)
     return flow
   }
 
-  #count({ id, state, timeMs }: GroupAt, offset: number, flow: JobsOfFlow | undefined, end: JobEnd): void {
-    if (flow === undefined) return
-    if (!state.isSettled(offset)) {
-      // It may have been parked or released.
-      this.onChange?.(flow)
-      return
-    }
-    const ended = flow.groups.get(id) ?? { jobs: new OffsetRanges(), done: 0, dropped: 0, cancelled: 0, removed: 0 }
-    if (!ended.jobs.add(offset)) return
-    ended[end]++
+  /** A group takes over the counts of a deleted group with its name. */
+  #inherit({ id, name }: GroupAt): void {
+    for (const flow of this.table.all.values())
+      for (const [earlier, ended] of flow.groups) {
+        if (ended.name !== name || flow.groups.has(id)) continue
+        flow.groups.delete(earlier)
+        flow.groups.set(id, ended)
+        this.table.set(flow.key, flow)
+      }
+  }
+
+  #awaitResults(group: GroupAt, flow: JobsOfFlow, fence: number, offset: number): void {
+    const ended = flow.groups.get(group.id) ?? noEndedJobs()
+    if (ended.jobs.add(offset) === 0) return
+    ended.delivering = (ended.delivering ?? new Map()).set(offset, fence)
+    this.#settled(group, flow, ended)
+  }
+
+  #count(group: GroupAt, flow: JobsOfFlow, from: number, to: number, end: JobEnd): void {
+    const ended = flow.groups.get(group.id) ?? noEndedJobs()
+    const jobs = ended.jobs.add(from, to)
+    if (jobs === 0) return
+    ended[end] += jobs
+    this.#settled(group, flow, ended)
+  }
+
+  #settled({ id, name, timeMs }: GroupAt, flow: JobsOfFlow, ended: EndedJobs): void {
+    ended.name ||= name ?? ''
     flow.groups.set(id, ended)
     this.#changed(flow, timeMs)
   }
@@ -159,50 +231,6 @@ export class FlowJobs {
   }
 }
 
-/** The name of a topic has no space. */
-function keyOf({ topic, id }: FlowName): string {
-  return `${topic} ${id}`
-}
-
-/** The name is kept here, and again in the flow's home. */
 function bytesOf(key: string): number {
   return MEMORY_SIZES.flowWithJobs + 2 * key.length
-}
-
-const ROW = messageCodec(JobsRowSchema)
-
-const JOBS_CODEC: RowCodec<JobsOfFlow> = {
-  encode: ({ jobs, timeMs, groups }) =>
-    ROW.encode(
-      create(JobsRowSchema, {
-        jobs: jobs.runs,
-        time: BigInt(timeMs),
-        groups: Array.from(groups, ([group, { jobs: ended, done, dropped, cancelled, removed }]) => ({
-          group: BigInt(group),
-          jobs: ended.runs,
-          counts: {
-            done: BigInt(done),
-            dropped: BigInt(dropped),
-            cancelled: BigInt(cancelled),
-            removed: BigInt(removed),
-          },
-        })),
-      }),
-    ),
-  decode: (bytes, key) => {
-    const { jobs, time, groups } = ROW.decode(bytes, key)
-    const ended = groups.map(({ group, jobs: runs, counts }): [number, EndedJobs] => [
-      Number(group),
-      {
-        jobs: OffsetRanges.ofRuns(runs),
-        done: Number(counts!.done),
-        dropped: Number(counts!.dropped),
-        cancelled: Number(counts!.cancelled),
-        removed: Number(counts!.removed),
-      },
-    ])
-    const space = key.indexOf(' ')
-    const name = { key, topic: key.slice(0, space), id: key.slice(space + 1) }
-    return { ...name, jobs: OffsetRanges.ofRuns(jobs), timeMs: Number(time), groups: new Map(ended) }
-  },
 }

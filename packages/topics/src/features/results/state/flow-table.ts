@@ -1,50 +1,115 @@
-/**
- * The flows whose last records wait in a partition, and those that have ended lately. Changed by committed entries only. How
- * far their jobs are is no part of this: the partitions of the jobs know it, and tell the leader.
- */
+/** The flows whose last records wait in a partition, and those that have ended lately. Changed by committed entries only. */
 import { create } from '@bufbuild/protobuf'
-import { type FlowEnd, type FlowRow, FlowRowSchema, FlowState, type WaitingFlow } from '@millrace/proto'
+import {
+  type FlowEnd,
+  type FlowRow,
+  FlowRowSchema,
+  FlowState,
+  type JobReports,
+  type WaitingFlow,
+} from '@millrace/proto'
 import type { FrameHeader } from '@millrace/record'
 import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
+import { FlowCounts } from './flow-counts.ts'
+import { flowKey } from './flow-names.ts'
+import { keyHashOf, outerFlowOf } from './last-record.ts'
+import { JOB_ENDS_LEVEL } from './result-levels.ts'
 import { RESULT_LIMITS } from './result-limits.ts'
-import { messageCodec, type Row, RowTable } from './row-table.ts'
+import { messageCodec, type Row, type RowChanges, type RowCodec, RowTable } from './row-table.ts'
 
-type Entry = Pick<FrameHeader, 'index' | 'timestamp'>
+type Entry = Pick<FrameHeader, 'index' | 'timestamp' | 'level'>
+
+const LETTER = 'f'
+const ROW = messageCodec(FlowRowSchema)
+/** A string of one byte per character is the smallest form in which V8 keeps a few bytes. */
+const PACKED: RowCodec<string> = {
+  encode: packed => Buffer.from(packed, 'latin1'),
+  decode: bytes => Buffer.from(bytes).toString('latin1'),
+}
 
 export class FlowTable {
-  readonly table: RowTable<FlowRow>
-  /** Flows that wait, and what they take in memory. */
-  waiting = 0
+  readonly counts: FlowCounts
+  /** The memory of waiting flows, and that of ended ones. */
   bytes = 0
-  /** The memory of ended flows, in bytes. */
   endedBytes = 0
-  /** In the order of their ends, and of their ids within an entry. */
-  readonly #ended: Set<string>
+  readonly #waiting: RowTable<FlowRow>
+  /** Encoded rows, in the order of their ends, and of their ids within an entry. */
+  readonly #ended: RowTable<string>
+  /** The ids of waiting flows, by the key of the flow of which they are jobs. */
+  readonly #inner = new Map<string, Set<string>>()
 
   constructor(rows: readonly Row[]) {
-    this.table = new RowTable('f', messageCodec(FlowRowSchema), rows)
-    const ended = [...this.table.all].filter(([, { state }]) => state !== FlowState.WAITING)
-    ended.sort(([a, first], [b, second]) => Number(first.index - second.index) || compareIds(a, b))
-    this.#ended = new Set(ended.map(([id]) => id))
-    for (const [id, flow] of this.table.all) this.#count(id, flow, 1)
+    const waiting: Row[] = []
+    const ended: { readonly row: Row; readonly index: number }[] = []
+    for (const row of rows.filter(([key]) => key[0] === LETTER)) {
+      const { state, index } = ROW.decode(row[1], row[0])
+      if (state === FlowState.WAITING) waiting.push(row)
+      else ended.push({ row, index: Number(index) })
+    }
+    ended.sort((a, b) => a.index - b.index || compareIds(a.row[0], b.row[0]))
+    this.counts = new FlowCounts(rows)
+    this.#waiting = new RowTable(LETTER, ROW, waiting)
+    this.#ended = new RowTable(
+      LETTER,
+      PACKED,
+      ended.map(({ row }) => row),
+    )
+    for (const id of this.ids()) this.#track(id, 1)
   }
 
-  /** When the flow that ended first expires; infinite: none has ended. It stays in memory until the next {@link end}. */
+  get waiting(): ReadonlyMap<string, FlowRow> {
+    return this.#waiting.all
+  }
+
+  /** When the first ended flow expires; infinite: none will. It stays in memory until the next {@link end}. */
   get firstExpiryMs(): number {
-    const [id] = this.#ended
-    return id === undefined ? Number.POSITIVE_INFINITY : Number(this.table.get(id)!.endTime) + RESULT_LIMITS.endedFlowMs
+    for (const id of this.#ended.all.keys()) if (!this.counts.has(id)) return expiryMs(this.stored(id)!)
+    return Number.POSITIVE_INFINITY
   }
 
-  /** @returns undefined also for a flow that has ended too long before `timeMs` */
+  /** Including those that have expired. */
+  ids(): string[] {
+    return [...this.#waiting.all.keys(), ...this.#ended.all.keys()]
+  }
+
+  /** The state of {@link stored}, without decoding the row: it is the first field, behind a tag of one byte. */
+  stateOf(id: string): FlowState {
+    const ended = this.#ended.get(id)?.charCodeAt(1) as FlowState | undefined
+    return ended ?? this.#waiting.get(id)?.state ?? FlowState.UNSPECIFIED
+  }
+
+  /** The flow, even if it has expired. */
+  stored(id: string): FlowRow | undefined {
+    const packed = this.#ended.get(id)
+    return packed === undefined ? this.#waiting.get(id) : ROW.decode(PACKED.encode(packed), id)
+  }
+
+  /** @returns undefined also for a flow that has expired at `timeMs` */
   get(id: string, timeMs: number): FlowRow | undefined {
-    const flow = this.table.get(id)
-    return flow === undefined || hasExpired(flow, timeMs) ? undefined : flow
+    const flow = this.stored(id)
+    return flow?.state === FlowState.WAITING || this.isClosing(id) || (flow !== undefined && timeMs < expiryMs(flow))
+      ? flow
+      : undefined
   }
 
-  /** Replaces a flow that waits. One that is over stays so. */
-  start({ id, after, recordSet }: WaitingFlow, { index, timestamp }: Entry): void {
+  /**
+   * Whether the flow is over, and partitions still have its jobs. It does not expire meanwhile, so these jobs never count for a
+   * later flow with its id.
+   */
+  isClosing(id: string): boolean {
+    return this.counts.has(id) && this.#ended.all.has(id)
+  }
+
+  /** @param outer a {@link flowKey} */
+  innerFlowsOf(outer: string): ReadonlySet<string> | undefined {
+    return this.#inner.get(outer)
+  }
+
+  /** Replaces a flow that waits with the same key. One that is over stays so. @returns whether the entry counts */
+  start({ id, after, recordSet }: WaitingFlow, { index, timestamp, level }: Entry): boolean {
     const before = this.get(id, timestamp)
-    if (before !== undefined && before.state !== FlowState.WAITING) return
+    if (before !== undefined && before.state !== FlowState.WAITING) return false
+    if (level >= JOB_ENDS_LEVEL && hasOtherKey(before, recordSet)) return false
     const flow = create(FlowRowSchema, {
       state: FlowState.WAITING,
       after,
@@ -54,19 +119,28 @@ export class FlowTable {
       startTime: before?.startTime ?? BigInt(timestamp),
     })
     this.#put(id, flow)
+    return true
   }
 
-  /** @param release is called for each flow that finishes by this entry, with its last record */
-  end(ends: readonly FlowEnd[], entry: Entry, release: (end: FlowEnd, recordSet: Uint8Array) => void): void {
+  count({ source, flows }: JobReports, { timestamp }: Entry): void {
+    for (const report of flows) {
+      // The jobs belong to a new flow, and must not revive the expired one.
+      if (this.get(report.id, timestamp) === undefined) this.#remove(report.id)
+      this.counts.add(source!, report)
+    }
+  }
+
+  /** @param ended is called for each waiting flow that ends by this entry, with its last record */
+  end(ends: readonly FlowEnd[], entry: Entry, ended: (end: FlowEnd, recordSet: Uint8Array) => void): void {
     for (const end of ends.toSorted((a, b) => compareIds(a.id, b.id))) {
-      const { id, startIndex, target, counts, cancels } = end
+      const { id, startIndex, target, counts, cancels, rights } = end
       const before = this.get(id, entry.timestamp)
       const isAsKnown =
         before === undefined
           ? startIndex === 0n && target === undefined
           : before.state === FlowState.WAITING && before.index === startIndex
       if (!isAsKnown) continue
-      if (target !== undefined) release(end, before!.recordSet)
+      if (before !== undefined) ended(end, before.recordSet)
       const flow = create(FlowRowSchema, {
         state: target === undefined ? FlowState.CANCELLED : FlowState.FINISHED,
         after: before?.after ?? [],
@@ -75,36 +149,65 @@ export class FlowTable {
         endTime: BigInt(entry.timestamp),
         counts,
         cancels,
+        rights,
+        ...(before !== undefined && entry.level >= JOB_ENDS_LEVEL && { keyHash: keyHashOf(before.recordSet) }),
       })
       this.#put(id, flow)
-      this.#ended.add(id)
+      if (cancels.length > 0) this.counts.notify(id, end.notified, end.cancelledBy)
     }
     this.#forgetOld(entry.timestamp)
   }
 
-  #put(id: string, flow: FlowRow): void {
-    this.#count(id, this.table.get(id), -1)
-    this.#count(id, flow, 1)
-    this.#ended.delete(id)
-    this.table.set(id, flow)
+  rows(): readonly Row[] {
+    return [...this.#waiting.rows(), ...this.#ended.rows()]
   }
 
-  #count(id: string, flow: FlowRow | undefined, sign: 1 | -1): void {
-    if (flow?.state === FlowState.WAITING) {
-      this.waiting += sign
-      this.bytes += sign * flowBytes(id, flow)
-    } else if (flow !== undefined) {
-      const items = flow.after.length + flow.counts.length + flow.cancels.length
-      this.endedBytes += sign * (MEMORY_SIZES.endedFlow + id.length + items * MEMORY_SIZES.flowCondition)
+  takeChanges(): RowChanges {
+    const both = [this.#waiting.takeChanges(), this.#ended.takeChanges()]
+    const puts = both.flatMap(changes => changes.puts)
+    // A flow that has moved from one table to the other keeps its key.
+    const kept = new Set(puts.map(([key]) => key))
+    const deletes = both.flatMap(changes => changes.deletes).filter(key => !kept.has(key))
+    const retain = (): void => {
+      for (const changes of both) changes.retain()
     }
+    return { puts, deletes, retain }
+  }
+
+  #put(id: string, flow: FlowRow): void {
+    this.#remove(id)
+    if (flow.state === FlowState.WAITING) this.#waiting.set(id, flow)
+    else this.#ended.set(id, PACKED.decode(ROW.encode(flow), id))
+    this.#track(id, 1)
+  }
+
+  #remove(id: string): void {
+    this.#track(id, -1)
+    this.#waiting.delete(id)
+    this.#ended.delete(id)
+  }
+
+  /** Adds a stored flow to the sums and the index, or takes it out. */
+  #track(id: string, sign: 1 | -1): void {
+    const packed = this.#ended.get(id)
+    if (packed !== undefined) this.endedBytes += sign * (MEMORY_SIZES.endedFlow + id.length + packed.length)
+    const flow = this.#waiting.get(id)
+    if (flow === undefined) return
+    this.bytes += sign * flowBytes(id, flow)
+    const outer = outerFlowOf(flow.recordSet)
+    if (outer === undefined) return
+    const key = flowKey(outer)
+    const ids = this.#inner.get(key) ?? new Set()
+    if (sign === 1) this.#inner.set(key, ids.add(id))
+    else if (ids.delete(id) && ids.size === 0) this.#inner.delete(key)
   }
 
   #forgetOld(timeMs: number): void {
-    for (const id of this.#ended) {
-      if (this.#ended.size <= RESULT_LIMITS.endedFlows && !hasExpired(this.table.get(id)!, timeMs)) return
-      this.#count(id, this.table.get(id), -1)
-      this.#ended.delete(id)
-      this.table.delete(id)
+    const { all } = this.#ended
+    for (const id of all.keys()) {
+      if (this.isClosing(id)) continue
+      if (all.size <= RESULT_LIMITS.endedFlows && timeMs < expiryMs(this.stored(id)!)) return
+      this.#remove(id)
     }
   }
 }
@@ -114,10 +217,17 @@ export function flowBytes(id: string, { recordSet, after }: Pick<WaitingFlow, 'r
   return MEMORY_SIZES.waitingFlow + id.length + recordSet.length + after.length * MEMORY_SIZES.flowCondition
 }
 
+/** Whether a last record has another key than that of the flow with its id. */
+export function hasOtherKey(flow: FlowRow | undefined, recordSet: Uint8Array): boolean {
+  const hash = flow?.state === FlowState.WAITING ? keyHashOf(flow.recordSet) : flow?.keyHash
+  return hash !== undefined && hash !== keyHashOf(recordSet)
+}
+
 export function compareIds(a: string, b: string): number {
   return a < b ? -1 : Number(a > b)
 }
 
-function hasExpired({ state, endTime }: FlowRow, timeMs: number): boolean {
-  return state !== FlowState.WAITING && Number(endTime) + RESULT_LIMITS.endedFlowMs <= timeMs
+/** When the id of a flow that is over becomes free. */
+export function expiryMs({ endTime }: FlowRow): number {
+  return Number(endTime) + RESULT_LIMITS.endedFlowMs
 }

@@ -49,14 +49,12 @@ export class JobIndex<F> {
     return range !== undefined && range.first <= offset && this.#isThere(range.flow) ? range.flow : undefined
   }
 
-  /** Visits the jobs in [from, end). */
-  each(from: number, end: number, visit: (offset: number, flow: F) => void): void {
+  /** Visits the ranges of jobs in [from, end). */
+  each(from: number, end: number, visit: (first: number, end: number, flow: F) => void): void {
     for (let at = this.#firstEndingAbove(from); at < this.#ranges.length; at++) {
       const range = this.#ranges[at]!
       if (range.first >= end) return
-      if (!this.#isThere(range.flow)) continue
-      const last = Math.min(range.end, end)
-      for (let offset = Math.max(range.first, from); offset < last; offset++) visit(offset, range.flow)
+      if (this.#isThere(range.flow)) visit(Math.max(range.first, from), Math.min(range.end, end), range.flow)
     }
   }
 

@@ -36,25 +36,31 @@ export class OffsetRanges {
     return this.#boundsUpTo(offset) % 2 === 1
   }
 
-  /** @returns whether it is new */
-  add(offset: number): boolean {
+  /** Adds [from, to), which must not be empty. @returns how many offsets are new */
+  add(from: number, to: number = from + 1): number {
     const bounds = this.#bounds
-    const at = this.#boundsUpTo(offset)
-    if (at % 2 === 1) return false
-    const joinsLower = bounds[at - 1] === offset
-    const joinsUpper = bounds[at] === offset + 1
-    if (joinsLower && joinsUpper) bounds.splice(at - 1, 2)
-    else if (joinsLower) bounds[at - 1] = offset + 1
-    else if (joinsUpper) bounds[at] = offset
-    else bounds.splice(at, 0, offset, offset + 1)
-    this.#size++
-    return true
+    const first = this.#boundsUpTo(from - 1)
+    const last = this.#boundsUpTo(to)
+    let added = to - from
+    for (let at = first & ~1; at < last; at += 2) added -= Math.min(bounds[at + 1]!, to) - Math.max(bounds[at]!, from)
+    const isExtension = first % 2 === 1 && last === first + 1
+    if (isExtension) bounds[first] = to
+    else bounds.splice(first, last - first, ...(first % 2 === 0 ? [from] : []), ...(last % 2 === 0 ? [to] : []))
+    this.#size += added
+    return added
   }
 
-  *[Symbol.iterator](): Generator<number> {
+  removeBelow(offset: number): void {
+    for (const [first, end] of this.ranges(0, offset)) this.#size -= end - first
+    const at = this.#boundsUpTo(offset)
+    this.#bounds.splice(0, at, ...(at % 2 === 1 ? [offset] : []))
+  }
+
+  /** The ranges, cut to [from, to). */
+  *ranges(from = 0, to: number = Number.POSITIVE_INFINITY): Generator<readonly [first: number, end: number]> {
     const bounds = this.#bounds
-    for (let at = 0; at < bounds.length; at += 2)
-      for (let offset = bounds[at]!; offset < bounds[at + 1]!; offset++) yield offset
+    for (let at = this.#boundsUpTo(from) & ~1; at < bounds.length && bounds[at]! < to; at += 2)
+      yield [Math.max(bounds[at]!, from), Math.min(bounds[at + 1]!, to)]
   }
 
   /** How many bounds are at most `offset`. */

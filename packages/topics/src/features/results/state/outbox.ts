@@ -6,6 +6,7 @@
  */
 import { create } from '@bufbuild/protobuf'
 import {
+  type AddedJobs,
   type AddressedRecords,
   AddressedRecordsSchema,
   type LastTransfer,
@@ -30,6 +31,8 @@ interface ItemOrigin {
   readonly of?: CallPart | undefined
   /** The job that ends when all of its items have arrived. */
   readonly job?: AcknowledgedJob | undefined
+  /** The records that are jobs of the same flow as `job`. */
+  readonly added?: AddedJobs | undefined
 }
 
 export interface OutboxItem extends ItemOrigin {
@@ -115,11 +118,15 @@ export class Outbox {
   }
 
   /** @param timeMs of the entry */
-  add({ topic, topicId, partition, recordSet }: AddressedRecords, timeMs: number, { of, job }: ItemOrigin = {}): void {
+  add(
+    { topic, topicId, partition, recordSet }: AddressedRecords,
+    timeMs: number,
+    { of, job, added }: ItemOrigin = {},
+  ): void {
     this.lastNumber = Math.max(this.lastNumber + 1, NUMBERS_PER_MS * timeMs)
     // A view would keep the whole entry.
     const records = create(AddressedRecordsSchema, { topic, topicId, partition, recordSet: new Uint8Array(recordSet) })
-    const item = { number: this.lastNumber, records, count: countOf(records), of, job }
+    const item = { number: this.lastNumber, records, count: countOf(records), of, job, added }
     this.items.set(String(item.number), item)
     this.#enqueue(item)
   }
@@ -177,18 +184,19 @@ function jobKey({ fence, offset }: Pick<AcknowledgedJob, 'fence' | 'offset'>): s
 const ROW = messageCodec(OutboxRowSchema)
 
 const ITEM_CODEC: RowCodec<OutboxItem> = {
-  encode: ({ records, of, job }) =>
+  encode: ({ records, of, job, added }) =>
     ROW.encode(
       create(OutboxRowSchema, {
         records,
         ...(of && { ...of, call: BigInt(of.call) }),
+        ...(added && { added }),
         ...(job && {
           job: { group: BigInt(job.group), fence: BigInt(job.fence), offset: BigInt(job.offset), lock: job.lock },
         }),
       }),
     ),
   decode: (bytes, key) => {
-    const { records, caller, call, part, job: stored } = ROW.decode(bytes, key)
+    const { records, caller, call, part, added, job: stored } = ROW.decode(bytes, key)
     const of = caller.length === 0 ? undefined : { caller, call: Number(call), part }
     const job = stored && {
       group: Number(stored.group),
@@ -196,6 +204,6 @@ const ITEM_CODEC: RowCodec<OutboxItem> = {
       offset: Number(stored.offset),
       lock: stored.lock,
     }
-    return { number: Number(key), records: records!, count: countOf(records!), of, job }
+    return { number: Number(key), records: records!, count: countOf(records!), of, job, added }
   },
 }

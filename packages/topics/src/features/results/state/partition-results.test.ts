@@ -53,8 +53,10 @@ async function partition() {
     },
     outbox: () => [...machine.results.tables.outbox.items.all.values()],
     counts: () => {
-      const { jobs: _, ...counts } = machine.results.tables.jobs.table.get('reports import')!.groups.get(1)!
-      return counts
+      const { done, dropped, cancelled, removed } = machine.results.tables.jobs.table
+        .get('reports import')!
+        .groups.get(1)!
+      return { done, dropped, cancelled, removed }
     },
   }
 }
@@ -193,5 +195,5 @@ test('a flow that is started between lost entries and the entry that says so is 
   const { index, term } = group.append({ kind: FrameKind.noop }).header
   machine.passLost({ index, term, nextOffset: 0 }, index + 5)
   await command({ case: 'startFlow', value: { id: 'f', after: [{ group: 'g', done: 1n }], recordSet: setOf(1) } })
-  expect(machine.results.tables.flows.waiting).toBe(1)
+  expect(machine.results.tables.flows.waiting.size).toBe(1)
 })

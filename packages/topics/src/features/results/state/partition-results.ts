@@ -10,28 +10,33 @@ import {
   type AddressedRecords,
   type Delivered,
   LastTransferSchema,
-  OutboxRowSchema,
-  PartitionCommandSchema,
   type RestatedRows,
   type ResultsCommand,
-  storedLevel,
 } from '@millrace/proto'
-import { type Frame, type FrameHeader, framePayload, MillraceError, recordSetFlows } from '@millrace/record'
+import { type Frame, type FrameHeader, MillraceError } from '@millrace/record'
 import type { StateEntry } from '../../../checkpoints/state-store.ts'
 import { isMarked, readMark } from '../../../partition/frame-marks.ts'
-import type { AcknowledgedJob } from '../../groups/state/consumer-change.ts'
+import type { AcknowledgedJob, GroupChange } from '../../groups/state/consumer-change.ts'
 import type { AppliedChange, ConsumerChanges, PartitionConsumers } from '../../groups/state/partition-consumers.ts'
 import { DROPPED } from './callers.ts'
 import { CountedJobs } from './counted-jobs.ts'
-import type { JobEnd } from './flow-jobs.ts'
+import {
+  closeJobs,
+  endFlows,
+  forgetJobs,
+  forgetTopic,
+  receiveJobs,
+  sendJobs,
+  startFlow,
+  storeJobs,
+} from './flow-changes.ts'
+import { flowsIn } from './flow-names.ts'
+import type { JobEnd } from './jobs-of-flow.ts'
 import { targetKey } from './outbox.ts'
+import { JOB_ENDS_LEVEL, RESULTS_LEVEL } from './result-levels.ts'
 import { RESULT_LIMITS } from './result-limits.ts'
 import { ResultTables } from './result-tables.ts'
 import type { Row } from './row-table.ts'
-
-export const RESULTS_LEVEL: number = storedLevel(PartitionCommandSchema.field.results)
-/** From this level on a job ends when its results have arrived, and the home of a flow stores its counts. */
-export const JOB_ENDS_LEVEL: number = storedLevel(OutboxRowSchema.field.job)
 
 const KIND = 0x52 // R
 
@@ -77,9 +82,18 @@ export class PartitionResults {
     return new MillraceError('SCHEDULE_FULL', `the partition has jobs of ${jobs.size} open flows, and no room for more`)
   }
 
+  /** Refuses records that are jobs of a flow which was cancelled with its jobs. */
+  cancelRefusal(recordSet: Uint8Array, timeMs: number): MillraceError | undefined {
+    const { cancelled } = this.tables
+    const flow = cancelled.isEmpty ? undefined : flowsIn(recordSet).find(name => cancelled.get(name, timeMs))
+    if (flow === undefined) return undefined
+    const message = `partOf: flow ${flow.id} of ${flow.topic} was cancelled with its jobs, and takes no new ones; give the new flow another id`
+    return new MillraceError('INVALID_ARGUMENT', message, { details: { flowTopic: flow.topic, flowId: flow.id } })
+  }
+
   /** Whether the changes of consumer groups have to carry the names of their groups. */
   needsGroupNames(level: number): boolean {
-    return level >= JOB_ENDS_LEVEL && this.tables.jobs.size > 0
+    return level >= JOB_ENDS_LEVEL && (this.tables.jobs.size > 0 || !this.tables.cancelled.isEmpty)
   }
 
   /** @returns whether so much has changed that the next checkpoint has to hold everything */
@@ -92,21 +106,37 @@ export class PartitionResults {
         tables.staged = command.value
         break
       case 'delivered':
-        for (const target of command.value.targets) this.#delivered(target)
+        for (const target of command.value.targets) this.#delivered(target, header.timestamp)
         break
       case 'forget':
         for (const key of command.value.keys) tables.forget(key)
         break
       case 'startFlow':
-        tables.flows.start(command.value, header)
+        startFlow(tables, command.value, header)
+        break
+      case 'countJobs':
+        tables.flows.count(command.value, header)
         break
       case 'endFlows':
-        tables.flows.end(command.value.ends, header, ({ target }, recordSet) =>
-          tables.outbox.add({ ...target!, recordSet }, header.timestamp),
-        )
+        endFlows(tables, command.value, header)
+        break
+      case 'forgetCounts':
+        tables.flows.counts.forget(command.value)
+        break
+      case 'announce':
+        tables.announced = command.value
         break
       case 'forgetJobs':
-        for (const flow of command.value.flows) tables.jobs.forget(flow)
+        forgetJobs(tables, command.value)
+        break
+      case 'closeJobs':
+        closeJobs(tables, command.value, this.#groups, header.timestamp)
+        break
+      case 'bindTopic':
+        if (!tables.flowTopics.all.has(command.value.topic)) tables.flowTopics.set(command.value.topic, command.value)
+        break
+      case 'forgetTopic':
+        forgetTopic(tables, command.value)
         break
       case 'restate':
         this.#restate(command.value, header)
@@ -116,41 +146,54 @@ export class PartitionResults {
     return command.case === 'restate'
   }
 
-  /** Must be called first for every entry. A decision that is not followed by its records does not count. */
+  /** Must be called first for every entry. A decision or announcement that is not followed by its records does not count. */
   next({ producerId }: FrameHeader): void {
-    if (this.tables.staged !== undefined && !isMarked(producerId)) this.tables.staged = undefined
+    const { staged, announced } = this.tables
+    if ((staged ?? announced) !== undefined && !isMarked(producerId)) this.tables.unstage()
   }
 
   /** Records were stored. */
   stored(frame: Frame): void {
     const { header } = frame
-    if (isMarked(header.producerId)) this.#marked(header)
     // Below that level nobody has checked these fields.
-    const flows = header.level < RESULTS_LEVEL ? undefined : flowsIn(frame)
-    if (flows !== undefined) this.tables.jobs.appended(flows, header.baseOffset, header.timestamp)
+    if (header.level >= RESULTS_LEVEL) storeJobs(this.tables, frame)
+    if (isMarked(header.producerId)) this.#marked(header)
   }
 
   /** A job is done by the entry that is being applied, so its results count. */
   acknowledged(job: AcknowledgedJob, results: readonly AddressedRecords[], { timestamp, level }: FrameHeader): void {
-    for (const records of results) this.tables.outbox.add(records, timestamp, level < JOB_ENDS_LEVEL ? {} : { job })
+    const { tables } = this
+    for (const records of results) {
+      const origin = level < JOB_ENDS_LEVEL ? {} : { job, added: sendJobs(tables, job.offset, records, timestamp) }
+      tables.outbox.add(records, timestamp, origin)
+    }
     this.counted.add(job.fence, job.offset)
     this.onChange?.()
   }
 
+  /** As `ChangePosition.amend`. While the rows are restated, replicas may disagree on which jobs are cancelled. */
+  amend(change: GroupChange): GroupChange {
+    return this.tables.isRestoring ? change : this.tables.cancelled.amend(change)
+  }
+
   groupsChanged(changes: readonly AppliedChange[], timeMs: number): void {
-    const { jobs } = this.tables
-    if (jobs.size === 0) return
+    const { jobs, cancelled, outbox } = this.tables
+    if (jobs.size === 0 && cancelled.isEmpty) return
+    const hasResults = (fence: number, offset: number): boolean => outbox.bytes > 0 && outbox.hasJob({ fence, offset })
     for (const applied of changes) {
-      const id = applied.change.group
+      const { group: id, name, close } = applied.change
       const state = this.#groups.get(id)
-      if (applied.change.close === true) jobs.groupClosed(id)
-      else if (state !== undefined) jobs.groupChanged({ id, state, timeMs }, applied)
+      if (close === true) jobs.groupClosed(id)
+      if (state === undefined) continue
+      if (jobs.size > 0) jobs.groupChanged({ id, name, state, timeMs }, applied, hasResults)
+      if (name !== undefined) cancelled.groupChanged(name, state)
     }
   }
 
   /** Retention has removed the records in [from, to). */
   removed(from: number, to: number, timeMs: number): void {
     this.#countSettled(from, to, 'removed', timeMs)
+    this.tables.cancelled.removeBelow(to)
   }
 
   /**
@@ -160,7 +203,7 @@ export class PartitionResults {
    */
   interrupt(level: number): void {
     // The next records that are applied may be those of another decision.
-    this.tables.staged = undefined
+    this.tables.unstage()
     const rows = this.tables.rows()
     this.counted.missed(this.#groups.lastFence)
     if (level < RESULTS_LEVEL && rows.length === 0) return
@@ -182,12 +225,14 @@ export class PartitionResults {
 
   #marked(header: FrameHeader): void {
     const { baseOffset, recordCount, timestamp } = header
-    const { staged, sources, callers, outbox } = this.tables
+    const { staged, announced, sources, callers, outbox } = this.tables
     const { source, number } = readMark(header)
-    this.tables.staged = undefined
+    this.tables.unstage()
     if (source !== 0) {
       const last = { number: BigInt(number), endOffset: BigInt(baseOffset + recordCount), timestamp: BigInt(timestamp) }
       sources.set(String(source), create(LastTransferSchema, last))
+      if (announced?.source === BigInt(source) && announced.number === last.number)
+        receiveJobs(this.tables, announced, timestamp)
     } else if (staged !== undefined) {
       const call = { caller: new Uint8Array(staged.caller), call: Number(staged.number) }
       callers.decided(staged, header)
@@ -198,10 +243,12 @@ export class PartitionResults {
   }
 
   /** A transfer with records of a call is recorded before the next one is sent, so their places follow from its end. */
-  #delivered(target: Delivered): void {
-    const { outbox, callers } = this.tables
+  #delivered(target: Delivered, timeMs: number): void {
+    const { outbox, callers, jobs } = this.tables
     const { last } = target
     const items = outbox.remove(target, last)
+    if (jobs.size > 0)
+      for (const { job } of items) if (job !== undefined && !outbox.hasJob(job)) jobs.delivered(job, timeMs)
     const first = items.findIndex(({ of }) => of !== undefined)
     if (first < 0) return
     let offset = Number(last?.endOffset ?? 0)
@@ -229,16 +276,6 @@ export class PartitionResults {
       const state = this.#groups.get(id)
       if (state !== undefined) jobs.countSettled({ id, state, timeMs }, from, to, end)
     }
-  }
-}
-
-/** Nodes refuse a set whose flows cannot be read, so bytes that are no record set have none. */
-function flowsIn(frame: Frame): ReturnType<typeof recordSetFlows> {
-  try {
-    return recordSetFlows(framePayload(frame))
-  } catch (error) {
-    if (error instanceof MillraceError) return undefined
-    throw error
   }
 }
 

@@ -24,6 +24,10 @@ export const RESULT_LIMITS = {
   transferredJobBytes: 536_870_912,
   /** Jobs of a flow that nobody schedules are forgotten when nothing has happened to them for so long. */
   unscheduledFlowMs: 604_800_000,
+  /** Each flow is reported again so often. That repairs a loss of entries in its home, and finds abandoned flows. */
+  recountMs: 3_600_000,
+  /** Ranges of cancelled jobs that a partition keeps for a consumer group that has passed them. Replicated. */
+  cancelledRanges: 65_536,
   /** Flows in one report or entry. */
   flowsAtOnce: 1_000,
   /** Rows that share an entry when the leader restates them. */

@@ -1,7 +1,16 @@
 /** All rows that a partition keeps for results and flows, to checkpoints and back. */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
-import { type Decision, type LastTransfer, LastTransferSchema, ResultsRowSchema } from '@millrace/proto'
+import {
+  type AnnouncedJobs,
+  type Decision,
+  type FlowTopic,
+  FlowTopicSchema,
+  type LastTransfer,
+  LastTransferSchema,
+  ResultsRowSchema,
+} from '@millrace/proto'
 import { Callers } from './callers.ts'
+import { CancelledJobs } from './cancelled-jobs.ts'
 import { FlowJobs } from './flow-jobs.ts'
 import { FlowTable } from './flow-table.ts'
 import { Outbox } from './outbox.ts'
@@ -17,10 +26,15 @@ export class ResultTables {
   readonly callers: Callers
   readonly flows: FlowTable
   readonly jobs: FlowJobs
+  readonly cancelled: CancelledJobs
+  /** The topics whose flows `jobs` and `cancelled` mean, by name. */
+  readonly flowTopics: RowTable<FlowTopic>
   /** Replicas may have different rows, until the leader has restated its own. */
   isRestoring: boolean
   /** The decision of the last entry, which counts only with the next one. */
   staged: Decision | undefined
+  /** The same for the added jobs of a transfer. */
+  announced: AnnouncedJobs | undefined
   /** Whether a checkpoint may have the common row. */
   #wasUsed: boolean
 
@@ -30,11 +44,14 @@ export class ResultTables {
     this.#wasUsed = stored !== undefined
     this.isRestoring = common.isRestoring
     this.staged = common.staged
+    this.announced = common.announced
     this.outbox = new Outbox(rows, Number(common.lastNumber))
     this.sources = new RowTable('s', messageCodec(LastTransferSchema), rows)
     this.callers = new Callers(rows, Number(common.forgottenTime))
     this.flows = new FlowTable(rows)
     this.jobs = new FlowJobs(rows)
+    this.cancelled = new CancelledJobs(rows)
+    this.flowTopics = new RowTable('b', messageCodec(FlowTopicSchema), rows)
   }
 
   /** None until something is used, since older versions could not read them. */
@@ -58,20 +75,41 @@ export class ResultTables {
     }
   }
 
+  unstage(): void {
+    this.staged = undefined
+    this.announced = undefined
+  }
+
   /** @param key of a row about another partition */
   forget(key: string): void {
     for (const table of [this.sources, this.outbox.delivered]) if (key[0] === table.letter) table.delete(key.slice(1))
   }
 
   #tables(): readonly Pick<RowTable<unknown>, 'rows' | 'takeChanges'>[] {
-    const { outbox, sources, callers, flows, jobs } = this
-    return [outbox.items, outbox.delivered, sources, callers.table, flows.table, jobs.table]
+    const { outbox, sources, callers, flows, jobs, cancelled, flowTopics } = this
+    return [
+      outbox.items,
+      outbox.delivered,
+      sources,
+      callers.table,
+      flows,
+      flows.counts.table,
+      jobs.table,
+      cancelled.flows,
+      cancelled.byGroup,
+      flowTopics,
+    ]
   }
 
   #common(): readonly Row[] {
-    const { outbox, callers, isRestoring, staged } = this
+    const { outbox, callers, isRestoring, staged, announced } = this
     const numbers = { lastNumber: BigInt(outbox.lastNumber), forgottenTime: BigInt(callers.forgottenMs) }
-    const row = create(ResultsRowSchema, { ...numbers, isRestoring, ...(staged && { staged }) })
+    const row = create(ResultsRowSchema, {
+      ...numbers,
+      isRestoring,
+      ...(staged && { staged }),
+      ...(announced && { announced }),
+    })
     const bytes = toBinary(ResultsRowSchema, row)
     return bytes.length === 0 ? [] : [[COMMON, bytes]]
   }

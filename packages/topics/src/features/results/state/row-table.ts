@@ -31,8 +31,12 @@ export class RowTable<V> {
   constructor(letter: string, codec: RowCodec<V>, rows: readonly Row[]) {
     this.letter = letter
     this.#codec = codec
-    for (const [key, bytes] of rows)
-      if (key[0] === letter) this.#values.set(key.slice(1), codec.decode(bytes, key.slice(1)))
+    for (const [rowKey, bytes] of rows) {
+      if (rowKey[0] !== letter) continue
+      // A slice would keep the longer string alive.
+      const key = Buffer.from(rowKey).toString('utf8', 1)
+      this.#values.set(key, codec.decode(bytes, key))
+    }
   }
 
   /** The order differs between replicas. */

@@ -1,0 +1,41 @@
+/** Decides which partitions and consumer groups the cancel of a flow's jobs reaches. Pure. */
+import { create } from '@bufbuild/protobuf'
+import { type FlowRow, type JobSource, JobSourceSchema } from '@millrace/proto'
+import { grantedNames, matchesName } from '../../../base/identity-info.ts'
+import type { CatalogueState } from '../../../catalogue/catalogue-state.ts'
+import { FlowTotals } from './flow-totals.ts'
+
+export type Cancel = Pick<FlowRow, 'cancels' | 'rights'>
+
+/** The groups for which a partition cancels the jobs. They need not exist yet. */
+export function cancelledGroups({ cancels, rights }: Cancel, source: JobSource, catalogue: CatalogueState): string[] {
+  const groups = cancels.filter(({ topic }) => topic === '' || topic === source.topic).map(({ group }) => group)
+  if (new FlowTotals(cancels, [], catalogue).awaitsAnyGroup(source))
+    groups.push(...catalogue.consumers.ofTopic(Number(source.topicId)).map(({ name }) => name))
+  // Without rights, the node that took the call has checked each topic and group of `cancels`.
+  return [...new Set(groups)].filter(group => rights.length === 0 || mayConsume(rights, source.topic, group))
+}
+
+/** All partitions of the topics that have jobs of the flow, or that may have some which are not reported yet. */
+export function partitionsToNotify(
+  { cancels, rights }: Cancel,
+  sources: readonly JobSource[],
+  catalogue: CatalogueState,
+): JobSource[] {
+  const reported = new Set(sources.map(({ topicId }) => Number(topicId)))
+  for (const { report } of sources) for (const { key } of report?.sent ?? []) reported.add(Number.parseInt(key, 10))
+  return [...catalogue.topics()].flatMap(({ info: { id, name, partitions } }) => {
+    const isNamed = cancels.some(({ topic, group }) => {
+      const hasGroup = topic === '' ? catalogue.consumers.named(id, group) !== undefined : topic === name
+      return hasGroup && mayConsume(rights, name, group)
+    })
+    if (!isNamed && !reported.has(id)) return []
+    return partitions.map(({ partition }) => create(JobSourceSchema, { topic: name, topicId: BigInt(id), partition }))
+  })
+}
+
+function mayConsume(rights: readonly string[], topic: string, group: string): boolean {
+  return rights
+    .map(grantedNames)
+    .some(right => matchesName(right.topic, topic) && matchesName(right.group ?? '*', group))
+}

@@ -1,0 +1,147 @@
+/**
+ * Tells the partitions of a flow's jobs that the flow is over, on the leader of its home. The stored counts list those that have
+ * not confirmed it, so a new leader continues.
+ */
+import { create } from '@bufbuild/protobuf'
+import {
+  type ClosedFlow,
+  ClosedFlowSchema,
+  CloseJobsRequestSchema,
+  type CloseJobsResponse,
+  type JobSource,
+} from '@millrace/proto'
+import { MillraceError } from '@millrace/record'
+import { expiryMs } from '../state/flow-table.ts'
+import { targetKey } from '../state/outbox.ts'
+import { RESULT_LIMITS } from '../state/result-limits.ts'
+import { cancelledGroups } from './cancel-scope.ts'
+import { wasDeleted } from './flow-home.ts'
+import { Lanes } from './lanes.ts'
+import type { ResultsTerm } from './results-term.ts'
+
+const RETRY_MS = 250
+/** The pause before a partition is asked again whether its inner flows are cancelled. */
+const PENDING_MS = 50
+/** A partition that hears of a cancel late still needs some time to pass it down. */
+const REFUSAL_MIN_MS = 5_000
+/** Names of groups and rights in one call. */
+const NAMES_AT_ONCE = 2_048
+const ALL_REPORTS = BigInt(Number.MAX_SAFE_INTEGER)
+
+export class FlowCloser {
+  readonly #term: ResultsTerm
+  readonly #lanes: Lanes<JobSource, string>
+  /** The flows that are being closed, each with the callers that wait for it. */
+  readonly #closing = new Map<string, PromiseWithResolvers<void> | undefined>()
+
+  constructor(term: ResultsTerm) {
+    this.#term = term
+    this.#lanes = new Lanes(term, (source, due) => this.#send(source, due))
+    for (const id of term.tables.flows.counts.table.all.keys()) this.close(id)
+  }
+
+  get isIdle(): boolean {
+    return this.#closing.size === 0
+  }
+
+  /** Must be called after each entry that has ended the flow or has stored a report about it. */
+  close(id: string): void {
+    const { flows } = this.#term.tables
+    if (!flows.isClosing(id)) return
+    if (!this.#closing.has(id)) this.#closing.set(id, undefined)
+    for (const source of flows.counts.sourcesOf(id)) this.#lanes.add(targetKey(source), source, id)
+  }
+
+  /** Resolves when all partitions have confirmed the end of the flow. @throws MillraceError LEADERSHIP_LOST */
+  async closed(id: string): Promise<void> {
+    if (!this.#term.isCurrent) throw this.#lost()
+    if (!this.#term.tables.flows.isClosing(id)) return
+    const waiter = this.#closing.get(id) ?? Promise.withResolvers<void>()
+    this.#closing.set(id, waiter)
+    await waiter.promise
+  }
+
+  /** The keys of the outer flows whose cancel has passed down to flows that are still being closed. */
+  cancellingFor(): ReadonlySet<string | undefined> {
+    const { table } = this.#term.tables.flows.counts
+    return new Set(Array.from(this.#closing.keys(), id => table.get(id)?.cancelledBy))
+  }
+
+  /** The leadership has ended. */
+  end(): void {
+    for (const waiter of this.#closing.values()) waiter?.reject(this.#lost())
+  }
+
+  #lost(): MillraceError {
+    return new MillraceError(
+      'LEADERSHIP_LOST',
+      `the leader of ${this.#term.name} has changed; the next one goes on cancelling the jobs`,
+    )
+  }
+
+  async #send({ topic, topicId, partition }: JobSource, due: Set<string>): Promise<void> {
+    const term = this.#term
+    const key = targetKey({ topicId, partition })
+    const flows = this.#take(key, due)
+    if (flows.length === 0) return
+    try {
+      const { index, pending } = await this.#tell({ topic, topicId, partition }, flows)
+      const ids = flows.map(({ id }) => id).filter(id => !pending.includes(id))
+      term.assertCurrent()
+      if (ids.length > 0)
+        await term.propose({
+          case: 'forgetCounts',
+          value: { sources: [{ source: { topicId, partition, index }, ids }] },
+        })
+      else await term.sleep(PENDING_MS)
+    } catch (error) {
+      term.warn(`${topic}/${partition} cannot be told that flows are over`, error)
+      await term.sleep(RETRY_MS)
+    }
+    for (const { id } of flows) {
+      if (this.#sourceOf(id, key) !== undefined) due.add(id)
+      if (term.tables.flows.isClosing(id)) continue
+      this.#closing.get(id)?.resolve()
+      this.#closing.delete(id)
+    }
+  }
+
+  #take(key: string, due: Set<string>): ClosedFlow[] {
+    const { tables, options } = this.#term
+    const taken: ClosedFlow[] = []
+    let names = 0
+    for (const id of due) {
+      if (taken.length >= RESULT_LIMITS.flowsAtOnce || names >= NAMES_AT_ONCE) break
+      due.delete(id)
+      const source = this.#sourceOf(id, key)
+      if (source === undefined) continue
+      const flow = tables.flows.stored(id)!
+      const cancelGroups = cancelledGroups(flow, source, options.machine.state)
+      const untilTime = BigInt(Math.max(expiryMs(flow), Math.ceil(options.timeMs()) + REFUSAL_MIN_MS))
+      taken.push(
+        create(ClosedFlowSchema, {
+          id,
+          ...(cancelGroups.length > 0 && { cancelGroups, rights: flow.rights, untilTime }),
+        }),
+      )
+      names += cancelGroups.length + flow.rights.length
+    }
+    return taken
+  }
+
+  /** @returns undefined: the partition has confirmed the end of the flow */
+  #sourceOf(id: string, key: string): JobSource | undefined {
+    const { flows } = this.#term.tables
+    return flows.isClosing(id) ? flows.counts.sourcesOf(id).find(source => targetKey(source) === key) : undefined
+  }
+
+  async #tell(
+    target: Pick<JobSource, 'topic' | 'topicId' | 'partition'>,
+    flows: ClosedFlow[],
+  ): Promise<Pick<CloseJobsResponse, 'index' | 'pending'>> {
+    const { options, replica } = this.#term
+    if (wasDeleted(options.machine.state, target.topicId)) return { index: ALL_REPORTS, pending: [] }
+    const closed = { topic: replica.topic, topicId: this.#term.topicId, flows }
+    return await options.peers.closeJobs(create(CloseJobsRequestSchema, { ...target, closed }))
+  }
+}

@@ -1,0 +1,155 @@
+/**
+ * Decides from the reports of partitions how far a flow is. Pure.
+ *
+ * Why a flow with `jobs` does not end early, although its reports are of different moments. Jobs that a job adds are counted
+ * twice: as sent, before that job ends, and as received, together with their append. The flow waits until the callers' n jobs are
+ * reported, no reported job is open, and each partition has received what the others have sent. Transfers keep their order, so
+ * the children of each ended job are then reported too, and so have ended. A child that is reported before its parent does not
+ * count as one of the n.
+ */
+import { create } from '@bufbuild/protobuf'
+import {
+  type FlowCondition,
+  FlowConditionSchema,
+  type FlowProgress,
+  FlowProgressSchema,
+  type JobCounts,
+  JobCountsSchema,
+  type JobSource,
+  type JobsReport,
+} from '@millrace/proto'
+import type { CatalogueState } from '../../../catalogue/catalogue-state.ts'
+import { endedOf } from '../state/flow-counts.ts'
+import { compareIds } from '../state/flow-table.ts'
+import { targetKey } from '../state/outbox.ts'
+import { wasDeleted } from './flow-home.ts'
+
+type Reported = JobSource & { readonly report: JobsReport }
+
+/** The jobs that one condition counts in one partition. */
+interface Share {
+  readonly source: Reported
+  readonly counts: JobCounts
+}
+
+const NO_JOBS = create(JobCountsSchema)
+const COUNTS = ['appended', 'done', 'dropped', 'cancelled', 'removed', 'parked'] as const
+
+export class FlowTotals {
+  readonly #after: readonly FlowCondition[]
+  readonly #sources: readonly Reported[]
+  readonly #catalogue: CatalogueState
+
+  constructor(after: readonly FlowCondition[], sources: readonly JobSource[], catalogue: CatalogueState) {
+    this.#after = after
+    this.#sources = sources.filter((source): source is Reported => source.report !== undefined)
+    this.#catalogue = catalogue
+  }
+
+  get isFulfilled(): boolean {
+    return this.#after.every(condition => this.#holds(condition))
+  }
+
+  /** One item for each condition. For a flow without conditions: one for each topic and group that has reported. */
+  get progress(): FlowProgress[] {
+    return (this.#after.length > 0 ? this.#after : this.#seen()).map(condition => {
+      const shares = this.#sharesOf(condition)
+      const total = create(JobCountsSchema)
+      for (const { counts } of shares) for (const name of COUNTS) total[name] += counts[name]
+      const open = shares
+        .filter(({ counts }) => endedFor(condition, counts) < counts.appended)
+        .map(({ source: { topic, partition }, counts }) => ({ topic, partition, counts }))
+        .sort((a, b) => compareIds(a.topic, b.topic) || a.partition - b.partition)
+      return create(FlowProgressSchema, { condition, counts: total, open })
+    })
+  }
+
+  /** Whether the flow waits for the jobs of a partition although none of its conditions names a group there. */
+  awaitsAnyGroup(source: JobSource): boolean {
+    const isAwaited = this.#after.some(({ awaitsAll, topic }) => awaitsAll && topic === '')
+    return isAwaited && !this.#after.some(condition => this.#names(condition, source))
+  }
+
+  #holds(condition: FlowCondition): boolean {
+    const shares = this.#sharesOf(condition)
+    if (!condition.awaitsAll) return sum(shares, ({ counts }) => endedFor(condition, counts)) >= condition.done
+    if (shares.some(({ counts }) => endedFor(condition, counts) < counts.appended)) return false
+    const named = shares.filter(({ source }) => this.#names(condition, source))
+    return sum(named, callersJobs) >= condition.done && this.#hasReceivedAll()
+  }
+
+  #hasReceivedAll(): boolean {
+    const received = new Map<string, bigint>()
+    for (const source of this.#sources)
+      for (const { key, jobs } of source.report.received) received.set(`${key} ${targetKey(source)}`, jobs)
+    const isDeleted = (key: string): boolean => wasDeleted(this.#catalogue, Number.parseInt(key, 10))
+    return this.#sources.every(source => {
+      const from = targetKey(source)
+      return (
+        isDeleted(from) ||
+        source.report.sent.every(({ key, jobs }) => (received.get(`${from} ${key}`) ?? 0n) >= jobs || isDeleted(key))
+      )
+    })
+  }
+
+  #sharesOf(condition: FlowCondition): readonly Share[] {
+    const { topic, group, awaitsAll, done } = condition
+    // Until the condition's own group shows up, other groups must not look like progress.
+    const countsOthers = awaitsAll && (done === 0n || this.#sources.some(source => this.#names(condition, source)))
+    return this.#sources.flatMap(source => {
+      const isNamed = this.#names(condition, source)
+      if (!isNamed && (topic !== '' || (awaitsAll && !this.awaitsAnyGroup(source)))) return []
+      const { groups, appended, cancelledFlows } = source.report
+      const isCounted = isNamed || countsOthers
+      const candidates = groups
+        .filter(jobs => (isNamed ? jobs.group === group : isCounted))
+        .map(jobs => jobs.counts ?? NO_JOBS)
+      const furthest = candidates.sort((a, b) => Number(endedFor(condition, b) - endedFor(condition, a)))[0] ?? NO_JOBS
+      const inner = isCounted ? cancelledFlows : 0n
+      const counts = { ...furthest, appended: appended + inner, cancelled: furthest.cancelled + inner }
+      if (!wasDeleted(this.#catalogue, source.topicId)) return [{ source, counts }]
+      // The open jobs of a deleted topic are gone, and its ended ones still count.
+      return [
+        {
+          source,
+          counts: {
+            ...counts,
+            appended: endedFor(condition, counts),
+            parked: condition.countsParked ? counts.parked : 0n,
+          },
+        },
+      ]
+    })
+  }
+
+  /** Whether a condition names the topic of a partition, or a group of it. */
+  #names({ topic, group }: FlowCondition, source: JobSource): boolean {
+    if (topic !== '') return topic === source.topic
+    const hasReported = source.report?.groups.some(jobs => jobs.group === group) === true
+    return hasReported || this.#catalogue.consumers.named(Number(source.topicId), group) !== undefined
+  }
+
+  #seen(): FlowCondition[] {
+    const names = this.#sources.flatMap(({ topic, report: { groups } }) =>
+      groups.length === 0 ? `${topic}/` : groups.map(({ group }) => `${topic}/${group}`),
+    )
+    return [...new Set(names)].sort().map(name => {
+      const slash = name.indexOf('/')
+      return create(FlowConditionSchema, { topic: name.slice(0, slash), group: name.slice(slash + 1) })
+    })
+  }
+}
+
+function endedFor({ countsParked }: FlowCondition, counts: JobCounts): bigint {
+  return endedOf(counts) + (countsParked ? counts.parked : 0n)
+}
+
+/** The jobs that no job of the flow has added. In a deleted topic it is not known which kind has ended. */
+function callersJobs({ source: { report }, counts }: Share): bigint {
+  const jobs = report.appended + report.cancelledFlows - sum(report.received, added => added.jobs)
+  return BigInt(Math.min(Number(jobs), Number(counts.appended)))
+}
+
+function sum<T>(items: readonly T[], numberOf: (item: T) => bigint): bigint {
+  return items.reduce((total, item) => total + numberOf(item), 0n)
+}

@@ -1,0 +1,120 @@
+/**
+ * Takes the reports about jobs, on the leader of the flows' home, and stores them. Below feature level 16 it keeps them in
+ * memory, and the partitions of the jobs repeat them.
+ */
+import { create } from '@bufbuild/protobuf'
+import {
+  FlowState,
+  type JobSource,
+  JobSourceSchema,
+  type JobsAnswer,
+  JobsAnswerSchema,
+  type JobsReport,
+  type ReportJobsRequest,
+} from '@millrace/proto'
+import { MillraceError } from '@millrace/record'
+import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
+import { FlowCounts } from '../state/flow-counts.ts'
+import { RESULT_LIMITS } from '../state/result-limits.ts'
+import { cancelledGroups } from './cancel-scope.ts'
+import type { ResultsTerm } from './results-term.ts'
+
+/** The number of flows beyond which reports about unscheduled ones are not kept in memory. */
+const UNSTORED_MAX = 200_000
+
+export class ReportReceiver {
+  readonly #term: ResultsTerm
+  readonly #unstored = new FlowCounts()
+
+  constructor(term: ResultsTerm) {
+    this.#term = term
+  }
+
+  /** The flows that have reports. An id may come twice. */
+  ids(): string[] {
+    return [...this.#term.tables.flows.counts.table.all.keys(), ...this.#unstored.table.all.keys()]
+  }
+
+  has(id: string): boolean {
+    return this.sourcesOf(id).length > 0
+  }
+
+  sourcesOf(id: string): readonly JobSource[] {
+    const { counts } = this.#term.tables.flows
+    return (counts.has(id) ? counts : this.#unstored).sourcesOf(id)
+  }
+
+  /** @throws MillraceError as a proposal does */
+  async receive(request: ReportJobsRequest): Promise<JobsAnswer[]> {
+    const { fromTopic: topic, fromTopicId: topicId, fromPartition: partition, fromIndex: index, flows } = request
+    const source = create(JobSourceSchema, { topic, topicId, partition, index })
+    if (!this.#term.storesCounts) return flows.map(report => this.#keep(source, report))
+    const known = flows.filter(
+      ({ id }) => this.#stateOf(id) !== FlowState.UNSPECIFIED || this.#term.tables.flows.counts.has(id),
+    )
+    const stored = new Set(this.#hasMemoryFor(flows.length - known.length) ? flows : known)
+    if (stored.size > 0) await this.#term.propose({ case: 'countJobs', value: { source, flows: [...stored] } })
+    for (const { id } of stored) this.dropUnstored(id)
+    return flows.map(report =>
+      create(JobsAnswerSchema, stored.has(report) ? { state: this.#stateOf(report.id), isStored: true } : {}),
+    )
+  }
+
+  /** Drops the reports that only this leader has. */
+  dropUnstored(id: string): void {
+    this.#unstored.remove(id)
+  }
+
+  /** Forgets the reports about flows that nobody has scheduled in time. @throws MillraceError as a proposal does */
+  async forgetAbandoned(): Promise<void> {
+    const { tables, options } = this.#term
+    const isUnscheduled = (id: string): boolean => this.#stateOf(id) === FlowState.UNSPECIFIED
+    const isOld = ({ report }: JobSource): boolean =>
+      Number(report?.time) + RESULT_LIMITS.unscheduledFlowMs < options.timeMs()
+    const ids = this.ids().filter(id => this.sourcesOf(id).some(isOld) && isUnscheduled(id))
+    for (const id of ids) this.#unstored.remove(id, isOld)
+    const old = ids.flatMap(id =>
+      tables.flows.counts
+        .sourcesOf(id)
+        .filter(isOld)
+        .map(({ topicId, partition, index }) => ({ source: { topicId, partition, index }, ids: [id] })),
+    )
+    while (old.length > 0 && this.#term.isCurrent) {
+      const sources = old.splice(0, RESULT_LIMITS.flowsAtOnce).filter(one => one.ids.every(isUnscheduled))
+      await this.#term.propose({ case: 'forgetCounts', value: { sources } })
+    }
+  }
+
+  #keep(source: JobSource, report: JobsReport): JobsAnswer {
+    const { tables, options } = this.#term
+    const flow = tables.flows.get(report.id, options.timeMs())
+    const hasRoom = this.#unstored.table.all.size < UNSTORED_MAX || this.#unstored.has(report.id)
+    if (flow === undefined ? hasRoom : flow.state === FlowState.WAITING)
+      this.#unstored.add(source, { ...report, time: report.time || BigInt(Math.floor(options.timeMs())) })
+    return create(
+      JobsAnswerSchema,
+      flow && { state: flow.state, cancelGroups: cancelledGroups(flow, source, options.machine.state) },
+    )
+  }
+
+  /** Only the first report about an unscheduled flow can be refused. Its partition repeats it. */
+  #hasMemoryFor(flows: number): boolean {
+    try {
+      this.#term.replica.takeMemory({
+        bytes: flows * MEMORY_SIZES.jobSource,
+        what: 'jobs of flows',
+        code: 'SCHEDULE_FULL',
+        mayUseReserve: true,
+      })()
+      return true
+    } catch (error) {
+      if (error instanceof MillraceError) return false
+      throw error
+    }
+  }
+
+  #stateOf(id: string): FlowState {
+    const { tables, options } = this.#term
+    return tables.flows.get(id, options.timeMs())?.state ?? FlowState.UNSPECIFIED
+  }
+}

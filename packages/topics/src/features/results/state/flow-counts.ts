@@ -1,0 +1,98 @@
+/**
+ * The latest report of each partition that has jobs of a flow, in the flow's home. Reports hold totals, so they may be late or
+ * repeated. When the flow is over, its row lists the partitions that have not confirmed that yet.
+ */
+import { create } from '@bufbuild/protobuf'
+import {
+  type CountsRow,
+  CountsRowSchema,
+  type ForgottenCounts,
+  type JobCounts,
+  type JobSource,
+  type JobsReport,
+} from '@millrace/proto'
+import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
+import { messageCodec, type Row, RowTable } from './row-table.ts'
+
+export function endedOf(counts: JobCounts | undefined): bigint {
+  return counts === undefined ? 0n : counts.done + counts.dropped + counts.cancelled + counts.removed
+}
+
+export class FlowCounts {
+  readonly table: RowTable<CountsRow>
+  /** In memory. */
+  bytes = 0
+
+  constructor(rows: readonly Row[] = []) {
+    this.table = new RowTable('n', messageCodec(CountsRowSchema), rows)
+    for (const { sources } of this.table.all.values()) this.bytes += bytesOf(sources)
+  }
+
+  has(id: string): boolean {
+    return this.table.all.has(id)
+  }
+
+  sourcesOf(id: string): readonly JobSource[] {
+    return this.table.get(id)?.sources ?? []
+  }
+
+  add(source: JobSource, report: JobsReport): void {
+    const sources = this.sourcesOf(report.id)
+    const at = sources.findIndex(other => isSame(other, source))
+    const known = sources[at]
+    // Older versions send no index, and repeat their reports.
+    if (known !== undefined && source.index !== 0n && source.index < known.index) return
+    const next = { ...source, report: merged(known?.report, report) }
+    this.#put(report.id, known === undefined ? sources.concat(next) : sources.with(at, next))
+  }
+
+  /** Adds the partitions that have to hear of a cancel. */
+  notify(id: string, partitions: readonly JobSource[], cancelledBy: string): void {
+    const sources = this.sourcesOf(id)
+    const unknown = partitions.filter(partition => !sources.some(source => isSame(source, partition)))
+    this.#put(id, sources.concat(unknown), cancelledBy)
+  }
+
+  forget({ sources, topicIds }: ForgottenCounts): void {
+    for (const { source, ids } of sources)
+      for (const id of ids) this.remove(id, other => isSame(other, source!) && other.index <= source!.index)
+    if (topicIds.length === 0) return
+    for (const id of this.table.all.keys()) this.remove(id, ({ topicId }) => topicIds.includes(topicId))
+  }
+
+  remove(id: string, test: (source: JobSource) => boolean = () => true): void {
+    this.#put(
+      id,
+      this.sourcesOf(id).filter(source => !test(source)),
+    )
+  }
+
+  #put(id: string, sources: JobSource[], cancelledBy: string = this.table.get(id)?.cancelledBy ?? ''): void {
+    this.bytes += bytesOf(sources) - bytesOf(this.sourcesOf(id))
+    if (sources.length === 0) this.table.delete(id)
+    else this.table.set(id, create(CountsRowSchema, { sources, cancelledBy }))
+  }
+}
+
+function isSame(a: JobSource, b: JobSource): boolean {
+  return a.partition === b.partition && a.topicId === b.topicId
+}
+
+/** Jobs that have ended stay so, even if the partition has lost the counts of a deleted group. */
+function merged(known: JobsReport | undefined, report: JobsReport): JobsReport {
+  const groups = new Map(report.groups.map(jobs => [jobs.group, jobs]))
+  for (const jobs of known?.groups ?? [])
+    if (endedOf(jobs.counts) > endedOf(groups.get(jobs.group)?.counts))
+      groups.set(jobs.group, { ...jobs, counts: { ...jobs.counts!, parked: 0n } })
+  const appended = known !== undefined && known.appended > report.appended ? known.appended : report.appended
+  return { ...report, id: '', appended, groups: [...groups.values()] }
+}
+
+function bytesOf(sources: readonly JobSource[]): number {
+  const { jobSource, groupOfSource, addedJobs } = MEMORY_SIZES
+  let bytes = sources.length * jobSource
+  for (const { report } of sources)
+    if (report !== undefined)
+      bytes += report.groups.length * groupOfSource + (report.sent.length + report.received.length) * addedJobs
+  return bytes
+}

@@ -1,0 +1,105 @@
+/** What a partition keeps of one flow whose jobs it has, and the row that stores it. */
+import { create } from '@bufbuild/protobuf'
+import { type AddedJobs, type JobCounts, JobCountsSchema, JobsRowSchema } from '@millrace/proto'
+import type { FlowName } from '@millrace/record'
+import { flowOfKey } from './flow-names.ts'
+import { OffsetRanges } from './offset-ranges.ts'
+import { messageCodec, type RowCodec } from './row-table.ts'
+
+export type JobEnd = 'done' | 'dropped' | 'cancelled' | 'removed'
+
+/** The jobs that one consumer group has settled. */
+export interface EndedJobs extends Record<JobEnd, number> {
+  readonly jobs: OffsetRanges
+  /** The name of the group; empty until an entry has carried it. */
+  name: string
+  /** The fences of the jobs that are not counted yet because their results are in the outbox, by offset. */
+  delivering: Map<number, number> | undefined
+}
+
+export interface JobsOfFlow extends FlowName {
+  readonly key: string
+  readonly jobs: OffsetRanges
+  /** When a job was last appended, or has ended. */
+  timeMs: number
+  /** By the id of the consumer group. */
+  readonly groups: Map<number, EndedJobs>
+  /** These three are as in `JobsReport`. */
+  sent: AddedJobs[]
+  received: AddedJobs[]
+  cancelledFlows: number
+}
+
+export function noEndedJobs(): EndedJobs {
+  return { jobs: new OffsetRanges(), name: '', delivering: undefined, done: 0, dropped: 0, cancelled: 0, removed: 0 }
+}
+
+export function countsOf({ done, dropped, cancelled, removed }: EndedJobs): JobCounts {
+  return create(JobCountsSchema, {
+    done: BigInt(done),
+    dropped: BigInt(dropped),
+    cancelled: BigInt(cancelled),
+    removed: BigInt(removed),
+  })
+}
+
+/** Returns a new list, because reports in flight share the old one. */
+export function withAdded(list: readonly AddedJobs[], added: AddedJobs): AddedJobs[] {
+  const at = list.findIndex(({ key }) => key === added.key)
+  return at < 0 ? [...list, added] : list.with(at, { ...added, jobs: added.jobs + list[at]!.jobs })
+}
+
+const ROW = messageCodec(JobsRowSchema)
+
+export const JOBS_CODEC: RowCodec<JobsOfFlow> = {
+  encode: ({ jobs, timeMs, groups, sent, received, cancelledFlows }) =>
+    ROW.encode(
+      create(JobsRowSchema, {
+        jobs: jobs.runs,
+        time: BigInt(timeMs),
+        groups: Array.from(groups, ([group, ended]) => ({
+          group: BigInt(group),
+          jobs: ended.jobs.runs,
+          counts: countsOf(ended),
+          name: ended.name,
+          delivering: [...(ended.delivering ?? [])].flat().map(BigInt),
+        })),
+        sent,
+        received,
+        cancelledFlows: BigInt(cancelledFlows),
+      }),
+    ),
+  decode: (bytes, key) => {
+    const { jobs, time, groups, sent, received, cancelledFlows } = ROW.decode(bytes, key)
+    const ended = groups.map(({ group, jobs: runs, counts, name, delivering }): [number, EndedJobs] => [
+      Number(group),
+      {
+        jobs: OffsetRanges.ofRuns(runs),
+        name,
+        delivering: delivering.length === 0 ? undefined : mapOfPairs(delivering),
+        done: Number(counts!.done),
+        dropped: Number(counts!.dropped),
+        cancelled: Number(counts!.cancelled),
+        removed: Number(counts!.removed),
+      },
+    ])
+    const { topic, id } = flowOfKey(key)
+    return {
+      topic,
+      id,
+      key,
+      jobs: OffsetRanges.ofRuns(jobs),
+      timeMs: Number(time),
+      groups: new Map(ended),
+      sent,
+      received,
+      cancelledFlows: Number(cancelledFlows),
+    }
+  },
+}
+
+function mapOfPairs(numbers: readonly bigint[]): Map<number, number> {
+  const map = new Map<number, number>()
+  for (let at = 0; at < numbers.length; at += 2) map.set(Number(numbers[at]), Number(numbers[at + 1]))
+  return map
+}

@@ -1,0 +1,36 @@
+/** Reads and completes the last record of a flow. `apply` calls these functions, so they do not throw for bad bytes. */
+import { encodeRecordSet, type FlowName, keyHash, MillraceError, recordInputs, recordSetIndex } from '@millrace/record'
+import { flowsIn } from './flow-names.ts'
+
+const FLOW_HEADER = 'millrace-flow'
+
+/** The flow of which the last record is a job. */
+export function outerFlowOf(recordSet: Uint8Array): FlowName | undefined {
+  return flowsIn(recordSet)[0]
+}
+
+/** 0 for a record without a key. */
+export function keyHashOf(recordSet: Uint8Array): number {
+  const key = unlessInvalid(() => recordSetIndex(recordSet).key(0), null)
+  return key === null ? 0 : keyHash(key)
+}
+
+/** Adds the header with the flow's counts. A record that is at a limit of bytes or headers stays as it is. */
+export function withSummary(recordSet: Uint8Array, summary: string): Uint8Array {
+  if (summary === '') return recordSet
+  return unlessInvalid(() => {
+    const record = recordInputs(recordSet)[0]!
+    const others = (record.headers ?? []).filter(({ name }) => name !== FLOW_HEADER)
+    return encodeRecordSet([{ ...record, headers: [...others, { name: FLOW_HEADER, value: Buffer.from(summary) }] }])
+      .bytes
+  }, recordSet)
+}
+
+function unlessInvalid<T>(read: () => T, fallback: T): T {
+  try {
+    return read()
+  } catch (error) {
+    if (error instanceof MillraceError) return fallback
+    throw error
+  }
+}

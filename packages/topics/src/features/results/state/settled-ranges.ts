@@ -1,0 +1,47 @@
+/** Finds the settled records of a consumer group as ranges, so that a seek over millions of jobs does not visit each one. */
+import { firstWhere } from '@millrace/record'
+import type { ConsumerGroupState } from '../../groups/state/consumer-group-state.ts'
+import { CONSUMER_LIMITS } from '../../groups/state/consumer-limits.ts'
+
+/** Shorter ranges are not worth sorting the open records. */
+const LONG_RANGE = 256
+
+/** The records that members hold, that wait for another attempt, or that are parked, in no order. */
+export function openOffsets({ handOuts, listed }: ConsumerGroupState): number[] {
+  return [...Array.from(handOuts.values(), ({ records }) => records.offsets()).flat(), ...listed.keys()]
+}
+
+/** Valid until the group changes. */
+export class SettledRanges {
+  readonly #state: ConsumerGroupState
+  #open: readonly number[] | undefined
+
+  constructor(state: ConsumerGroupState) {
+    this.#state = state
+  }
+
+  /** Visits the settled records in [from, to), rising. */
+  each(from: number, to: number, visit: (first: number, end: number) => void): void {
+    const { cursor } = this.#state
+    const passed = Math.min(to, cursor)
+    const isLong = passed - from >= LONG_RANGE
+    if (isLong) this.#eachPassed(from, passed, visit)
+    const end = Math.min(to, cursor + CONSUMER_LIMITS.offsetsAheadMax)
+    for (let offset = isLong ? passed : from; offset < end; offset++) {
+      const first = offset
+      while (offset < end && this.#state.isSettled(offset)) offset++
+      if (offset > first) visit(first, offset)
+    }
+  }
+
+  /** Below the cursor, every record that is not open is settled. */
+  #eachPassed(from: number, to: number, visit: (first: number, end: number) => void): void {
+    this.#open ??= openOffsets(this.#state).sort((a, b) => a - b)
+    const open = this.#open
+    for (let first = from, at = firstWhere(0, open.length, i => open[i]! >= from); first < to; at++) {
+      const end = Math.min(open[at] ?? to, to)
+      if (end > first) visit(first, end)
+      first = end + 1
+    }
+  }
+}
