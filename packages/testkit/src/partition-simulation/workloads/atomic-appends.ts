@@ -25,7 +25,7 @@ export interface AtomicAppendsPlan {
 }
 
 /** After these the call is not sent again. */
-const FINAL = new Set(['PRODUCER_UNKNOWN', 'EXPECTATION_FAILED', 'UNKNOWN_TOPIC'])
+const FINAL = new Set(['INVALID_ARGUMENT', 'PRODUCER_UNKNOWN', 'EXPECTATION_FAILED', 'UNKNOWN_TOPIC'])
 
 interface Call {
   readonly unit: Unit
