@@ -134,7 +134,7 @@ export const TABLE: Readonly<Record<string, Row>> = {
       ...OUTAGE,
       ids: asks(records.oldIdsStillCount),
       schedules: asks(records.waitingRecordsStay),
-      flows: expectedToFail('flow-after-a-deleted-group', jobs.flowOutlastsADeletedGroup),
+      flows: asks(jobs.flowOutlastsADeletedGroup),
     },
   },
   'a node is behind': {
@@ -185,7 +185,7 @@ export const TABLE: Readonly<Record<string, Row>> = {
       groups: asks(jobs.takeKeepsTheOrderOfAKey),
       kafka: asks(jobs.workersGoOnAtKafkasPosition),
       schedules: expectedToFail('scheduled-record-passes-a-condition', records.schedulesFollowThePartitioner),
-      results: expectedToFail('second-result-of-one-receipt', jobs.twoResultsOfOneReceipt),
+      results: asks(jobs.twoResultsOfOneReceipt),
       flows: runs(),
       keys: expectedToFail('http-condition-on-a-key-elsewhere', keys.conditionSeesOtherPartitions),
       streams: asks(keys.closedStreamRefusesHttp),
@@ -197,8 +197,8 @@ export const TABLE: Readonly<Record<string, Row>> = {
     notDrawn: 'its groups stay',
     cells: {
       ...OUTAGE,
-      results: expectedToFail('results-that-the-next-job-does-not-see', jobs.nextJobWaitsForResults),
-      flows: expectedToFail('last-step-before-the-results', jobs.lastRecordWaitsForResults),
+      results: asks(jobs.nextJobWaitsForResults),
+      flows: asks(jobs.lastRecordWaitsForResults),
     },
   },
   'an upgrade is half done': {

@@ -24,6 +24,7 @@ import { type MemoryNode, startMemoryNodes } from '../testing/memory-nodes.ts'
 const { appendAll, describeOutbox } = ResultService.method
 const { startFlow, describeFlow, endFlow } = FlowService.method
 const FLOW = { topic: 'reports', id: 'import' }
+const DOWN = new MillraceError('NO_LEADER', 'down')
 const SOON = { timeout: 4_000 }
 
 const setOf = (count: number, partOf?: FlowName, value = 'x'): Uint8Array =>
@@ -84,9 +85,7 @@ test('calls that are passed on do not take the places of the transfers that they
 test('jobs are cancelled that the home of their flow has not heard of yet', async () => {
   const { nodes, call, create, append, schedule } = await start(1)
   await create('rows')
-  const reports = vi
-    .spyOn(nodes[0]!.topics.peers, 'reportJobs')
-    .mockRejectedValue(new MillraceError('NO_LEADER', 'not yet'))
+  const reports = vi.spyOn(nodes[0]!.topics.peers, 'reportJobs').mockRejectedValue(DOWN)
   await append('rows', 3)
   await schedule(3n)
   await call(endFlow, { ...FLOW, cancelJobs: true })
@@ -105,18 +104,56 @@ test('a node that does not lead a flow cancels its jobs in more topics than a fl
   await expect.poll(() => names.map(name => cursorOf(nodes[0]!, name)), SOON).toEqual(names.map(() => 1))
 })
 
-test('what a deleted topic has reported does not stand for the jobs of the next one with its name', async () => {
+test('a deleted topic takes back its open jobs, and no ended one', async () => {
   const { call, create, append, schedule, flow, work } = await start(1)
   const counts = async () => (await flow())?.after[0]?.counts
   await create('rows')
   await schedule(4n)
   await append('rows', 3)
   await work('rows')
-  await expect.poll(counts, SOON).toMatchObject({ appended: 3n, done: 3n })
+  await append('rows', 1)
+  await expect.poll(counts, SOON).toMatchObject({ appended: 4n, done: 3n })
   await call(TopicService.method.deleteTopic, { name: 'rows' })
   await create('rows')
   await append('rows', 2)
-  await expect.poll(counts, SOON).toMatchObject({ appended: 2n, done: 0n })
+  await expect.poll(counts, SOON).toMatchObject({ appended: 5n, done: 3n })
+})
+
+test('a group that is deleted before its jobs are reported takes nothing back, and its successor adds nothing', async () => {
+  const { nodes, call, create, append, schedule, flow, work } = await start(1)
+  const counts = async () => (await flow())?.after[0]?.counts
+  await create('rows')
+  await schedule(4n)
+  const reports = vi.spyOn(nodes[0]!.topics.peers, 'reportJobs').mockRejectedValue(DOWN)
+  await append('rows', 2)
+  await work('rows')
+  await call(GroupService.method.deleteGroup, { topic: 'rows', group: 'g' })
+  reports.mockRestore()
+  await expect.poll(counts, SOON).toMatchObject({ done: 2n })
+  await call(GroupService.method.createGroup, { topic: 'rows', group: 'g' })
+  await append('rows', 1)
+  await work('rows')
+  await expect.poll(counts, SOON).toMatchObject({ appended: 3n, done: 3n })
+})
+
+test('a cancel that a partition does not answer has an unknown outcome, goes on, and keeps the id taken', async () => {
+  limit({ endedFlowMs: 1 })
+  const { nodes, call, create, append, schedule } = await start(1)
+  await create('rows')
+  await append('rows', 3)
+  await schedule(3n)
+  const closes = vi.spyOn(nodes[0]!.topics.peers, 'closeJobs').mockRejectedValue(DOWN)
+  const caller = new AbortController()
+  const cancel = call(endFlow, { ...FLOW, cancelJobs: true }, { signal: caller.signal })
+  await expect.poll(() => closes.mock.calls.length, SOON).toBeGreaterThan(1)
+  caller.abort()
+  await expect(cancel).rejects.toMatchObject({ outcome: 'unknown' })
+  expect((await schedule(3n)).flow?.state).toBe(FlowState.CANCELLED)
+  closes.mockRestore()
+  await expect.poll(() => cursorOf(nodes[0]!, 'rows'), SOON).toBe(3)
+  await expect
+    .poll(async () => (await schedule(3n)).flow, SOON)
+    .toMatchObject({ state: FlowState.WAITING, after: [{ counts: { appended: 0n } }] })
 })
 
 test.for(['\uFEFFa', 'a\uD83D', 'x'.repeat(LIMITS.recordIdBytesMax)])(
@@ -145,7 +182,7 @@ test('last records that are replaced by larger ones need room too', async () => 
 test('no more flows begin while their last records cannot leave the outbox', async () => {
   limit({ flowBytes: 5_000, outboxBytes: 1_000 })
   const { nodes, schedule, flow } = await start(1)
-  vi.spyOn(nodes[0]!.topics.peers, 'transfer').mockRejectedValue(new MillraceError('NO_LEADER', 'down'))
+  vi.spyOn(nodes[0]!.topics.peers, 'transfer').mockRejectedValue(DOWN)
   await schedule(0n, 'a', setOf(1, undefined, 'x'.repeat(6_000)))
   await expect.poll(async () => (await flow('a'))?.state, SOON).toBe(FlowState.FINISHED)
   await expect(schedule(0n, 'b')).rejects.toMatchObject({ code: 'SCHEDULE_FULL' })

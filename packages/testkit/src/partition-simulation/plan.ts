@@ -1,7 +1,7 @@
 /** What a seed draws: the cluster, its faults and its clients. With everything on at once no mechanism gets far. */
 import { FEATURE_LEVEL } from '@millrace/record'
 import { CONSUMER_LIMITS } from '@millrace/topics/consumers'
-import { TOPIC_LIMITS, WORK_SIZES } from '@millrace/topics/partitions'
+import { RESULT_LIMITS, TOPIC_LIMITS, WORK_SIZES } from '@millrace/topics/partitions'
 import type { RandomStream } from '../simulation/base/random-stream.ts'
 import { KeyLog } from './checks/key-log.ts'
 import { ResultLog } from './checks/result-log.ts'
@@ -295,7 +295,10 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
       growths: added,
       otherPartitions: hasResults ? 1 : 0,
       retentionBytes: random.pick([0, 1, 5_000]),
-      limits: random.chance(0.5) ? [[CONSUMER_LIMITS, { openMax: 10, offsetsAheadMax: 40 }]] : [],
+      limits: [
+        [CONSUMER_LIMITS, random.chance(0.5) ? { openMax: 10, offsetsAheadMax: 40 } : {}],
+        [RESULT_LIMITS, others.includes('lost range') ? { recountMs: 2_000 } : {}],
+      ],
       faults: [...LEADER_FAULTS, ...others],
       faultsEndMs: 7_000,
       faultPauseMs: 1_500,

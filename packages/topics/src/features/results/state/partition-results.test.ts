@@ -135,6 +135,17 @@ describe('the jobs of a flow', () => {
     expect(counts()).toEqual({ done: 2, dropped: 1, cancelled: 2, removed: 1 })
   })
 
+  test('count by ranges, without those that are open', async () => {
+    const { records, change, handOut, apply, counts } = await partition()
+    await records(1_000, FLOW)
+    await change({ open: 0 })
+    await change({ ends: [{ fence: await handOut(0, 7, 8, 599), offsets: [8], outcome: 'done' }] })
+    await apply({ kind: FrameKind.logStart, payload: encodeLogStart(600) })
+    expect(counts()).toMatchObject({ done: 1, removed: 596 })
+    await change({ seek: 1_000 })
+    expect(counts()).toMatchObject({ done: 1, removed: 596, cancelled: 403 })
+  })
+
   test('are done when a Kafka consumer commits past them', async () => {
     const { records, change, counts } = await partition()
     await records(5, FLOW)

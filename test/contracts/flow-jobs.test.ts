@@ -1,0 +1,145 @@
+/** Which jobs belong to a flow: added ones, cancelled ones, inner flows, and none of an earlier flow with its name. */
+import { hash, randomBytes } from 'node:crypto'
+import { type BrokerOptions, startBroker } from '@millrace/broker'
+import { connect, text } from '@millrace/client'
+import { expect, onTestFinished, test } from 'vitest'
+
+const FLOW = { topic: 'reports', id: 'import' }
+const SOON = { timeout: 20_000 }
+const DAY_MS = 86_400_000
+
+async function start(options: BrokerOptions = {}) {
+  const broker = await startBroker({
+    ...options,
+    topics: { rows: { partitions: 2 }, files: { partitions: 1 }, reports: { partitions: 1 } },
+  })
+  const client = connect(broker)
+  onTestFinished(async () => {
+    await client.close()
+    await broker.close()
+  })
+  const topic = (name: string) => client.topic(name, { value: text })
+  return {
+    broker,
+    client,
+    topic,
+    schedule: (jobs: number, group = 'rows') =>
+      topic('reports').schedule({ id: FLOW.id, value: '', after: { group, jobs } }),
+    append: (values: string[], partOf = FLOW) =>
+      topic('rows').appendMany(values.map(value => ({ key: value, value, partOf }))),
+    /** Runs the group with the name of the topic until it is idle. */
+    work: async (name = 'rows') => {
+      const handled: string[] = []
+      await using _ = topic(name)
+        .consume({ group: name })
+        .run(({ value }) => void handled.push(value))
+      await broker.idle(name, name, { timeoutMs: SOON.timeout })
+      return handled.sort()
+    },
+  }
+}
+
+test('a flow waits for the jobs that its jobs add, also where another group handles them', async () => {
+  const { broker, client, topic, schedule, append, work } = await start()
+  await schedule(1)
+  await append(['list'])
+  topic('rows')
+    .consume({ group: 'rows' })
+    .run(({ value }, delivery) =>
+      delivery.ack({ append: [topic(value === 'list' ? 'rows' : 'files').record({ value: 'page', partOf: FLOW })] }),
+    )
+  await broker.idle('rows', 'rows', { timeoutMs: SOON.timeout })
+  expect(await client.flows.get(FLOW)).toMatchObject({
+    state: 'waiting',
+    after: [{ needed: 3, ended: 2, open: [{ topic: 'files' }] }],
+  })
+  await work('files')
+  expect(await client.flows.get(FLOW)).toMatchObject({ state: 'finished', after: [{ done: 3 }] })
+})
+
+test('each condition of a join waits only for the topics of its group', async () => {
+  const { client, topic, append, work } = await start()
+  await topic('reports').schedule({
+    id: FLOW.id,
+    value: '',
+    after: [
+      { group: 'rows', jobs: 2 },
+      { group: 'files', jobs: 1 },
+    ],
+  })
+  await append(['a', 'b'])
+  await topic('files').append({ value: 'c', partOf: FLOW })
+  await work('rows')
+  expect((await client.flows.get(FLOW))?.state).toBe('waiting')
+  await work('files')
+  expect(await client.flows.get(FLOW)).toMatchObject({ state: 'finished', after: [{ appended: 2 }, { appended: 1 }] })
+})
+
+test('cancelled jobs never run, new ones are refused for a day, and the next flow has only its own', async () => {
+  const { broker, client, schedule, append, work } = await start()
+  await append(['a', 'b', 'c'])
+  await schedule(3)
+  await client.flows.cancel(FLOW, { jobs: true })
+  await expect(append(['d'])).rejects.toMatchObject({ code: 'INVALID_ARGUMENT', outcome: 'not_stored' })
+  await broker.advanceTime(DAY_MS)
+  await append(['a2'])
+  await schedule(2)
+  expect(await work()).toEqual(['a2'])
+  await client.groups.seek('rows', 'rows', 'earliest')
+  expect(await work()).toEqual(['a2'])
+  expect(await client.flows.get(FLOW)).toMatchObject({ state: 'waiting', after: [{ appended: 1, ended: 1 }] })
+})
+
+test('the jobs of a deleted topic’s flow neither count for the next one nor are cancelled with it', async () => {
+  const { client, schedule, append, work } = await start()
+  await append(['a', 'b'])
+  await expect.poll(() => client.flows.get(FLOW), SOON).toMatchObject({ after: [{ appended: 2 }] })
+  await client.topics.delete('reports')
+  await client.topics.create('reports')
+  await schedule(1)
+  await append(['c'])
+  await expect.poll(() => client.flows.get(FLOW), SOON).toMatchObject({ after: [{ appended: 1 }] })
+  await client.flows.cancel(FLOW, { jobs: true })
+  expect(await work()).toEqual(['a', 'b'])
+})
+
+test('a second key for an id is refused, also when the flow is over', async () => {
+  const { client, topic } = await start()
+  const schedule = (key: string) =>
+    topic('reports').schedule({ id: FLOW.id, key, value: '', after: { group: 'rows', jobs: 1 } })
+  const both = await Promise.allSettled(['a', 'b'].map(schedule))
+  expect(both.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected'])
+  await client.flows.finish(FLOW)
+  await expect(schedule('c')).rejects.toThrow('another key')
+  expect((await schedule(both[0]!.status === 'fulfilled' ? 'a' : 'b')).state).toBe('finished')
+})
+
+test.for([
+  ['*', []],
+  ['files', ['b']],
+] as const)('a cancel passes down to inner flows, as far as its caller may consume: %s', async ([topics, left]) => {
+  const { broker, client, topic, schedule, append, work } = await start({ settings: { 'auth.enabled': true } })
+  for (const name of ['rows', 'files']) await client.groups.ensure(name, name)
+  await schedule(2, 'files')
+  for (const id of ['a', 'b'])
+    await append(
+      [id],
+      await topic('files').schedule({ id, value: id, after: { group: 'rows', jobs: 1 }, partOf: FLOW }),
+    )
+  await client.flows.cancel({ topic: 'files', id: 'a' }, { jobs: true })
+  await expect.poll(() => client.flows.get(FLOW), SOON).toMatchObject({ after: [{ ended: 1, cancelled: 1 }] })
+  const token = `millrace_${randomBytes(32).toString('base64url')}`
+  const grants = [
+    { permission: 'PERMISSION_APPEND', topics: 'reports' },
+    { permission: 'PERMISSION_CONSUME', topics },
+  ]
+  await fetch(`${broker.url}/millrace.v1alpha1.AccessService/CreateIdentity`, {
+    method: 'POST',
+    headers: { authorization: `Bearer ${broker.adminToken}`, 'content-type': 'application/json' },
+    body: JSON.stringify({ identity: { name: 'shop', grants }, tokenHash: hash('sha256', token, 'base64') }),
+  })
+  await using shop = connect(broker.url, { token })
+  await shop.flows.cancel(FLOW, { jobs: true })
+  expect((await client.flows.get({ topic: 'files', id: 'b' }))?.state).toBe('cancelled')
+  expect(await work()).toEqual(left)
+})
