@@ -15,8 +15,8 @@ const IDS_AT_ONCE = 4_096
 export async function askIds(context: BrokerContext, topic: string, question: IdQuestion): Promise<IdAnswer> {
   const deadline = performance.now() + ANSWER_TIMEOUT_MS
   const request = { topic, ...question, hashes: [...question.hashes] }
-  const { known } = await context.call(LogService.method.findIds, request, { deadline })
-  const places = new Map(known.map(knownOf).map(({ record, ...place }) => [record, place]))
+  const { known, flows } = await context.call(LogService.method.findIds, request, { deadline })
+  const places = new Map(known.map(knownOf).map(({ record, ...place }) => [record, { ...place, flow: flows[record] }]))
   return question.hashes.map((_, i) => places.get(i))
 }
 
@@ -30,13 +30,16 @@ export const findIds: PartitionMethod<typeof LogService.method.findIds> = {
     // From now on this node, too, has to know that keys have moved to the partition that asks.
     await findTopic(context, question.topic, 0n, question.from)
     const known = []
+    const flows: Record<number, string> = {}
     for (let start = 0; start === 0 || start < question.hashes.length; start += IDS_AT_ONCE) {
       if (start > 0) await giveWay()
       const places = await local.findIds({ ...question, hashes: question.hashes.slice(start, start + IDS_AT_ONCE) })
-      for (const [at, place] of places.entries())
+      for (const [at, place] of places.entries()) {
         if (place !== undefined) known.push(knownMessage({ record: start + at, ...place }))
+        if (place?.flow !== undefined) flows[start + at] = place.flow
+      }
     }
-    return { known }
+    return { known, flows }
   },
   join: ([answer]) => answer!,
 }

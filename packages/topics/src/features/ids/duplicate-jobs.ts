@@ -1,0 +1,132 @@
+/**
+ * Refuses a job whose id belongs to a record outside its flow. The partition would leave the job out as a duplicate, and the
+ * flow would wait for it indefinitely.
+ *
+ * The table of ids does not store flows, so the leader looks up the flow of the first record. If that record is gone and its
+ * flow is forgotten, the job counts as a repeat.
+ */
+import {
+  type ErrorCode,
+  type FlowName,
+  type Frame,
+  framePayload,
+  MillraceError,
+  recordSetFlows,
+} from '@millrace/record'
+import type { AppendBatch } from '../../partition/partition.ts'
+import type { Duplicate } from './batch-ids.ts'
+import type { Identified } from './identified-appends.ts'
+
+/** Flows as {@link flowText}, by offset. A value is undefined if the record cannot be read. */
+type FlowsByOffset = Map<number, string | undefined>
+
+interface Options {
+  /** The flow of a job, while the partition tracks that flow. */
+  readonly trackedFlowOf: (offset: number) => FlowName | undefined
+  readonly frameAt: (offset: number) => Promise<Frame>
+  /** As `IdentifiedAppends.inFlight`. */
+  readonly inFlight: (id: string) => Promise<void> | undefined
+}
+
+export type JobsDecision =
+  | { readonly type: 'accept' }
+  | { readonly type: 'refuse'; readonly error: MillraceError }
+  /** The batch must be appended again when `over` has resolved. */
+  | { readonly type: 'wait'; readonly over: Promise<void> }
+
+const UNREADABLE: readonly ErrorCode[] = ['OFFSET_OUT_OF_RANGE', 'RANGE_DAMAGED']
+/** A longer list does not fit into an error. The client learns of further records when it sends the rest again. */
+const NAMED_RECORDS_MAX = 400
+
+export class DuplicateJobs {
+  readonly #options: Options
+  /** The flows that were read from the log for a waiting batch. */
+  readonly #read = new WeakMap<AppendBatch, FlowsByOffset>()
+
+  constructor(options: Options) {
+    this.#options = options
+  }
+
+  decide(batch: AppendBatch, { ids, flowsElsewhere }: Identified): JobsDecision {
+    const duplicates = batch.hasFlows === true ? ids.duplicates() : []
+    if (duplicates.length === 0) return { type: 'accept' }
+    const flows = recordSetFlows(batch.payload) ?? []
+    const jobs = duplicates.filter(({ record }) => flows[record] !== undefined)
+    for (const { id } of jobs) {
+      const over = this.#options.inFlight(id)
+      if (over !== undefined) return { type: 'wait', over }
+    }
+    const here: FlowsByOffset = this.#read.get(batch) ?? new Map()
+    const offsets = jobs.flatMap(({ first }) =>
+      'offset' in first && first.partition === undefined ? first.offset : [],
+    )
+    const missing = this.#addTracked(offsets, here)
+    if (missing.length > 0) {
+      this.#read.set(batch, here)
+      return { type: 'wait', over: this.#addFromLog(missing, here) }
+    }
+    const flowOfFirst = ({ id, first }: Duplicate): string | undefined => {
+      if ('record' in first) return flowText(flows[first.record])
+      return first.partition === undefined ? here.get(first.offset) : flowsElsewhere?.get(id)
+    }
+    const refused = jobs.flatMap(job => {
+      const flow = flowOfFirst(job)
+      return flow === undefined || flow === flowText(flows[job.record]) ? [] : job.record
+    })
+    return refused.length === 0 ? { type: 'accept' } : { type: 'refuse', error: refusal(flows[refused[0]!]!, refused) }
+  }
+
+  /** The flows of applied records. @throws MillraceError if the replica cannot read its log */
+  async flowsAt(offsets: readonly number[]): Promise<FlowsByOffset> {
+    const flows: FlowsByOffset = new Map()
+    await this.#addFromLog(this.#addTracked(offsets, flows), flows)
+    return flows
+  }
+
+  /** @returns the offsets that `flows` still lacks */
+  #addTracked(offsets: readonly number[], flows: FlowsByOffset): readonly number[] {
+    for (const offset of offsets) {
+      const flow = this.#options.trackedFlowOf(offset)
+      if (flow !== undefined) flows.set(offset, flowText(flow))
+    }
+    return offsets.filter(offset => !flows.has(offset))
+  }
+
+  /** Reads each frame once. */
+  async #addFromLog(offsets: readonly number[], flows: FlowsByOffset): Promise<void> {
+    let start = 0
+    let inFrame: readonly string[] = []
+    for (const offset of offsets.toSorted((a, b) => a - b)) {
+      const frame = offset < start + inFrame.length ? undefined : await this.#readableFrameAt(offset)
+      if (frame !== undefined) {
+        const names = recordSetFlows(framePayload(frame))
+        start = frame.header.baseOffset
+        inFrame = Array.from({ length: frame.header.recordCount }, (_, i) => flowText(names?.[i]))
+      }
+      flows.set(offset, inFrame[offset - start])
+    }
+  }
+
+  async #readableFrameAt(offset: number): Promise<Frame | undefined> {
+    try {
+      return await this.#options.frameAt(offset)
+    } catch (error) {
+      if (error instanceof MillraceError && UNREADABLE.includes(error.code)) return undefined
+      throw error
+    }
+  }
+}
+
+/** As in `FindIdsResponse.flows`. The name of a topic has no space. */
+function flowText(flow: FlowName | undefined): string {
+  return flow === undefined ? '' : `${flow.topic} ${flow.id}`
+}
+
+/** @param flow of the first refused job */
+function refusal(flow: FlowName, records: readonly number[]): MillraceError {
+  return new MillraceError(
+    'INVALID_ARGUMENT',
+    'partOf: a job has the id of a record outside its flow, so the flow would never count it; include the id of the flow in the ids of its jobs',
+    { details: { flowTopic: flow.topic, flowId: flow.id, records: records.slice(0, NAMED_RECORDS_MAX).join() } },
+  )
+}
