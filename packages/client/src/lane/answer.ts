@@ -1,7 +1,7 @@
 /**
  * What a broker (or the way to it) says about one batch, and what that means for the batch. Pure.
  */
-import type { ErrorCode, Outcome, StoredBatch } from '@millrace/record'
+import type { ErrorCode, MillraceError, Outcome, StoredBatch } from '@millrace/record'
 
 /** Where a batch was stored. */
 interface Stored {
@@ -25,8 +25,10 @@ export interface Failure {
   readonly details?: Readonly<Record<string, string | number | boolean>>
   /** With NOT_LEADER: client URL of the leader, where the broker knows it. */
   readonly leaderUrl?: string | undefined
-  /** With EXPECTATION_FAILED: how many of the batch's conditions on keys it names. */
+  /** How many records of the batch are refused for their conditions on keys, or for their flows. */
   readonly refuses?: 'some' | 'all'
+  /** With refused jobs: the error of each record, or undefined for one that is sent again. */
+  readonly errors?: readonly (MillraceError | undefined)[]
   /** No node has answered: it is a failure of the way there. */
   readonly isConnectionFailure?: boolean
   /** It was not sent, because the client had no token. */
@@ -42,7 +44,7 @@ export type Answer = Stored | Failure
  * `retry`: the same batch under the same number, once the lane has drained;
  * `forgotten`: the partition does not know the producer any more;
  * `conflict`: the number is taken, so this epoch is over; the batch fails;
- * `unmet`: conditions on keys do not hold; their records fail, and the rest of the batch goes on;
+ * `unmet`: conditions on keys do not hold, or jobs are refused; these records fail, and the rest of the batch goes on;
  * `terminal`: this batch fails, others go on.
  */
 export type Verdict = 'retry' | 'forgotten' | 'conflict' | 'unmet' | 'terminal'

@@ -23,6 +23,9 @@
  * - All of it is refused: it leaves as `not stored`. If it was uncertain, a new epoch begins, by the second rule.
  * - A part is refused: the rest is sent under the same number, at once. The partition takes one batch for a number, so the
  *   rest is stored once at most, and it stays as uncertain as it was. Answers to the earlier bytes do not count any more.
+ *
+ * Refused jobs of flows leave a batch in the same way, but only a certain batch: a lost attempt may have met other permissions
+ * or flows. The batches behind it meet a gap, and are sent again after the drain.
  */
 
 import { backoffMs } from '../base/backoff.ts'
@@ -117,6 +120,12 @@ export class AppendLane {
   /** Whether the batch has no number: it is not stored, and may still be changed or withdrawn. */
   unsent(id: number): boolean {
     return this.#slots.some(slot => slot.batch.id === id && slot.sequence < 0)
+  }
+
+  /** Whether this attempt is in flight, and no other attempt of its batch can be stored. */
+  isOnlyAttempt(attempt: number): boolean {
+    const slot = this.#byAttempt.get(attempt)
+    return slot?.attempt === attempt && !slot.uncertain
   }
 
   /** Takes a batch back that was never sent. False: too late. */

@@ -76,7 +76,7 @@ export function expectationError(
 }
 
 /** A detail that has numbers between commas. */
-function numbers({ details }: Failure, name: string): readonly number[] {
+export function numbers({ details }: Failure, name: string): readonly number[] {
   const text = String(details?.[name] ?? '')
   return text === '' ? [] : text.split(',').map(Number)
 }

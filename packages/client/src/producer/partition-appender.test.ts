@@ -1,5 +1,5 @@
 import { MillraceError } from '@millrace/record'
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { runningMs } from '../base/running-clock.ts'
 import { StatusBoard } from '../cluster/client-status.ts'
 import type { ClusterDirectory } from '../cluster/cluster-directory.ts'
@@ -98,4 +98,40 @@ test('records that have waited for the topic give up one by one: those of one ba
   })
   await Promise.all(calls)
   expect(link.counts).toEqual([2, 1, 1])
+})
+
+describe('a refusal that names a flow', () => {
+  const details = { flowTopic: 'reports', flowId: 'cancelled' }
+  const refused: Answer = { ...THROTTLED, code: 'INVALID_ARGUMENT', retryable: false, details }
+
+  /** Appends a plain record, a job of the refused flow and a job of another flow, as one batch. */
+  function outcomes(answers: Answer[], stepMs = 0): Promise<unknown[]> {
+    const link = new FakeLink(1, STORED)
+    link.send = (_, answered) => queueMicrotask(() => answered(answers.shift()!))
+    const appender = appenderWith(async () => link, 1e9)
+    const nowMs = runningMs()
+    const calls = [undefined, 'cancelled', 'open'].map((id, i) => {
+      const call = new AppendOne()
+      const partOf = id === undefined ? undefined : { topic: 'reports', id }
+      appender.add({ key: null, value: 'x', createTime: i * stepMs, partOf }, call, 0, route, nowMs)
+      return call.promise.then(
+        ({ offset }) => offset,
+        ({ outcome }) => outcome,
+      )
+    })
+    return Promise.all(calls)
+  }
+
+  test('fails only the jobs of that flow', async () => {
+    expect(await outcomes([refused, STORED])).toEqual([0, 'not_stored', 1])
+  })
+
+  test('does not change a batch that an earlier attempt may have stored', async () => {
+    const lost: Answer = { ...THROTTLED, code: 'LEADERSHIP_LOST', outcome: 'unknown' }
+    expect(await outcomes([lost, refused])).toEqual(['unknown', 'unknown', 'unknown'])
+  })
+
+  test('fails the batch if the other records do not fit into one set', async () => {
+    expect(await outcomes([refused], 20 * 86_400_000)).toEqual(['not_stored', 'not_stored', 'not_stored'])
+  })
 })

@@ -7,7 +7,7 @@
  * batches would only wait: the last one grows instead, because a node takes few large ones faster than many small ones.
  *
  * Records under conditions on their keys are gathered in batches of their own. Where the leader refuses some of them, their
- * callers are told, and the others are sent again.
+ * callers are told, and the others are sent again. The same holds for refused jobs of flows, in any batch.
  */
 import { MillraceError, type RecordInput, storedPlaces } from '@millrace/record'
 import { queueMicrotask } from '@millrace/record/real-timers'
@@ -34,6 +34,7 @@ import {
 import type { AppendBuffer } from './append-buffer.ts'
 import { notStored } from './append-call.ts'
 import { conditionsOf, refusalsOf, withRefused } from './key-conditions.ts'
+import { withRefusedJobs } from './refused-jobs.ts'
 import type { Route } from './route.ts'
 import type { UnroutedRecord } from './unrouted-records.ts'
 
@@ -346,7 +347,9 @@ export class PartitionAppender {
         deadline: batch.deadline,
       },
       given => {
-        const answer = withRefused(given, routes)
+        let answer = withRefused(given, routes)
+        if (!answer.ok && answer.outcome === 'not_stored' && this.#lane.isOnlyAttempt(attempt))
+          answer = withRefusedJobs(answer, batch, this.topic, this.partition)
         if (answer.ok || answer.refuses !== undefined) this.#context.status.clear(this)
         else if (answer.lacksToken) this.#reportProblem(answer)
         else this.#search.learn(answer, link)
@@ -424,15 +427,16 @@ export class PartitionAppender {
     this.#settled(batch)
   }
 
-  /** Tells the callers whose conditions do not hold. @returns for each record whether it is left */
+  /** Tells the callers whose records are refused. @returns for each record whether it is left */
   #refuse({ waiters, indexes, routes }: AppendBatch, failure: Failure): readonly boolean[] {
-    return refusalsOf(failure, routes, `${this.topic}/${this.partition}`).map((error, i) => {
+    const errors = failure.errors ?? refusalsOf(failure, routes, `${this.topic}/${this.partition}`)
+    return errors.map((error, i) => {
       if (error !== undefined) waiters[i]!.failed(indexes[i]!, error)
       return error === undefined
     })
   }
 
-  /** The rest always fits into one set: `BatchBuilder.addCall` sees to that. */
+  /** The rest always fits into one set: `BatchBuilder.addCall` and `withRefusedJobs` see to that. */
   #amend(batch: AppendBatch, failure: Failure): void {
     keepRecords(batch, this.#refuse(batch, failure))
   }
