@@ -1,7 +1,7 @@
 /** Settles records that were taken without a stream, or starts their leases again. */
 import { type GroupService, type ReceiptSettlement, SettledAs, type SettleRecordsRequest } from '@millrace/proto'
-import { checkNumber } from '@millrace/record'
-import type { ConsumerHost } from '@millrace/topics'
+import { checkNumber, MillraceError } from '@millrace/record'
+import type { ConsumerHost, Partition, Topics } from '@millrace/topics'
 import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
 import { inPieces, isStepEnd, mapped } from '../../../base/pieces/in-pieces.ts'
 import { giveWay } from '../../../base/support/give-way.ts'
@@ -12,11 +12,19 @@ import type { PartitionMethod, Run } from '../../../core/cluster/node-call.ts'
 import { ResultsCheck } from '../../results/check-results.ts'
 import { outcomeOf } from '../consume-stream.ts'
 import { findGroup } from '../group-admin.ts'
-import { parseReceipt } from '../receipts.ts'
+import { formatReceipt, parseReceipt } from '../receipts.ts'
 import { checkReport, keepReport } from '../reports.ts'
 import { hasResults } from '../settled-results.ts'
+import { checksumOf, FirstResults } from './first-results.ts'
 
 type Method = typeof GroupService.method.settleRecords
+
+interface Unsettled {
+  readonly lost: string[]
+  readonly inDoubt: string[]
+}
+
+const firstResultsByNode = new WeakMap<Topics, FirstResults>()
 
 /** Resolves when everything is committed, with the receipts of records that the caller no longer held. */
 export const settleRecords: PartitionMethod<Method> = {
@@ -24,6 +32,7 @@ export const settleRecords: PartitionMethod<Method> = {
   split: async (context, request) => {
     let { topic } = await findGroup(context, request)
     const requests = new Map<number, SettleRecordsRequest>()
+    await checkOneOutcome(request.settlements)
     const check = new ResultsCheck(context)
     for (const [at, sent] of request.settlements.entries()) {
       if (isStepEnd(at)) await giveWay()
@@ -44,9 +53,10 @@ export const settleRecords: PartitionMethod<Method> = {
   handle: async (context, partition, request, call) => {
     const { group } = await findGroup(context, request)
     const { host } = partition.groups
-    const settled = settleHere(host, group, request.settlements)
     // Results may have to wait for room.
-    const answer = await (request.settlements.some(hasResults) ? inTime(settled, cutoffsOf(call)) : settled)
+    const answer = await (request.settlements.some(hasResults)
+      ? inTime(settleFirstResults(context.topics, partition, group, request.settlements), cutoffsOf(call))
+      : settleHere(host, group, request.settlements))
     for (const [at, { receipt, report }] of request.settlements.entries()) {
       if (report === undefined) continue
       keepReport(host, group.id, parseReceipt(receipt), report)
@@ -71,11 +81,61 @@ export function withRepeats(run: Run<Method>): Run<Method> {
       : run(context, request, call)
 }
 
+/** @throws MillraceError INVALID_ARGUMENT if a receipt with results has a second outcome, since only one could count */
+async function checkOneOutcome(settlements: readonly ReceiptSettlement[]): Promise<void> {
+  if (!settlements.some(hasResults)) return
+  const seen = new Map<string, ReceiptSettlement>()
+  for (const [at, settlement] of settlements.entries()) {
+    if (isStepEnd(at)) await giveWay()
+    if (settlement.outcome === SettledAs.UNSPECIFIED) continue
+    const receipt = canonicalReceipt(settlement)
+    const earlier = seen.get(receipt)
+    if (earlier !== undefined && [earlier, settlement].some(hasResults)) {
+      const message = `receipt: ${receipt} has results and is settled twice in this call; list it once, with all its results`
+      throw new MillraceError('INVALID_ARGUMENT', message, { details: { receipt } })
+    }
+    seen.set(receipt, settlement)
+  }
+}
+
+/** The numbers in a receipt may have leading zeros. */
+function canonicalReceipt({ receipt }: ReceiptSettlement): string {
+  return formatReceipt(parseReceipt(receipt))
+}
+
+/** As {@link settleHere}, but a receipt is lost if an earlier call has brought other results for it. */
+async function settleFirstResults(
+  node: Topics,
+  partition: Partition,
+  group: ConsumerGroupInfo,
+  settlements: readonly ReceiptSettlement[],
+): Promise<Unsettled> {
+  const firstResults = firstResultsByNode.get(node) ?? new FirstResults()
+  firstResultsByNode.set(node, firstResults)
+  const jobs = []
+  for (const settlement of settlements.filter(hasResults)) {
+    const checksum = await checksumOf(settlement.results)
+    // The first results of an earlier term may never have been committed.
+    const key = [group.id, partition.term, canonicalReceipt(settlement)].join()
+    jobs.push({ settlement, key, is: firstResults.compare(key, checksum) })
+  }
+  const { first = [], other = [] } = Object.groupBy(jobs, ({ is }) => is)
+  const late = new Set(other.map(({ settlement }) => settlement))
+  const rest = settlements.filter(settlement => !late.has(settlement))
+  try {
+    const { lost, inDoubt } = await settleHere(partition.groups.host, group, rest)
+    return { lost: [...lost, ...Array.from(late, ({ receipt }) => receipt)], inDoubt }
+  } catch (error) {
+    for (const { key } of first) firstResults.forget(key)
+    throw error
+  }
+}
+
 async function settleHere(
   host: ConsumerHost,
   group: ConsumerGroupInfo,
   settlements: readonly ReceiptSettlement[],
-): Promise<{ lost: string[]; inDoubt: string[] }> {
+): Promise<Unsettled> {
   const resultOf = ({ receipt, outcome, delayMs, error, results }: ReceiptSettlement) => ({
     receipt,
     ...parseReceipt(receipt),

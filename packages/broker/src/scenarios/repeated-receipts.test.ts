@@ -1,0 +1,61 @@
+/** A receipt that comes twice, in one call or in two. */
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { type Broker, startBroker } from '../node/start-broker.ts'
+
+let broker: Broker
+
+beforeAll(async () => {
+  broker = await startBroker({ topics: { jobs: { partitions: 1 }, mails: { partitions: 2 } } })
+})
+afterAll(() => broker.close())
+
+async function post(path: string, body?: unknown): Promise<unknown> {
+  const response = await fetch(`${broker.url}/v1/topics/jobs/${path}`, { method: 'POST', body: JSON.stringify(body) })
+  return response.json()
+}
+
+async function newReceipt(): Promise<string> {
+  await post('records', 'job')
+  return ((await post('groups/g/take?waitMs=20s')) as { records: [{ receipt: string }] }).records[0].receipt
+}
+
+const settle = (body: object): Promise<unknown> => post('groups/g/settle', body)
+const withResult = (receipt: string, value: string) => ({
+  receipt,
+  append: [
+    { topic: 'mails', value },
+    { topic: 'mails', key: 'ada', value: 'copy' },
+  ],
+})
+
+test('a receipt with results takes no second outcome in the same call', async () => {
+  const receipt = await newReceipt()
+  const first = withResult(receipt, 'a')
+  for (const body of [
+    { ack: [first, withResult(receipt, 'b')] },
+    { ack: [first, withResult(`0${receipt}`, 'b')] },
+    { ack: [receipt, first] },
+    { ack: [first], nack: [receipt] },
+  ])
+    expect(await settle(body)).toMatchObject({ error: { code: 'INVALID_ARGUMENT', outcome: 'not_stored' } })
+  expect(await settle({ extend: [receipt] })).toEqual({ settled: 1, lost: [] })
+  expect(await settle({ ack: [first], report: [{ receipt, percent: 100 }] })).toMatchObject({ settled: 1 })
+})
+
+test('a later call is settled with the same results, and lost with other ones', async () => {
+  const receipt = await newReceipt()
+  const ack = (value: string) => settle({ ack: [withResult(receipt, value)] })
+  const settled = { settled: 1, lost: [] }
+  expect([await ack('a'), await ack('a'), await ack('b'), await ack('a')]).toEqual([
+    settled,
+    settled,
+    { settled: 0, lost: [receipt] },
+    settled,
+  ])
+})
+
+test('without results the first outcome counts, and results after it are lost', async () => {
+  const receipt = await newReceipt()
+  expect(await settle({ ack: [receipt], park: [receipt] })).toEqual({ settled: 1, lost: [receipt] })
+  expect(await settle({ ack: [withResult(receipt, 'a')] })).toEqual({ settled: 0, lost: [receipt] })
+})
