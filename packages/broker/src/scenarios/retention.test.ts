@@ -1,4 +1,5 @@
 /** Retention in a running node, with its settings. */
+import { randomBytes } from 'node:crypto'
 import { expect, test, vi } from 'vitest'
 import { startBroker } from '../node/start-broker.ts'
 
@@ -34,4 +35,22 @@ test('removes records by size, reports the new log start, and refuses reads befo
   const removed = await fetch(`${records}?partition=0&before=8`, { method: 'DELETE' })
   expect(await removed.json()).toEqual({ topic: 'orders', partition: 0, logStartOffset: 8 })
   expect(await (await fetch(`${records}?from=earliest`)).text()).toBe('')
+})
+
+test('results count against the size of the log of their jobs', { tags: ['slow'] }, async () => {
+  const topics = { jobs: { partitions: 1, retentionBytes: RECORD_BYTES }, images: { partitions: 1 } }
+  await using broker = await startBroker({ topics, settings: { 'retention.intervalMs': '1s' } })
+  const jobs = `${broker.url}/v1/topics/jobs`
+  const post = async (path: string, body?: unknown): Promise<unknown> =>
+    (await fetch(`${jobs}/${path}`, { method: 'POST', body: JSON.stringify(body) })).json()
+  for (let i = 0; i < 8; i++) await post('records', i)
+  const append = [{ topic: 'images', value: randomBytes(RECORD_BYTES).toString('base64') }]
+  for (let i = 0; i < 8; i++) {
+    const { records } = (await post('groups/g/take?max=1&waitMs=20s')) as { records: [{ receipt: string }] }
+    expect(await post('groups/g/settle', { ack: [{ receipt: records[0].receipt, append }] })).toMatchObject({
+      settled: 1,
+    })
+  }
+  const logStart = async () => ((await (await fetch(jobs)).json()) as Described).partitions[0]!.logStartOffset
+  await expect.poll(logStart, { timeout: 20_000 }).toBe(8)
 })

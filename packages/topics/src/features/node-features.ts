@@ -20,6 +20,7 @@ import { ConsumerGroups } from './groups/leader/consumer-groups.ts'
 import { HostedReplica } from './hosted-replica.ts'
 import type { KeyStore } from './keys/key-store.ts'
 import { NodeKeys } from './keys/node-keys.ts'
+import { logCopiesOf } from './log-copies.ts'
 import { PartitionMachine } from './partition-machine.ts'
 import type { PartitionPeers } from './partition-peers.ts'
 import { REPLICA_MEMORY } from './replica-memory.ts'
@@ -101,6 +102,7 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
       whenCatalogueCurrent: options.whenCatalogueCurrent,
       configOf: replica => this.#topicOf(replica)?.config,
       consumedBefore: replica => replica.groups.doneBefore(topicId(replica)),
+      copiesIn: replica => logCopiesOf(replica, replica.groups.doneBefore(topicId(replica))),
       beforeRemoval: (replica, offset) => replica.groups.beginBefore(topicId(replica), offset),
       beforeTrim: replica => replica.schedules.makeRoom(),
     })

@@ -2,7 +2,7 @@
 import type { SegmentExtent } from '@millrace/log-store'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { logStartAfterRetention, type RetainedLog } from './retention-decision.ts'
+import { type LogCopies, logStartAfterRetention, type RetainedLog } from './retention-decision.ts'
 
 const NONE = { retentionMs: 0, retentionBytes: 0 }
 
@@ -109,4 +109,25 @@ test('every log keeps unexpired records and at least retentionBytes', () => {
     }),
     { numRuns: 500 },
   )
+})
+
+describe('copies of results', () => {
+  const startWith = (over: Partial<LogCopies>, all = segments(4)) => {
+    const copies = { untilMs: 4_000, endedBefore: 40, pinnedBytes: 0, ...over }
+    const retained = logOf(4, { segments: all, otherBytesFrom: () => 400, copies })
+    return logStartAfterRetention(retained, { ...NONE, retentionBytes: 100 }, undefined)
+  }
+
+  test('push out only segments whose jobs have all ended', () => {
+    expect([40, 29, 10, 9].map(endedBefore => startWith({ endedBefore }))).toEqual([30, 20, 10, undefined])
+  })
+
+  test('wait for the last job if all jobs come before all results', () => {
+    const jobsFirst = segments(4).map(segment => ({ ...segment, nextOffset: 40 }))
+    expect([39, 40].map(endedBefore => startWith({ endedBefore }, jobsFirst))).toEqual([undefined, 40])
+  })
+
+  test('push out nothing after the last copy, and scheduled records do not count', () => {
+    expect([startWith({ untilMs: 1_500 }), startWith({ pinnedBytes: 200 })]).toEqual([20, 10])
+  })
 })

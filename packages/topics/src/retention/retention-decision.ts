@@ -2,10 +2,21 @@
  * Decides how much of a partition's log may be deleted. Pure.
  *
  * Invariant: a record is deleted only if it is older than `retentionMs`, or if at least `retentionBytes` of applied
- * entries with records remain without it. Only whole segments are deleted, so more than that is kept.
+ * entries with records remain without it. Only whole segments are deleted, so more than that is kept. In a log with copies of
+ * results, entries without records count too, but only against records that all consumer groups have ended.
  */
 import type { SegmentExtent } from '@millrace/log-store'
 import type { TopicConfig } from '../base/topic-config.ts'
+
+/** Describes a log with copies of results, of records of `appendAll`, or of last records of flows. */
+export interface LogCopies {
+  /** No entry with a later timestamp holds a copy. */
+  readonly untilMs: number
+  /** All consumer groups have ended the records below this offset. */
+  readonly endedBefore: number
+  /** Bytes that a trim moves instead of freeing them. They do not count. */
+  readonly pinnedBytes: number
+}
 
 export interface RetainedLog {
   /** Oldest first. */
@@ -16,6 +27,7 @@ export interface RetainedLog {
   readonly highWatermark: number
   /** Bytes behind the record before `offset` that hold no records, or more. */
   readonly otherBytesFrom: (offset: number) => number
+  readonly copies?: LogCopies | undefined
 }
 
 /**
@@ -23,14 +35,15 @@ export interface RetainedLog {
  * @returns the new log start; undefined when it does not change
  */
 export function logStartAfterRetention(
-  { segments, applied, logStartOffset, highWatermark, otherBytesFrom }: RetainedLog,
+  { segments, applied, logStartOffset, highWatermark, otherBytesFrom, copies }: RetainedLog,
   config: Pick<TopicConfig, 'retentionMs' | 'retentionBytes'>,
   wallMs: number | undefined,
 ): number | undefined {
   const known = segments.filter(({ firstIndex }) => firstIndex <= applied)
   const bySize = countAboveSize(known, config.retentionBytes, otherBytesFrom)
+  const byCopies = copies === undefined ? 0 : countDisplaced(known, config.retentionBytes, copies)
   const byAge = countExpired(known, wallMs === undefined ? 0 : config.retentionMs, wallMs ?? 0)
-  const given = known.slice(0, Math.max(bySize, byAge)).at(-1)
+  const given = known.slice(0, Math.max(bySize, byCopies, byAge)).at(-1)
   const offset = Math.min(given?.nextOffset ?? 0, highWatermark)
   return offset > logStartOffset ? offset : undefined
 }
@@ -50,6 +63,15 @@ function countAboveSize(
     given++
   }
   return given
+}
+
+/** Number of oldest segments that copies push out. It stops before a job that has not ended, and after the last copy. */
+function countDisplaced(segments: readonly SegmentExtent[], retentionBytes: number, copies: LogCopies): number {
+  const aboveSize = countAboveSize(segments, retentionBytes, () => copies.pinnedBytes)
+  const firstKept = segments.findIndex(
+    ({ nextOffset }, i) => nextOffset > copies.endedBefore || (segments[i - 1]?.newestTimestamp ?? 0) > copies.untilMs,
+  )
+  return firstKept < 0 ? aboveSize : Math.min(aboveSize, firstKept)
 }
 
 /** Number of oldest segments whose newest record has expired. May include the newest segment. */

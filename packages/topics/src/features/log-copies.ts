@@ -1,0 +1,24 @@
+/** Tells retention about the copies of results, of records of `appendAll`, and of last records in a partition's log. */
+import type { LogCopies } from '../retention/retention-decision.ts'
+import { fenceTimeMs } from './groups/state/partition-consumers.ts'
+import type { PartitionReplica } from './partition-replica.ts'
+
+/**
+ * @param doneBefore as `PartitionGroups.doneBefore`. A topic without consumer groups has no jobs to protect
+ * @returns undefined if the log holds no copy
+ */
+export function logCopiesOf(
+  { machine, handle }: PartitionReplica,
+  doneBefore: number | undefined,
+): LogCopies | undefined {
+  const { outbox, flows } = machine.results.tables
+  // Items of the outbox are numbered like fences.
+  const lastItemMs = fenceTimeMs(outbox.lastNumber)
+  // The last record of a flow is in the log before it enters the outbox, and also if it never does.
+  const untilMs = flows.bytes + flows.endedBytes > 0 ? Number.POSITIVE_INFINITY : lastItemMs
+  if (untilMs === 0 || untilMs < handle.log.base.timestamp) return undefined
+  let endedBefore = doneBefore ?? machine.nextOffset
+  for (const { job } of outbox.items.all.values())
+    if (job !== undefined) endedBefore = Math.min(endedBefore, job.offset)
+  return { untilMs, endedBefore, pinnedBytes: machine.schedules.waiting.bytes }
+}
