@@ -1,7 +1,15 @@
 /** What both kinds of client export. */
 export type { TlsSources } from '@millrace/credentials/tls-sources'
 export type { StreamDescription } from '@millrace/proto'
-export type { Flow, FlowProgress, FlowState, JobCounts, PartitionJobs } from '@millrace/proto/plain-flow'
+export type {
+  Flow,
+  FlowProgress,
+  FlowState,
+  FlowSummary,
+  JobCounts,
+  OnParked,
+  PartitionJobs,
+} from '@millrace/proto/plain-flow'
 export { type ErrorCode, type FlowName, LIMITS, MillraceError, type Outcome, type RecordHeader } from '@millrace/record'
 export { bytes, type Codec, nullable, protobuf, text } from './base/codec.ts'
 export { json, type StandardSchema } from './base/json-codec.ts'
@@ -48,7 +56,7 @@ export type { GroupSettings, GroupStart, NewGroupOptions } from './features/grou
 export type { Report } from './features/groups/member/report-queue.ts'
 export type { Table, TableChange, TableOptions } from './features/keys/table.ts'
 export type { AppendedTo } from './features/results/append-all-request.ts'
-export type { FlowCondition, FlowInput } from './features/results/flow.ts'
+export type { AllJobsCondition, FlowCondition, FlowInput } from './features/results/flow.ts'
 export type { CancelFlowOptions, EndedFlow, Flows, ListFlowsOptions } from './features/results/flows.ts'
 export type { AckOptions, OutgoingInput, OutgoingRecord } from './features/results/outgoing-record.ts'
 export type { Scheduled, ScheduleInput } from './features/schedules/schedule-input.ts'

@@ -3,16 +3,23 @@
  *
  * The index does not export this module, because the generated messages have the same names.
  */
-import { type JobCounts as WireCounts, FlowState as WireState } from './gen/millrace/v1alpha1/result_state_pb.ts'
+import {
+  type FlowCondition,
+  type JobCounts as WireCounts,
+  FlowState as WireState,
+} from './gen/millrace/v1alpha1/result_state_pb.ts'
 import type { Flow as WireFlow } from './gen/millrace/v1alpha1/results_pb.ts'
 
 /** `unscheduled`: jobs name the flow, and its last record was not scheduled yet. `finished`: that record has come. */
 export type FlowState = 'unscheduled' | 'waiting' | 'finished' | 'cancelled'
 
+/** `wait`: a parked job holds up its flow until it is retried or dropped. `count`: it ends as failed. */
+export type OnParked = 'wait' | 'count'
+
 /** Each job that has ended counts once, in the way in which it ended first. */
 export interface JobCounts {
   readonly appended: number
-  /** The sum of the next four. */
+  /** The sum of `done`, `dropped`, `cancelled`, `removed` and `failed`. */
   readonly ended: number
   readonly done: number
   /** Parked, and then dropped. */
@@ -21,8 +28,10 @@ export interface JobCounts {
   readonly cancelled: number
   /** Removed by retention, or in front of the start of the group. */
   readonly removed: number
-  /** Parked now. These have not ended. */
+  /** Parked now. These have not ended, unless they count as `failed`. */
   readonly parked: number
+  /** The parked jobs with `onParked: 'count'`, otherwise 0. */
+  readonly failed: number
 }
 
 export interface PartitionJobs extends JobCounts {
@@ -35,8 +44,11 @@ export interface FlowProgress extends JobCounts {
   /** The topic of the jobs; undefined: any. */
   readonly topic: string | undefined
   readonly group: string
-  /** The condition holds when `ended` reaches this. 0 while the flow is `unscheduled`. */
+  /** The number that `ended` must reach. With `jobs` it rises as jobs are added. 0 while the flow is `unscheduled`. */
   readonly needed: number
+  /** Whether the condition was given with `jobs` or with `done`. */
+  readonly kind: 'jobs' | 'done'
+  readonly onParked: OnParked
   /** Partitions with jobs that have not ended. Only from `flows.get`, and only until the flow is over. */
   readonly open: readonly PartitionJobs[]
 }
@@ -52,6 +64,14 @@ export interface Flow {
   readonly startTime: number | undefined
   readonly endTime: number | undefined
 }
+
+/** The counts of a flow when it finished. Its last record has them as JSON in the header {@link FLOW_HEADER}. */
+export interface FlowSummary {
+  readonly id: string
+  readonly after: readonly Omit<FlowProgress, 'open'>[]
+}
+
+export const FLOW_HEADER = 'millrace-flow'
 
 export const FLOW_STATES: Readonly<Record<FlowState, WireState>> = {
   unscheduled: WireState.UNSPECIFIED,
@@ -69,24 +89,28 @@ export function plainFlow(flow: WireFlow): Omit<Flow, 'state'> & { readonly stat
     after: flow.after.map(({ condition, counts, open }) => ({
       topic: condition?.topic || undefined,
       group: condition?.group ?? '',
-      needed: Number(condition?.done ?? 0),
-      ...countsOf(counts),
-      open: open.map(jobs => ({ topic: jobs.topic, partition: jobs.partition, ...countsOf(jobs.counts) })),
+      needed: Math.max(Number(condition?.done ?? 0), condition?.awaitsAll ? Number(counts?.appended ?? 0) : 0),
+      ...countsOf(counts, condition),
+      kind: condition?.awaitsAll ? 'jobs' : 'done',
+      onParked: condition?.countsParked ? 'count' : 'wait',
+      open: open.map(jobs => ({ topic: jobs.topic, partition: jobs.partition, ...countsOf(jobs.counts, condition) })),
     })),
     startTime: Number(flow.startTime) || undefined,
     endTime: Number(flow.endTime) || undefined,
   }
 }
 
-function countsOf(counts: WireCounts | undefined): JobCounts {
+function countsOf(counts: WireCounts | undefined, condition: FlowCondition | undefined): JobCounts {
   const { appended = 0n, done = 0n, dropped = 0n, cancelled = 0n, removed = 0n, parked = 0n } = counts ?? {}
+  const failed = condition?.countsParked ? parked : 0n
   return {
     appended: Number(appended),
-    ended: Number(done + dropped + cancelled + removed),
+    ended: Number(done + dropped + cancelled + removed + failed),
     done: Number(done),
     dropped: Number(dropped),
     cancelled: Number(cancelled),
     removed: Number(removed),
     parked: Number(parked),
+    failed: Number(failed),
   }
 }

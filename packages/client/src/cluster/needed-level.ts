@@ -6,6 +6,8 @@ import type { TopicView } from './cluster-directory.ts'
 export const RESULTS_LEVEL = 12
 /** Of `until`, `times`, `overlap` and `atLatest`. */
 export const SCHEDULE_RULES_LEVEL = 12
+/** The level of `after.jobs` and `onParked: 'count'`. */
+export const FLOW_RULES_LEVEL = 16
 
 /** @param features what the caller wants, in the plural. @throws UNSUPPORTED */
 export function checkLevel({ featureLevel }: TopicView, needed: number, features: string): void {

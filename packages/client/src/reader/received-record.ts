@@ -2,6 +2,7 @@
  * A record as a reader gets it. Key, value and headers are decoded when they are asked for, the value once; bytes are
  * views on the batch, so keeping a record keeps its batch in memory.
  */
+import { FLOW_HEADER, type FlowSummary } from '@millrace/proto/plain-flow'
 import { type ErrorCode, MillraceError, type RecordHeader } from '@millrace/record'
 import type { Codec } from '../base/codec.ts'
 
@@ -121,6 +122,16 @@ export class ReceivedRecord<T, K = string> {
   /** When a record that was scheduled was due, milliseconds since 1970. */
   get scheduledFor(): number | undefined {
     return this.#columns.scheduledFor(this.#index)
+  }
+
+  /** The counts of the flow whose last record this is, from feature level 16 on. @throws UNDECODABLE */
+  get flow(): FlowSummary | undefined {
+    const json = this.header(FLOW_HEADER)
+    try {
+      return json === undefined ? undefined : JSON.parse(json)
+    } catch (error) {
+      throw this.#failure('UNDECODABLE', FLOW_HEADER, error)
+    }
   }
 
   /** Resume token: `read({ from: record.position })` goes on behind this record, in all partitions of this read. */

@@ -1,17 +1,30 @@
 /** A flow as callers describe it, and its conversion to and from messages. */
-import type { Flow as WireFlow } from '@millrace/proto'
-import { type Flow, plainFlow } from '@millrace/proto/plain-flow'
+import type { FlowCondition as WireCondition, Flow as WireFlow } from '@millrace/proto'
+import { type Flow, type OnParked, plainFlow } from '@millrace/proto/plain-flow'
 import { checkNumber, checkOptions, LIMITS, MillraceError, validateTopicName } from '@millrace/record'
 import type { AppendInput } from '../../producer/append-input.ts'
 import { checkGroup } from '../groups/group-options.ts'
 
-/** A consumer group has ended so many of the records that are `partOf` the flow. */
-export interface FlowCondition {
-  /** Of the jobs. Default: any. */
+interface ConditionBase {
+  /** The topic of the jobs. Default: any. */
   readonly topic?: string | undefined
   readonly group: string
-  /** Jobs that were dropped, cancelled or removed count too. Parked ones do not. */
+  /** Default: the `onParked` beside `after`. */
+  readonly onParked?: OnParked | undefined
+}
+
+/** Holds when a consumer group has ended all jobs of the flow. Needs feature level 16. */
+export interface AllJobsCondition extends ConditionBase {
+  /** How many jobs the caller adds. The flow also waits for the jobs that these add as results, and for any other open job. */
+  readonly jobs: number
+  readonly done?: undefined
+}
+
+/** Holds as soon as a consumer group has ended a number of the flow's jobs, even if others are open. */
+export interface FlowCondition extends ConditionBase {
+  /** Jobs that were dropped, cancelled or removed count too. */
   readonly done: number
+  readonly jobs?: undefined
 }
 
 /** The last record of a flow. */
@@ -20,7 +33,9 @@ export interface FlowInput<T, K = string>
   /** Names the flow, together with the topic. */
   readonly id: string
   /** The record comes when all of these hold: at most 16. */
-  readonly after: FlowCondition | readonly FlowCondition[]
+  readonly after: AllJobsCondition | FlowCondition | readonly (AllJobsCondition | FlowCondition)[]
+  /** Applies to the conditions that do not set it. Default: `wait`. `count` needs feature level 16. */
+  readonly onParked?: OnParked | undefined
 }
 
 export function isFlowInput<T, K>(input: Pick<FlowInput<T, K>, 'value'>): input is FlowInput<T, K> {
@@ -28,18 +43,37 @@ export function isFlowInput<T, K>(input: Pick<FlowInput<T, K>, 'value'>): input 
 }
 
 /** @throws INVALID_ARGUMENT, INVALID_NAME */
-export function wireConditions(after: FlowInput<unknown>['after']): { topic: string; group: string; done: bigint }[] {
+export function wireConditions({
+  after,
+  onParked,
+}: Pick<FlowInput<unknown>, 'after' | 'onParked'>): Omit<WireCondition, '$typeName' | '$unknown'>[] {
+  const byDefault = countsParked(onParked) ?? false
   const conditions = [after].flat()
   if (conditions.length === 0 || conditions.length > LIMITS.flowConditionsMax) {
     const message = `after: takes 1 to ${LIMITS.flowConditionsMax} conditions, not ${conditions.length}`
     throw new MillraceError('INVALID_ARGUMENT', message)
   }
   return Array.from(conditions, condition => {
-    checkOptions('after', condition, ['topic', 'group', 'done'])
-    const { topic, group, done } = condition ?? {}
+    checkOptions('after', condition, ['topic', 'group', 'jobs', 'done', 'onParked'])
+    const { topic, group, jobs, done } = condition ?? {}
     if (topic !== undefined) validateTopicName(topic)
-    return { topic: topic ?? '', group: checkGroup(group), done: BigInt(checkNumber('offset', done, 'after.done')) }
+    const awaitsAll = jobs !== undefined
+    if (awaitsAll === (done !== undefined))
+      throw new MillraceError('INVALID_ARGUMENT', 'after: needs either jobs or done')
+    return {
+      topic: topic ?? '',
+      group: checkGroup(group),
+      done: BigInt(checkNumber('offset', awaitsAll ? jobs : done, awaitsAll ? 'after.jobs' : 'after.done')),
+      awaitsAll,
+      countsParked: countsParked(condition.onParked) ?? byDefault,
+    }
   })
+}
+
+function countsParked(onParked: OnParked | undefined): boolean | undefined {
+  if (onParked === undefined) return undefined
+  if (onParked === 'wait' || onParked === 'count') return onParked === 'count'
+  throw new MillraceError('INVALID_ARGUMENT', `onParked: ${String(onParked)} is none of wait, count`)
 }
 
 /** @throws UNSUPPORTED for a state of a later version */

@@ -13,6 +13,7 @@ import {
 import { toCaller } from '../../base/caller-error.ts'
 import { withHeaders } from '../../base/tracing.ts'
 import type { AnyCall } from '../../cluster/cluster-directory.ts'
+import { FLOW_RULES_LEVEL } from '../../cluster/needed-level.ts'
 import type { Attempt } from '../../cluster/retry.ts'
 import type { CallOptions } from '../../cluster/topic-admin.ts'
 import { encodeInput, passedMembers } from '../../producer/append-input.ts'
@@ -28,7 +29,10 @@ export interface ListFlowsOptions extends CallOptions {
 }
 
 export interface CancelFlowOptions extends CallOptions {
-  /** Also cancel, within seconds, the jobs that have not ended. Needs the permission to consume with their groups. */
+  /**
+   * Also cancel the jobs that have not ended: once the call has resolved, none is handed out. Needs the permission to consume
+   * with their groups.
+   */
   readonly jobs?: boolean | undefined
 }
 
@@ -38,7 +42,7 @@ export interface EndedFlow extends Flow {
 }
 
 const PAGE_FLOWS = 500
-const MEMBERS = ['value', 'key', 'headers', 'contentType', 'id', 'after', 'partOf', 'signal'] as const
+const MEMBERS = ['value', 'key', 'headers', 'contentType', 'id', 'after', 'onParked', 'partOf', 'signal'] as const
 
 /** Every call is repeated for up to `appendTimeoutMs`, and throws UNSUPPORTED while nodes of the cluster are too old. */
 export class Flows {
@@ -89,7 +93,8 @@ export class Flows {
    * Ends a flow, so that its last record never comes. One that is over stays as it is.
    *
    * @returns undefined: nothing is known of it
-   * @throws MillraceError UNKNOWN_TOPIC, INVALID_ARGUMENT
+   * @throws MillraceError UNKNOWN_TOPIC, INVALID_ARGUMENT; APPEND_TIMEOUT, with an unknown outcome, if a partition with jobs
+   * does not answer. The cluster then continues to cancel them
    */
   async cancel(flow: FlowName, options: CancelFlowOptions = {}): Promise<EndedFlow | undefined> {
     checkOptions('flows.cancel()', options, ['jobs', 'signal'])
@@ -130,14 +135,18 @@ export async function startFlow<T, K>(
   if (id === undefined)
     throw invalid('id: schedule() with after needs one, by which the jobs name their flow in partOf')
   checkRecordId(id)
-  const after = wireConditions(input.after)
+  const after = wireConditions(input)
   const record = encodeInput({ key, value, headers, contentType, partOf }, target.codecs)
   const send = (added: readonly RecordHeader[]): Promise<StartFlowResponse> => {
     const set = new RecordSetBuilder()
     set.add(withHeaders(record, added))
     // For whichever topic has the name: the node chooses the partition.
     const request = { topic, id, after, recordSet: set.build().bytes }
-    const start = (attempt: Attempt) => write(context, attempt, ({ flows }, call) => flows.startFlow(request, call))
+    const start = async (attempt: Attempt): Promise<StartFlowResponse> => {
+      if (after.some(({ awaitsAll, countsParked }) => awaitsAll || countsParked))
+        await context.targets.atLevel(topic, FLOW_RULES_LEVEL, 'after.jobs and onParked', attempt.signal)
+      return await write(context, attempt, ({ flows }, call) => flows.startFlow(request, call))
+    }
     return context.calls.track([topic], () => repeat(context, topic, signal, start))
   }
   const { flow } = await (context.tracing === undefined ? send([]) : context.tracing.send({ topic, count: 1 }, send))

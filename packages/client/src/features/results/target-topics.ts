@@ -32,14 +32,20 @@ export class TargetTopics {
    * @throws UNKNOWN_TOPIC, UNREACHABLE, CANCELLED; UNSUPPORTED where the cluster is too old
    */
   async find(topics: readonly string[], feature: string, signal: AbortSignal): Promise<TopicViews> {
-    const find = async (topic: string): Promise<[string, TopicView]> => {
-      let view = await this.#directory.topic(topic, signal)
-      // The cluster may have been upgraded since.
-      if (view.featureLevel < RESULTS_LEVEL) view = await this.#directory.refresh(topic, signal)
-      checkLevel(view, RESULTS_LEVEL, feature)
-      return [topic, view]
-    }
+    const find = async (topic: string): Promise<[string, TopicView]> => [
+      topic,
+      await this.atLevel(topic, RESULTS_LEVEL, feature, signal),
+    ]
     return this.known(topics) ?? new Map(await Promise.all(topics.map(find)))
+  }
+
+  /** Looks up a topic, and requires a feature level of its cluster. Throws as {@link find} does. */
+  async atLevel(topic: string, level: number, feature: string, signal: AbortSignal): Promise<TopicView> {
+    let view = await this.#directory.topic(topic, signal)
+    // The cluster may have been upgraded since.
+    if (view.featureLevel < level) view = await this.#directory.refresh(topic, signal)
+    checkLevel(view, level, feature)
+    return view
   }
 
   /** @returns whether the error says that one of the views is out of date. They are then looked up again */
