@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { checkImport, checkResults } from './check-results.ts'
+import { checkBalances, checkImport, checkResults } from './check-results.ts'
 import type { OrderEvent } from './topics.ts'
 
 const ORDERS = [0, 1, 2].map(number => ({ number, isWithdrawn: number === 2 }))
@@ -40,4 +40,11 @@ it('checkImport wants the last record once, behind every row', () => {
   expect(checkImport(2, [0, 1])).toEqual([expect.stringContaining('0 times')])
   expect(checkImport(2, [0, 1, 'last record', 'last record'])).toEqual([expect.stringContaining('2 times')])
   expect(checkImport(2, [0, 0, 'last record', 1])).toEqual([expect.stringContaining('before 1 of its rows')])
+})
+
+it('checkBalances finds a deposit that is lost, doubled or withdrawn', () => {
+  const orders = ORDERS.map(order => ({ ...order, deposit: { account: 'a', amount: 10 ** order.number } }))
+  expect(checkBalances(orders, new Map([['a', 11]]))).toEqual([])
+  expect(checkBalances(orders, new Map())).toEqual(['the balance of a is 0, and its deposits sum to 11'])
+  for (const sum of [10, 12, 111]) expect(checkBalances(orders, new Map([['a', sum]]))).toHaveLength(1)
 })

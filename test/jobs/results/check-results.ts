@@ -70,3 +70,19 @@ export function checkImport(rows: number, entries: readonly ImportEntry[]): read
     `the last record of the import came before ${missing.length} of its rows, the first of which is ${missing[0]}`,
   ]
 }
+
+/**
+ * The balance of each account is the sum of its deposits, without the withdrawn ones.
+ *
+ * @returns what is wrong
+ */
+export function checkBalances(orders: readonly Order[], balances: ReadonlyMap<string, number>): readonly string[] {
+  const expected = new Map<string, number>()
+  for (const { deposit, isWithdrawn } of orders)
+    if (deposit !== undefined)
+      expected.set(deposit.account, (expected.get(deposit.account) ?? 0) + (isWithdrawn ? 0 : deposit.amount))
+  return [...expected].flatMap(([account, sum]) => {
+    const balance = balances.get(account) ?? 0
+    return balance === sum ? [] : `the balance of ${account} is ${balance}, and its deposits sum to ${sum}`
+  })
+}

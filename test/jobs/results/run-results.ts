@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type Client, MillraceError, type Topic } from '@millrace/client'
 import { LeaderFaults, WorkerPool } from '../../../packages/testkit/src/chaos/index.ts'
 import { startCluster, temporaryFolder } from '../../../packages/testkit/src/index.ts'
-import { checkImport, checkResults } from './check-results.ts'
+import { checkBalances, checkImport, checkResults } from './check-results.ts'
 import { FLOW, GROUP, type Order, type OrderEvent, PARTITIONS, topicsOf, type WorkerSettings } from './topics.ts'
 
 export interface ResultsRun {
@@ -32,6 +32,9 @@ export interface ResultsVerdict {
 
 const KEYS = 1_000
 const ORDERS_PER_WITHDRAWN = 200
+const ACCOUNTS = 20
+/** Each round of orders begins with consecutive deposits to one account, so that each needs the result of the one before. */
+const ROUND = { orders: 100, deposits: 5 }
 const FEED_MS = 20
 const READY_SHARE_MIN = 0.8
 /** How long a step may take that only waits for leaders, or for the rest of the work. */
@@ -124,9 +127,24 @@ async function watchResults(client: Client, signal: AbortSignal): Promise<readon
   return violations
 }
 
+function orderOf(number: number, isWithdrawn: boolean): Order {
+  if (number % ROUND.orders >= ROUND.deposits) return { number, isWithdrawn }
+  const account = `account-${Math.floor(number / ROUND.orders) % ACCOUNTS}`
+  return { number, isWithdrawn, deposit: { account, amount: number + 1 } }
+}
+
+async function readBalances(client: Client, orders: readonly Order[]): Promise<ReadonlyMap<string, number>> {
+  const sums = new Map<string, number>()
+  for (const account of new Set(orders.flatMap(({ deposit }) => deposit?.account ?? []))) {
+    const last = await persist(`the balance of ${account}`, () => topicsOf(client).balances.latest(account))
+    sums.set(account, last?.value.sum ?? 0)
+  }
+  return sums
+}
+
 async function moveOrders(client: Client, orders: readonly Order[], seconds: number): Promise<void> {
   const keyOf = (): string => `customer-${Math.floor(Math.random() * KEYS)}`
-  const records = orders.map(value => ({ id: String(value.number), key: keyOf(), value }))
+  const records = orders.map(value => ({ id: String(value.number), key: value.deposit?.account ?? keyOf(), value }))
   await feed(topicsOf(client).orders, records, seconds)
   await untilUnsettled(client, 'orders', 0)
 }
@@ -159,7 +177,8 @@ export async function runResults(run: ResultsRun): Promise<ResultsVerdict> {
   await using cluster = await startCluster()
   using folder = temporaryFolder('results')
   await using client = cluster.connect()
-  for (const [name, partitions] of Object.entries(PARTITIONS)) await client.topics.create(name, { partitions })
+  for (const [name, partitions] of Object.entries(PARTITIONS))
+    await client.topics.create(name, { partitions, keys: name === 'balances' })
   const gate = join(folder.path, 'gate')
   await using pool = new WorkerPool<WorkerSettings, OrderEvent>({
     program: join(import.meta.dirname, 'worker-process.ts'),
@@ -171,8 +190,8 @@ export async function runResults(run: ResultsRun): Promise<ResultsVerdict> {
 
   const orders: Order[] = []
   for (let count = 1; count <= run.orders; count++) {
-    if (count % ORDERS_PER_WITHDRAWN === 0) orders.push({ number: orders.length, isWithdrawn: true })
-    orders.push({ number: orders.length, isWithdrawn: false })
+    if (count % ORDERS_PER_WITHDRAWN === 0) orders.push(orderOf(orders.length, true))
+    orders.push(orderOf(orders.length, false))
   }
 
   const faults = new LeaderFaults(cluster)
@@ -219,6 +238,7 @@ export async function runResults(run: ResultsRun): Promise<ResultsVerdict> {
     violations: [
       ...failed.map(worker => worker.describeEnd()),
       ...checkImport(run.rows, entries),
+      ...checkBalances(orders, await readBalances(client, orders)),
       ...checkResults(orders, results, events),
       ...(await watching),
     ],

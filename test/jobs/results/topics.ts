@@ -5,6 +5,15 @@ export interface Order {
   readonly number: number
   /** Its handler cancels it and then acknowledges it with results, which must not count. */
   readonly isWithdrawn: boolean
+  /** The handler adds the amount to the balance of the account, which is also the key of the order. */
+  readonly deposit?: { readonly account: string; readonly amount: number } | undefined
+}
+
+/** A handler reads the balance with `latest`, and appends the next one as a result. */
+export interface Balance {
+  readonly sum: number
+  /** Makes the result large, so that its transfer takes longer than the hand-out of the next order. */
+  readonly padding: string
 }
 
 export interface Result {
@@ -43,7 +52,7 @@ export interface WorkerSettings {
 }
 
 /** The numbers differ, so that each partition of results gets records from several partitions of orders. */
-export const PARTITIONS = { orders: 3, invoices: 2, parcels: 4, rows: 3, imports: 1 } as const
+export const PARTITIONS = { orders: 3, balances: 2, invoices: 2, parcels: 4, rows: 3, imports: 1 } as const
 export const GROUP = 'workers'
 export const FLOW = { topic: 'imports', id: 'import-1' } as const
 
@@ -52,6 +61,7 @@ export function topicsOf(client: Client) {
     orders: client.topic('orders', { value: json<Order>() }),
     invoices: client.topic('invoices', { value: json<Result>() }),
     parcels: client.topic('parcels', { value: json<Result>() }),
+    balances: client.topic('balances', { value: json<Balance>() }),
     rows: client.topic('rows', { value: json<Row>() }),
     imports: client.topic('imports', { value: json<ImportEntry>() }),
   }
