@@ -420,3 +420,19 @@ tests:
         eval_time: 8m
         exp_samples:
           - { labels: '{alertname="MillraceResultsDropped"}', value: 1 }
+  - interval: 1m
+    name: a flow that is stalled while its leader changes, and one that is only slow
+    input_series:
+      - { series: 'millrace_flow_stalled_seconds{job="millrace",instance="a",topic="reports",flow="import-7"}', values: '3540+60x3 stale' }
+      - { series: 'millrace_flow_stalled_seconds{job="millrace",instance="b",topic="reports",flow="import-7"}', values: '_x4 3780+60x4 stale' }
+      - { series: 'millrace_flow_stalled_seconds{job="millrace",instance="a",topic="mails",flow="slow"}', values: '120+60x10' }
+    alert_rule_test:
+      - { alertname: MillraceFlowStalled, eval_time: 6m, exp_alerts: [] }
+      - alertname: MillraceFlowStalled
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: { job: millrace, topic: reports, flow: import-7, severity: ticket }
+            exp_annotations:
+              summary: Flow import-7 of reports has made no progress for 1h 6m 0s
+              description: millrace flows describe says what it waits for. millrace flows list reports --state waiting shows the others.
+      - { alertname: MillraceFlowStalled, eval_time: 10m, exp_alerts: [] }

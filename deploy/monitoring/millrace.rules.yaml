@@ -167,6 +167,13 @@ groups:
         annotations:
           summary: 'Results of jobs of {{ $labels.topic }} have not reached their topics for {{ $value | humanizeDuration }}'
           description: 'millrace topics describe {{ $labels.topic }} says where they go, and why they wait.'
+      - alert: MillraceFlowStalled
+        expr: max without (instance, pod, node, zone) (millrace_flow_stalled_seconds) > 3600
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: 'Flow {{ $labels.flow }} of {{ $labels.topic }} has made no progress for {{ $value | humanizeDuration }}'
+          description: 'millrace flows describe says what it waits for. millrace flows list {{ $labels.topic }} --state waiting shows the others.'
       - alert: MillraceResultsDropped
         expr: sum without (instance, pod, node, zone) (increase(millrace_outbox_dropped_records_total[1h])) > 0
         labels: { severity: ticket }

@@ -12,8 +12,8 @@ interface Rules {
 }
 
 const MONITORING = join(import.meta.dirname, '../../deploy/monitoring')
-/** Without TLS and authentication there are no certificates and no providers. */
-const ABSENT = /^millrace_(?:certificate|openid)_/
+/** Without TLS and authentication there are no certificates and no providers. A flow takes a minute to stall. */
+const ABSENT = /^millrace_(?:certificate|openid|flow_stalled)_/
 
 it.runIf(hasProgram('prometheus'))(
   'Prometheus finds what alerts and dashboard ask for (needs prometheus)',
