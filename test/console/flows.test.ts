@@ -65,6 +65,10 @@ describe.runIf(hasChromium)('flows in the console (needs Chromium)', () => {
     await page.getByRole('link', { name: '3 parked' }).click()
     await page.getByText('no such customer').first().waitFor()
     await page.goBack()
+    const after = { topic: 'rows', group: 'import', jobs: 1_500 }
+    await topic('reports').schedule({ id: 'import-7', value: 'report', after, onParked: 'count' })
+    await page.getByText('1,207 of 1,500, 3 failed').waitFor()
+    await page.getByText('Jobs that are added must end too. Parked jobs end as failed.').waitFor()
 
     await page.getByRole('button', { name: 'Finish now…' }).click()
     await page.getByRole('button', { name: 'Append it now' }).click()

@@ -74,6 +74,22 @@ test('the last record may be scheduled after its jobs, which come by every kind 
   await expect.poll(lastRecords, SOON).toEqual([FLOW.id])
 })
 
+test('onParked of a condition overrides the default, and only jobs raises what is needed', async () => {
+  await rows.appendMany(jobs(3))
+  for (const group of ['left', 'right']) await client.groups.ensure('rows', group)
+  const after = [
+    { group: 'left', jobs: 2 },
+    { group: 'right', done: 2, onParked: 'wait' },
+  ] as const
+  await reports.schedule({ id: FLOW.id, value: 'last', after, onParked: 'count' })
+  await expect
+    .poll(async () => (await client.flows.get(FLOW))?.after, SOON)
+    .toMatchObject([
+      { kind: 'jobs', onParked: 'count', appended: 3, needed: 3 },
+      { kind: 'done', onParked: 'wait', appended: 3, needed: 2 },
+    ])
+})
+
 test('a join waits for each group, and its last record may be the job of another flow', async () => {
   const outer = await reports.schedule({
     id: 'outer',
@@ -136,6 +152,8 @@ test('a list has all pages in the order of the ids, by prefix and state', { tags
   expect(await list({ state: [] })).toEqual([])
 })
 
+const scheduleWith = (members: object) => reports.schedule({ id: 'a', value: 'a', ...members } as never)
+
 test.for<[string, () => Promise<unknown>]>([
   [
     'id: schedule() with after needs one',
@@ -147,6 +165,12 @@ test.for<[string, () => Promise<unknown>]>([
   ],
   ['1 to 16 conditions, not 0', () => reports.schedule({ id: 'a', value: 'a', after: [] })],
   ['after.done', () => schedule(-1)],
+  ['after.jobs', () => scheduleWith({ after: { group: 'g', jobs: 1.5 } })],
+  ['either jobs or done', () => scheduleWith({ after: { group: 'g' } })],
+  ['needs either jobs or done', () => scheduleWith({ after: { group: 'g', jobs: 1, done: 1 } })],
+  ['onParked: fail is none of', () => scheduleWith({ after: { group: 'g', jobs: 1, onParked: 'fail' } })],
+  ['onParked: true is none of', () => scheduleWith({ after: { group: 'g', jobs: 1 }, onParked: true })],
+  ['option onParked', () => scheduleWith({ delayMs: 1, onParked: 'count' })],
   ['scheduled by time', () => rows.schedule({ value: 'a', delayMs: 1, partOf: FLOW } as never)],
   ['partOf: needs { topic, id }', () => rows.append({ value: 'a', partOf: 'import-7' as never })],
   ['named by { topic, id }', () => client.flows.get('import-7' as never)],

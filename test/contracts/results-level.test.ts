@@ -1,5 +1,5 @@
-/** A cluster with a node that knows only feature level 11 refuses what came with level 12, and stores nothing of them. */
-import { connect, type GroupDelivery, text } from '@millrace/client'
+/** A cluster with an older node refuses the parts of results and flows that need a later level, and stores nothing of them. */
+import { connect, type FlowInput, type GroupDelivery, text } from '@millrace/client'
 import { firstValueFrom, mergeMap, take } from 'rxjs'
 import { expect, onTestFinished, test } from 'vitest'
 import { startMemoryNodes } from '../../packages/broker/src/testing/memory-nodes.ts'
@@ -56,4 +56,24 @@ test('results, appendAll, partOf, flows and rules of schedules are refused at le
   expect(topics.partition('reports', 0)!.highWatermark).toBe(0)
   expect(topics.results.progress()).toEqual([])
   await client.topics.delete('rows')
+})
+
+test('after.jobs and onParked are refused at level 15, by the SDK itself and over HTTP', async () => {
+  const [node] = await startMemoryNodes(1, {}, { knownLevel: () => 15 })
+  onTestFinished(() => node!.close())
+  const { url, topics } = node!
+  await expect.poll(() => topics.featureLevel).toBe(15)
+  await using client = connect(url)
+  await client.topics.create('reports', { partitions: 1 })
+  const schedule = (after: FlowInput<string>['after']) =>
+    client.topic('reports', { value: text }).schedule({ id: flow.id, value: 'a', after })
+  const refused = { code: 'UNSUPPORTED', outcome: 'not_stored' }
+  const bySdk = { ...refused, message: expect.stringContaining('after.jobs and onParked need feature level 16') }
+  await expect(schedule({ group: 'g', jobs: 1 })).rejects.toMatchObject(bySdk)
+  await expect(schedule({ group: 'g', done: 1, onParked: 'count' })).rejects.toMatchObject(bySdk)
+  expect(await schedule({ group: 'g', done: 1, onParked: 'wait' })).toMatchObject({ state: 'waiting' })
+  for (const after of ['g:jobs=1', 'g:1&onParked=count']) {
+    const answer = await fetch(`${url}/v1/topics/reports/records?id=b&after=${after}`, { method: 'POST', body: 'a' })
+    expect(await answer.json(), after).toMatchObject({ error: refused })
+  }
 })

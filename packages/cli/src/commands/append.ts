@@ -1,10 +1,10 @@
 /** `millrace append`: records from a file or stdin, one per line, into a topic. */
 import type { AfterCondition } from '@millrace/broker/text'
-import type { FlowName } from '@millrace/client'
+import type { FlowName, OnParked } from '@millrace/client'
 import { Command, Option } from 'commander'
 import { describeTopic } from '../cluster/topic-api.ts'
 import { addClusterOptions, type ClusterFlags, clusterOf, encodingOption } from '../options/common-options.ts'
-import { afterOption, partOfOption } from '../options/flow-options.ts'
+import { afterOption, onParkedOption, partOfOption } from '../options/flow-options.ts'
 import { addScheduleOptions, type ScheduleFlags, whenOf } from '../options/schedule-options.ts'
 import { stopSignal } from '../process/stop-signal.ts'
 import { appendStream } from '../records/append-stream.ts'
@@ -36,6 +36,7 @@ interface AppendFlags extends ClusterFlags, ScheduleFlags {
   readonly atomic?: boolean
   readonly partOf?: FlowName
   readonly after?: readonly AfterCondition[]
+  readonly onParked?: OnParked
 }
 
 const PROGRESS_MS = 250
@@ -79,7 +80,8 @@ export function appendCommand(terminal: Terminal): Command {
         afterOption()
           .conflicts([...LATER, 'expect', 'atomic'])
           .helpGroup('Flows:'),
-      ),
+      )
+      .addOption(onParkedOption().helpGroup('Flows:')),
   ).action(async (topic: string, file: string | undefined, flags: AppendFlags) => {
     const started = performance.now()
     const { interrupted, ...result } = await append(terminal, topic, file, flags)
@@ -103,7 +105,8 @@ async function append(
   flags: AppendFlags,
 ): Promise<AppendResult> {
   const when = whenOf(flags)
-  const { id, expect: expected, partOf, after } = flags
+  const { id, expect: expected, partOf, after, onParked } = flags
+  if (onParked !== undefined && after === undefined) throw new CliError('--on-parked needs --after', EXIT.usage)
   if (after !== undefined && id === undefined)
     throw new CliError('--after needs --id, by which the jobs name their flow', EXIT.usage)
   const { path, key } = keyOf(flags)
@@ -143,7 +146,7 @@ async function append(
   const storeAll = async (): Promise<Pick<AppendSummary, 'counts' | 'place' | 'flow'>> => {
     if (expected !== undefined)
       return appendUnderCondition(lines, { topic, partitions: described.partitions.length, expected, parse, signal })
-    if (after !== undefined) return scheduleLastRecord(lines, { topic, id: id!, after, parse, signal })
+    if (after !== undefined) return scheduleLastRecord(lines, { topic, id: id!, after, onParked, parse, signal })
     if (flags.atomic === true) return { counts: await appendAtomically(lines, { client, topic, parse, signal }) }
     return { counts: await appendStream(lines, { parse, append: store, signal, onProgress: progressLine(terminal) }) }
   }

@@ -49,7 +49,7 @@ export function flowsCommand(terminal: Terminal): Command {
         .action(async (topic: string, id: string, flags: CancelFlags) => {
           const { jobs = false } = flags
           const flow = await onFlow(flags, { topic, id }, ({ flows }, name) => flows.cancel(name, { jobs }))
-          const effect = `its last record does not come, and its jobs ${jobs ? 'are cancelled within seconds' : 'go on'}`
+          const effect = `its last record does not come, and its jobs ${jobs ? 'are cancelled' : 'go on'}`
           reportEnd(terminal, flags, flow, 'cancelled', effect)
         }),
     )

@@ -209,6 +209,8 @@ describe('flows', () => {
         'GROUP        PARTITION  NOT ENDED  PARKED',
         'rows/import          0          1       1',
         '',
+        'rows/import: jobs that are added must end too',
+        '',
         'Missing: 2 jobs of rows/import',
         '  1 parked until retried or dropped: millrace groups retry rows import',
         '  1 not appended yet',
@@ -239,6 +241,18 @@ describe('flows', () => {
     await run('groups', 'retry', 'rows', 'import')
     await run('consume', 'rows', '--group', 'import', '-n', '2')
     await eventually(() => valuesOf('reports')).toEqual(['imported'])
+  })
+
+  test('with --on-parked count, a parked job shows as failed and is not missing', async () => {
+    const [jobs, last] = [await createTopic(), await createTopic()]
+    await run('groups', 'create', jobs, 'g', '--attempts', '1')
+    await append('bad', jobs, '--part-of', `${last}/a`)
+    await append('end', last, '--id', 'a', '--after', 'g:jobs=2', '--on-parked', 'count')
+    await run('consume', jobs, '--group', 'g', '-n', '1', '--', 'grep', '-q', 'good')
+    await eventually(() => describeFlow(last, 'a')).toContain(
+      'end as failed\n\nMissing: 1 job of g\n  1 not appended yet\n',
+    )
+    expect((await run('flows', 'list', last)).stdout).toContain('g: 1 of 2, 1 failed')
   })
 
   test('jobs of a flow whose topic does not exist are refused', async () => {
@@ -286,6 +300,8 @@ describe('flows', () => {
       ['', '--after g:1 --id a', 'the input has none'],
       ['a', '--after g --id a', 'is not GROUP:JOBS'],
       ['a', '--after g:1 --id a --delay 1s', 'cannot be used with'],
+      ['a', '--on-parked count', '--on-parked needs --after'],
+      ['a', '--after g:1 --id a --on-parked fail', 'wait, count'],
       ['a', '--part-of import', 'is not TOPIC/ID'],
     ]
     for (const [input, options, message] of wrong)

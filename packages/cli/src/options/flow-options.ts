@@ -22,8 +22,15 @@ export function partOfOption(what: 'records' | 'results'): Option {
 export function afterOption(): Option {
   return new Option(
     '--after <TOPIC/GROUP:JOBS>',
-    'the record is the last one of the flow --id, and comes when the group has ended so many of its jobs, such as rows/import:50000; without TOPIC/, in any topic; repeat it to wait for several',
+    'the record is the last one of the flow --id, and comes when the group has ended its jobs: rows/import:jobs=500 waits for 500 and all that they add, rows/import:done=500 or rows/import:500 for any 500; without TOPIC/, in any topic; repeat it to wait for several',
   ).argParser(parseAfter)
+}
+
+export function onParkedOption(): Option {
+  return new Option(
+    '--on-parked <RULE>',
+    'with --after: wait for a parked job, or count it as failed (default: wait)',
+  ).choices(['wait', 'count'])
 }
 
 function parsePartOf(text: string): FlowName {

@@ -1,5 +1,5 @@
 /** Stores a whole input with one call. Nothing is sent unless the input was read to its end. */
-import type { Client, Flow, FlowCondition, Topic } from '@millrace/client'
+import type { Client, Flow, FlowInput, Topic } from '@millrace/client'
 import { LIMITS } from '@millrace/record'
 import { CliError } from '../terminal/cli-error.ts'
 import { EXIT } from '../terminal/exit-code.ts'
@@ -23,10 +23,9 @@ export interface AtomicOptions extends WholeInputOptions {
   readonly client: Client
 }
 
-export interface LastRecordOptions extends WholeInputOptions {
-  readonly id: string
-  readonly after: readonly FlowCondition[]
-}
+export interface LastRecordOptions
+  extends WholeInputOptions,
+    Pick<FlowInput<Uint8Array>, 'id' | 'after' | 'onParked'> {}
 
 /** Appends all records or none. Does not reject: the counts have the error. */
 export function appendAtomically(input: Lines, options: AtomicOptions): Promise<AppendCounts> {
@@ -42,13 +41,13 @@ export async function scheduleLastRecord(
   input: Lines,
   options: LastRecordOptions,
 ): Promise<{ readonly counts: AppendCounts; readonly flow: Flow | undefined }> {
-  const { topic, id, after } = options
+  const { topic, id, after, onParked } = options
   let flow: Flow | undefined
   const counts = await storeWhole(input, options, '--after', async ([record]) => {
     if (record === undefined) throw new CliError('--after needs a record, and the input has none', EXIT.usage)
     const none = { stored: 0, partitions: new Map(), bytes: 0, failed: { not_stored: 0, unknown: 0 }, error: undefined }
     try {
-      flow = await topic.schedule({ ...record, id, after })
+      flow = await topic.schedule({ ...record, id, after, onParked })
     } catch (error) {
       const { stored: _stored, ...failed } = failedBatch(error, 1)
       return { ...none, failed, error }

@@ -38,20 +38,32 @@ export function flowLines(flow: Flow, known: GroupsByTopic): readonly string[] {
     [head],
     groups.length === 0 ? [] : tableLines([...left('group', 'ended'), ...right(...COUNTS)], groups),
     open.length === 0 ? [] : tableLines([...left('group'), ...right('partition', 'not ended', 'parked')], open),
+    after.flatMap(ruleLines),
     missingLines(flow, known),
   ]
   return parts.filter(lines => lines.length > 0).flatMap((lines, at) => (at === 0 ? lines : ['', ...lines]))
 }
 
+function ruleLines(progress: FlowProgress): readonly string[] {
+  const rules = [
+    ...(progress.kind === 'jobs' ? ['jobs that are added must end too'] : []),
+    ...(progress.onParked === 'count' ? ['parked jobs end as failed'] : []),
+  ]
+  return rules.length === 0 ? [] : [`${groupText(progress)}: ${rules.join('; ')}`]
+}
+
 function missingLines({ topic, id, state, after }: Flow, known: GroupsByTopic): readonly string[] {
   if (state === 'unscheduled')
-    return [`Missing: the last record. millrace append ${topic} --id ${shellWord(id)} --after GROUP:JOBS schedules it`]
+    return [
+      `Missing: the last record. millrace append ${topic} --id ${shellWord(id)} --after GROUP:jobs=N schedules it`,
+    ]
   return state === 'waiting' ? after.flatMap(progress => missingJobs(progress, known)) : []
 }
 
 function missingJobs(progress: FlowProgress, known: GroupsByTopic): readonly string[] {
-  const { group, needed, appended, ended, parked, open } = progress
+  const { group, needed, appended, ended, open } = progress
   if (ended >= needed) return []
+  const parked = progress.parked - progress.failed
   const parkedIn = new Set(open.filter(jobs => jobs.parked > 0).map(({ topic }) => topic))
   const commands = [...parkedIn].map(topic => `millrace groups retry ${topic} ${shellWord(group)}`).join(', ')
   const reasons: readonly (readonly [jobs: number, text: string])[] = [
@@ -77,9 +89,10 @@ function idleGroupLines(topic: string, name: string, groups: readonly ConsumerGr
 }
 
 /** `31,204 of 50,000, 3 parked`. Without a last record, the goal is the jobs that there are. */
-function progressText({ startTime }: Flow, { ended, needed, appended, parked }: FlowProgress): string {
+function progressText({ startTime }: Flow, { ended, needed, appended, parked, failed }: FlowProgress): string {
   const goal = startTime === undefined ? appended : needed
-  return `${formatCount(ended)} of ${formatCount(goal)}${parked > 0 ? `, ${formatCount(parked)} parked` : ''}`
+  const word = failed > 0 ? 'failed' : 'parked'
+  return `${formatCount(ended)} of ${formatCount(goal)}${parked > 0 ? `, ${formatCount(parked)} ${word}` : ''}`
 }
 
 /** As `--after` takes it. */

@@ -27,26 +27,31 @@ export interface Jobs {
   /** In any way: they count for the condition. */
   readonly ended: number
   readonly parked: number
+  /** The parked jobs, if the condition counts them as ended. */
+  readonly failed: number
   /** Appended, and neither ended nor parked. */
   readonly open: number
 }
 
-export function jobsOf(counts: Counts): Jobs {
+export function jobsOf({ condition, counts }: Pick<Progress, 'condition' | 'counts'>): Jobs {
   const number = (name: keyof NonNullable<Counts>): number => Number(counts?.[name] ?? 0)
-  const ended = number('done') + number('dropped') + number('cancelled') + number('removed')
+  const settled = number('done') + number('dropped') + number('cancelled') + number('removed')
   const [appended, parked] = [number('appended'), number('parked')]
-  return { appended, ended, parked, open: Math.max(0, appended - ended - parked) }
+  const failed = condition?.countsParked ? parked : 0
+  return { appended, ended: settled + failed, parked, failed, open: Math.max(0, appended - settled - parked) }
 }
 
 /** The number that the last record waits for. Without one: the jobs that there are. */
 export function goalOf({ condition, counts }: Progress): number {
-  return Number(condition?.done ?? 0) || jobsOf(counts).appended
+  const [given, appended] = [Number(condition?.done ?? 0), Number(counts?.appended ?? 0)]
+  return condition?.awaitsAll ? Math.max(given, appended) : given || appended
 }
 
 /** `31,204 of 50,000, 3 parked` */
 export function progressText(progress: Progress): string {
-  const { ended, parked } = jobsOf(progress.counts)
-  return `${count(ended)} of ${count(goalOf(progress))}${parked > 0 ? `, ${count(parked)} parked` : ''}`
+  const { ended, parked, failed } = jobsOf(progress)
+  const word = failed > 0 ? 'failed' : 'parked'
+  return `${count(ended)} of ${count(goalOf(progress))}${parked > 0 ? `, ${count(parked)} ${word}` : ''}`
 }
 
 /** `2 dropped, 1 cancelled`: jobs that count although no handler has done them. Empty: there are none. */
@@ -54,6 +59,15 @@ export function undoneText(counts: Counts): string {
   return (['dropped', 'cancelled', 'removed'] as const)
     .flatMap(way => (Number(counts?.[way] ?? 0) > 0 ? `${count(counts![way])} ${way}` : []))
     .join(', ')
+}
+
+/** How the condition differs from a plain count of ended jobs. Empty: it does not. */
+export function rulesText({ condition }: Progress): string {
+  const rules = [
+    condition?.awaitsAll && 'Jobs that are added must end too.',
+    condition?.countsParked && 'Parked jobs end as failed.',
+  ]
+  return rules.filter(Boolean).join(' ')
 }
 
 /** `rows → import`, or the group alone where jobs of any topic count. */

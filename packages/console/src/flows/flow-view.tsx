@@ -20,6 +20,7 @@ import {
   jobsOf,
   type Progress,
   progressText,
+  rulesText,
   STATES,
   undoneText,
 } from './flow-progress.ts'
@@ -92,15 +93,17 @@ function stateLine({ state, topic, startTime, endTime }: Flow): string {
 
 function Condition({ progress, isOver }: { readonly progress: Progress; readonly isOver: boolean }): VNode {
   const { topic = '', group = '' } = progress.condition ?? {}
-  const { appended, ended } = jobsOf(progress.counts)
+  const { appended, ended } = jobsOf(progress)
   const goal = goalOf(progress)
   const undone = undoneText(progress.counts)
+  const rules = rulesText(progress)
   const name = groupText(progress)
   return (
     <div class="condition">
       <div class="head">
         <strong>{progressText(progress)}</strong>
         {topic === '' ? <span>{name}</span> : <a href={link(['groups', topic, group])}>{name}</a>}
+        {rules !== '' && <span class="soft">{rules}</span>}
         {undone !== '' && <span class="warn">Counted without being done: {undone}</span>}
         <progress max={goal} value={ended} aria-label={`Progress of ${name}`} />
         {!isOver && appended < goal && (
@@ -113,7 +116,7 @@ function Condition({ progress, isOver }: { readonly progress: Progress; readonly
             <Heads columns={COLUMNS} />
             <tbody>
               {progress.open.map(jobs => (
-                <OpenRow key={`${jobs.topic}/${jobs.partition}`} jobs={jobs} group={group} />
+                <OpenRow key={`${jobs.topic}/${jobs.partition}`} jobs={jobs} progress={progress} />
               ))}
             </tbody>
           </table>
@@ -123,9 +126,9 @@ function Condition({ progress, isOver }: { readonly progress: Progress; readonly
   )
 }
 
-function OpenRow({ jobs, group }: { readonly jobs: Progress['open'][number]; readonly group: string }): VNode {
-  const { open, parked, ended } = jobsOf(jobs.counts)
-  const href = link(['groups', jobs.topic, group])
+function OpenRow({ jobs, progress }: { readonly jobs: Progress['open'][number]; readonly progress: Progress }): VNode {
+  const { open, parked, ended } = jobsOf({ ...progress, ...jobs })
+  const href = link(['groups', jobs.topic, progress.condition?.group ?? ''])
   return (
     <tr>
       <td>

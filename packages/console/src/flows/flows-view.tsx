@@ -105,7 +105,7 @@ function FlowRow({ flow, href }: { readonly flow: Flow; readonly href: string })
       <td>
         {flow.after.map(progress => (
           <div key={groupText(progress)}>
-            <span class={jobsOf(progress.counts).parked > 0 ? 'bad' : undefined}>{progressText(progress)}</span>{' '}
+            <span class={jobsOf(progress).parked > 0 ? 'bad' : undefined}>{progressText(progress)}</span>{' '}
             <span class="soft">{groupText(progress)}</span>
           </div>
         ))}

@@ -10,12 +10,14 @@ import {
 import type { Query } from '../query.ts'
 import { SCHEDULE_PARAMETERS } from './scheduled-append.ts'
 
-export const FLOW_PARAMETERS = ['partOf', 'after'] as const
+export const FLOW_PARAMETERS = ['partOf', 'after', 'onParked'] as const
 
 /** The last record of a flow. */
 export interface LastRecord {
   readonly id: string
   readonly after: readonly AfterCondition[]
+  /** Applies to all conditions. */
+  readonly countsParked: boolean
 }
 
 /** The flow of which the records are jobs; undefined without `partOf`. @throws MillraceError INVALID_ARGUMENT */
@@ -31,14 +33,19 @@ export function flowOfJobs(query: Query): FlowName | undefined {
 
 /** Undefined without `after`. @throws MillraceError INVALID_ARGUMENT */
 export function lastRecordOf(query: Query): LastRecord | undefined {
-  const { id } = query
-  if (query.after === undefined) return undefined
+  const { id, onParked = 'wait' } = query
+  if (query.after === undefined) {
+    if (query.onParked !== undefined) throw invalid('onParked', 'applies to the last record of a flow; add after=')
+    return undefined
+  }
+  if (onParked !== 'wait' && onParked !== 'count')
+    throw invalid('onParked', `${JSON.stringify(onParked)} is none of wait, count`)
   const after = parseConditions(query.after)
   if (after === undefined) throw invalid('after', `${JSON.stringify(query.after)} is not ${CONDITIONS_FORM}`)
   if (id === undefined) throw invalid('after', 'jobs name their flow by the id of its last record; add id=')
   const other = ['partition', 'expect', 'idWindowMs', ...SCHEDULE_PARAMETERS].find(name => query[name] !== undefined)
   if (other !== undefined) throw invalid('after', `the last record of a flow cannot have ${other}`)
-  return { id, after }
+  return { id, after, countsParked: onParked === 'count' }
 }
 
 function invalid(name: (typeof FLOW_PARAMETERS)[number], problem: string): MillraceError {

@@ -14,7 +14,7 @@ const flows = FlowService.method
 export async function startFlow(
   { call, response }: RouteCall,
   topic: TopicInfo,
-  { id, after }: LastRecord,
+  { id, after, countsParked }: LastRecord,
   records: readonly RecordInput[],
 ): Promise<void> {
   if (records.length > 1) {
@@ -25,7 +25,13 @@ export async function startFlow(
     topic: topic.name,
     topicId: BigInt(topic.id),
     id,
-    after: after.map(condition => ({ ...condition, done: BigInt(condition.done) })),
+    after: after.map(condition => ({
+      topic: condition.topic ?? '',
+      group: condition.group,
+      done: BigInt('jobs' in condition ? condition.jobs : condition.done),
+      awaitsAll: 'jobs' in condition,
+      countsParked,
+    })),
     recordSet: encodeRecordSet(records).bytes,
   })
   sendJson(response, 200, plainFlow(flow!))

@@ -212,6 +212,16 @@ describe('flows', () => {
     await eventually(() => read(reports)).toMatchObject([{ key: 'k', value: 'last' }])
   })
 
+  test('conditions are given with jobs or done, and onParked applies to all of them', async () => {
+    const query = 'id=a&after=f:jobs=1,g:done=2,h:3&onParked=count'
+    const { body } = await post(`/v1/topics/${await createTopic()}/records?${query}`, 'last')
+    expect(body.after).toMatchObject([
+      { group: 'f', kind: 'jobs', needed: 1, onParked: 'count' },
+      { group: 'g', kind: 'done', needed: 2, onParked: 'count' },
+      { group: 'h', kind: 'done', needed: 3, onParked: 'count' },
+    ])
+  })
+
   test('they are listed in pages, cancelled and finished', async () => {
     const topic = await createTopic()
     const flows = `/v1/topics/${topic}/flows`
@@ -258,6 +268,9 @@ describe('flows', () => {
       [`partOf=${topic}/a&delayMs=1`, 400, 'cannot be jobs of a flow'],
       ['after=g:1', 400, 'add id='],
       ['id=a&after=g', 400, 'is not GROUP:JOBS'],
+      ['id=a&after=g:all=1', 400, 'JOBS is jobs=N, done=N or N'],
+      ['onParked=count', 400, 'add after='],
+      ['id=a&after=g:1&onParked=fail', 400, 'is none of wait, count'],
       ['id=a&after=g:1&at=0', 400, 'cannot have at'],
       ['id=a&after=g:1&partition=0', 400, 'cannot have partition'],
       ['id=a&after=g:1', 400, 'the body has 2'],
