@@ -59,10 +59,10 @@ test('results, appendAll, partOf, flows and rules of schedules are refused at le
 })
 
 test('after.jobs and onParked are refused at level 15, by the SDK itself and over HTTP', async () => {
-  const [node] = await startMemoryNodes(1, {}, { knownLevel: () => 15 })
-  onTestFinished(() => node!.close())
-  const { url, topics } = node!
-  await expect.poll(() => topics.featureLevel).toBe(15)
+  const nodes = await startMemoryNodes(2, {}, { knownLevel: () => 15 })
+  onTestFinished(async () => void (await Promise.all(nodes.map(node => node.close()))))
+  const { url } = nodes[0]!
+  await expect.poll(() => nodes.map(node => node.topics.featureLevel)).toEqual([15, 15])
   await using client = connect(url)
   await client.topics.create('reports', { partitions: 1 })
   const schedule = (after: FlowInput<string>['after']) =>
