@@ -355,6 +355,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     metadata: 7,
     term: 7,
     generation: 7,
+    skipped_from: 16,
   },
   'millrace.v1alpha1.GroupConfiguration': {
     voters: 1,

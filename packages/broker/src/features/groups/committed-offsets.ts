@@ -31,11 +31,11 @@ export const commitOffsets: Handler<Calls['commitOffsets']> = async (
   { group, term, generation, positions },
 ) => {
   const commit = async (local: Partition, info: ConsumerGroupInfo, { offset, metadata }: GroupPosition) => {
-    const { host } = local.groups
+    const { host, kafkaFetches } = local.groups
     if (offset === undefined) return { isInUse: !(await host.deletePosition(info)) }
     const fence = { term: Number(term), generation }
     const position = { offset: Number(offset), metadata, ...fence }
-    return { isOld: !(await host.commit(info, position)) }
+    return { isOld: !(await host.commit(info, kafkaFetches.mark(position))) }
   }
   return { positions: await inPartitions(context, group, positions, commit) }
 }

@@ -101,6 +101,7 @@ export class PartitionFetch {
     this.#parts.push(bytes)
     this.bytes += bytes.length
     this.#offset = nextOffset
+    this.#partition?.groups.kafkaFetches.note(nextOffset)
     return true
   }
 

@@ -6,6 +6,7 @@ import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { fenceTimeMs } from '../state/partition-consumers.ts'
 import { ConsumerHost, type ConsumerHostOptions } from './consumer-host.ts'
 import { firstOffset } from './first-offset.ts'
+import { KafkaFetches } from './kafka-fetches.ts'
 import { openMax } from './open-max.ts'
 
 /** A consumer group in one partition. */
@@ -40,6 +41,7 @@ export interface GroupProgress {
 }
 
 export class PartitionGroups {
+  readonly kafkaFetches: KafkaFetches
   readonly #replica: PartitionReplica
   readonly #catalogue: Pick<CatalogueMachine, 'state'>
   readonly #options: ConsumerHostOptions
@@ -49,6 +51,7 @@ export class PartitionGroups {
     this.#replica = replica
     this.#catalogue = catalogue
     this.#options = options
+    this.kafkaFetches = new KafkaFetches(replica)
   }
 
   /** The host starts at its first use, so that appends to partitions without groups do not pay for it. */

@@ -59,7 +59,10 @@ export interface CommitFence {
   readonly generation: number
 }
 
-export type GroupCommit = CommittedPosition & CommitFence
+export interface GroupCommit extends CommittedPosition, CommitFence {
+  /** No Kafka client has fetched the records from this offset on. Flows count those that the commit passes as cancelled. */
+  readonly skippedFrom?: number
+}
 
 export interface GroupChange {
   readonly group: number

@@ -3,12 +3,21 @@ import { create } from '@bufbuild/protobuf'
 import { type GroupCommit as CommitMessage, GroupCommitSchema } from '@millrace/proto'
 import type { GroupCommit } from './consumer-change.ts'
 
-export function encodeCommit({ offset, metadata, term, generation }: GroupCommit): CommitMessage {
-  return create(GroupCommitSchema, { offset: BigInt(offset), metadata, term: BigInt(term), generation })
+export function encodeCommit({ offset, metadata, term, generation, skippedFrom }: GroupCommit): CommitMessage {
+  const skipped = skippedFrom !== undefined && { skippedFrom: BigInt(skippedFrom) }
+  return create(GroupCommitSchema, { offset: BigInt(offset), metadata, term: BigInt(term), generation, ...skipped })
 }
 
 /** @throws Error for what no version has written */
-export function decodeCommit({ offset, metadata, term, generation, $unknown }: CommitMessage): GroupCommit {
+export function decodeCommit({
+  offset,
+  metadata,
+  term,
+  generation,
+  skippedFrom,
+  $unknown,
+}: CommitMessage): GroupCommit {
   if ($unknown !== undefined) throw new Error('a commit says more than this version knows')
-  return { offset: Number(offset), metadata, term: Number(term), generation }
+  const skipped = skippedFrom !== undefined && { skippedFrom: Number(skippedFrom) }
+  return { offset: Number(offset), metadata, term: Number(term), generation, ...skipped }
 }

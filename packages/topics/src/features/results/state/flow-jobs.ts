@@ -119,6 +119,8 @@ export class FlowJobs {
     if (change.open !== undefined) this.#inherit(group)
     for (const { outcome, offsets, fence } of effect.ended) if (outcome === 'done') count(offsets, 'done', fence)
     for (const { offsets } of change.releases ?? []) count(offsets, 'dropped')
+    const skippedFrom = isCommit ? change.commit?.skippedFrom : undefined
+    if (skippedFrom !== undefined) this.countSettled(group, skippedFrom, cursor, 'cancelled')
     count(effect.cancelled, isCommit ? 'done' : 'cancelled')
     if (isSeek) this.countSettled(group, 0, cursor, 'cancelled')
     else if (change.open !== undefined) this.countSettled(group, 0, cursor, 'removed')
