@@ -5,6 +5,7 @@ import { CONSUMERS } from './consumers.ts'
 import { ELECTION } from './election.ts'
 import { FLOWS } from './flows.ts'
 import { HOST } from './host.ts'
+import { JOB_ENDS } from './job-ends.ts'
 import { KEY_LIMITS } from './key-limits.ts'
 import { KEYS } from './keys.ts'
 import { LOG_STORE } from './log-store.ts'
@@ -37,6 +38,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...KEYS,
   ...STREAMS,
   ...RESULTS,
+  ...JOB_ENDS,
   ...FLOWS,
   ...CHANGES,
   ...MANY_ELECTIONS,

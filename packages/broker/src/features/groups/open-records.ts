@@ -58,10 +58,15 @@ export function openRecordAt({ handOuts, listed }: ConsumerGroupState, offset: n
   return record && listedRecord(offset, record)
 }
 
+/** A job whose results are in transit counts as handed out, although no member has it any more. */
+export function recordInTransit(offset: number, fence: number): OpenRecord {
+  return heldRecord(offset, { attempts: 0, deaths: 0 }, { fence, member: 0 })
+}
+
 function heldRecord(
   offset: number,
   { attempts, deaths }: Pick<OpenRecord, 'attempts' | 'deaths'>,
-  { fence, member }: HandOut,
+  { fence, member }: Pick<HandOut, 'fence' | 'member'>,
 ): OpenRecord {
   const state = OpenRecordState.HANDED_OUT
   return { offset, attempts, deaths, state, dueMs: undefined, error: '', sinceMs: fenceTimeMs(fence), member, fence }

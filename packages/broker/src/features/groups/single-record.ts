@@ -9,7 +9,7 @@ import type { PartitionMethod } from '../../core/cluster/node-call.ts'
 import { findGroup } from './group-admin.ts'
 import { startOf } from './group-moves.ts'
 import { holdersOf } from './group-view.ts'
-import { openRecordAt, openRecordMessage } from './open-records.ts'
+import { openRecordAt, openRecordMessage, recordInTransit } from './open-records.ts'
 
 type Calls = typeof GroupService.method
 
@@ -47,7 +47,8 @@ export const findRecord: PartitionMethod<Calls['findRecord']> = {
     const offset = Number(request.offset)
     checkThere(partition, offset)
     const state = host.state(group.id)
-    const record = state && openRecordAt(state, offset)
+    const job = state?.isSettled(offset) ? host.inTransit(group.id).get(offset) : undefined
+    const record = job === undefined ? state && openRecordAt(state, offset) : recordInTransit(offset, job.fence)
     if (record !== undefined) {
       const holders = holdersOf(host, group.id)
       return { place: RecordPlace.OPEN, record: openRecordMessage(request.partition, record, holders) }

@@ -58,6 +58,9 @@ export function appendTo(
   return new Promise((stored, failed) => target.append(batch, { stored, failed }))
 }
 
+const SLOW_TRANSFERS_SHARE = 0.1
+const SLOW_TRANSFER_MS = 600
+
 /** A broker refuses a transfer that is for another topic of the same name. */
 async function receiveAt(to: SimReplica, request: TransferRequest): ReturnType<ResultsHost['receive']> {
   if (to.partition.topicId !== Number(request.topicId)) throw new MillraceError('TOPIC_REPLACED', 'another topic')
@@ -167,6 +170,8 @@ export class SimProcess {
         peers.callLeader(question.partition, to => to.schedules.findUnfinished(question)),
       openKeys: (group, question) => peers.callLeader(question.partition, to => to.consumers.openKeys(group, question)),
       transfer: async request => {
+        if (world.hasFaults && world.random.chance(SLOW_TRANSFERS_SHARE))
+          await world.sleep(world.random.int(SLOW_TRANSFER_MS))
         if (world.nowMs < this.cutOffUntilMs) await world.sleep(this.cutOffUntilMs - world.nowMs)
         return peers.callUnreliably(request.topic, request.partition, to => receiveAt(to, request))
       },

@@ -5,6 +5,7 @@
 import type { HeldRecord } from '@millrace/client/member'
 import { MillraceError } from '@millrace/record'
 import type { ConsumerGroupInfo, JobResults, MemberMessage } from '@millrace/topics/consumers'
+import { JOB_ENDS_LEVEL } from '@millrace/topics/partitions'
 import { invariant } from '../../simulation/invariants/violation.ts'
 import { changeOf } from '../checks/group-checks.ts'
 import type { ResultLog, Unit } from '../checks/result-log.ts'
@@ -29,6 +30,7 @@ interface Attempt {
 
 /** What a member needs to acknowledge with results. */
 export interface MemberResults {
+  started(record: HeldRecord): void
   /** A handler has succeeded. @returns whether it has results */
   produce(record: HeldRecord): boolean
   /** As a broker passes them on. Undefined: the record has none. */
@@ -45,6 +47,8 @@ export class Acknowledgements {
   readonly #attempts = new Map<string, Attempt>()
   /** By partition, offset and epoch. */
   readonly #counted = new Set<string>()
+  /** The results that the next job of a key must see, by {@link laneOf}. */
+  readonly #visible = new Map<string, Unit[]>()
   /** Later records of their keys need not wait for them. */
   readonly #parked = new Set<StoredRecord>()
 
@@ -61,6 +65,7 @@ export class Acknowledgements {
     const { world, onCommitted } = this.#cluster
     onCommitted.push(committed => committed.partition === partition && this.#committed(committed, group))
     return {
+      started: record => this.#started(partition, group, record),
       produce: record => this.#produce(partition, group, record),
       sent: ({ fence, offset }) => {
         const results = this.#attempts.get(nameOf(partition, { fence, offset }))?.results
@@ -72,12 +77,23 @@ export class Acknowledgements {
     }
   }
 
+  #started(partition: SimPartition, group: ConsumerGroupInfo, record: HeldRecord): void {
+    // An attempt that has lost its record cannot count.
+    if (!partition.state.consumers.get(group.id)?.handOuts.get(record.fence)?.records.has(record.offset)) return
+    for (const { name, parts } of this.#visible.get(laneOf(partition, record.lock))?.splice(0) ?? []) {
+      const hasArrived = parts.every(part => part.place !== undefined || this.#log.isDropped(part))
+      const detail = (): string => `${nameOf(partition, record)}, after ${name}`
+      invariant(hasArrived, 'the next job of a key sees the results of the one before', detail)
+      this.#cluster.world.count('jobs behind results')
+    }
+  }
+
   #produce(partition: SimPartition, group: ConsumerGroupInfo, record: HeldRecord): boolean {
     const { random, hasFaults } = this.#cluster.world
     if (!hasFaults || !random.chance(this.#cluster.hasResults ? this.#share : this.#share / 5)) return false
     const name = nameOf(partition, record)
     const parts = this.#outputs.draw(random.pick([1, 1, 2, 3]))
-    const lane = record.lock === 0 ? undefined : `key ${record.lock} of ${partition.name}`
+    const lane = record.lock === 0 ? undefined : laneOf(partition, record.lock)
     const results = parts.map(addressed)
     const isAlsoCalled = random.chance(0.15)
     this.#attempts.set(name, { unit: this.#log.begin({ name, parts, lane, isCall: false }), results, isAlsoCalled })
@@ -120,10 +136,10 @@ export class Acknowledgements {
     for (const { offsets, outcome } of ended)
       if (outcome === 'parked') for (const offset of offsets) this.#parked.add(partition.records[offset]!)
     for (const { fence, offsets, outcome } of ended)
-      if (outcome === 'done') for (const offset of offsets) this.#done(partition, id, { fence, offset })
+      if (outcome === 'done') for (const offset of offsets) this.#done(committed, id, { fence, offset })
   }
 
-  #done(partition: SimPartition, group: number, job: Job): void {
+  #done({ partition, frame }: Committed, group: number, job: Job): void {
     const state = partition.state.consumers.get(group)!
     const name = `record ${job.offset} of ${partition.name} in epoch ${state.epoch}`
     invariant(!this.#counted.has(name), 'one attempt of a job counts', () => name)
@@ -134,12 +150,20 @@ export class Acknowledgements {
     this.#log.counted(attempt.unit)
     this.#cluster.world.count('jobs with results')
     const { lock } = partition.records[job.offset]!
+    if (lock !== 0 && frame.header.level >= JOB_ENDS_LEVEL) {
+      const lane = laneOf(partition, lock)
+      this.#visible.set(lane, [...(this.#visible.get(lane) ?? []), attempt.unit])
+    }
     if (lock === 0 || attempt.isAlsoCalled) return
     const isOpen = (record: StoredRecord): boolean =>
       record.lock === lock && !state.isSettled(record.offset) && !this.#parked.has(record)
     const earlier = partition.records.slice(0, job.offset).find(isOpen)
     invariant(earlier === undefined, 'the jobs of a key count in order', () => `${name}, before ${earlier!.offset}`)
   }
+}
+
+function laneOf({ name }: SimPartition, lock: number): string {
+  return `key ${lock} of ${name}`
 }
 
 function nameOf({ name }: SimPartition, { fence, offset }: Job): string {

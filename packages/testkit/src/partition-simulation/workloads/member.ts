@@ -237,6 +237,7 @@ export class Member implements StreamClient {
       if (record === undefined) return
       this.#pace.begin(record, nowMs)
       this.#observer.started(this, record)
+      this.#options.results?.started(record)
       this.#world.after(5 + this.#options.handlingMs(record.offset), () => this.#whenAwake(() => this.#handled(record)))
     }
   }

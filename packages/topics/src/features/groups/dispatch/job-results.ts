@@ -6,9 +6,10 @@ import type { AddressedRecords } from '@millrace/proto'
 import { Fifo, MillraceError } from '@millrace/record'
 import type { HandOutEnd } from '../state/consumer-change.ts'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
+import { JobsInTransit } from '../state/jobs-in-transit.ts'
 import type { MemberMessage } from './member-table.ts'
 
-type EndedMessage = Extract<MemberMessage, { type: 'ended' }>
+export type EndedMessage = Extract<MemberMessage, { type: 'ended' }>
 
 /** A member is done with a record, if these results count with it. */
 export interface JobResults {
@@ -26,14 +27,18 @@ export interface GroupOutbox {
   hasSpace(): boolean
   /** Whether an acknowledgement with results has counted; undefined: that is not known. */
   hasCounted(fence: number, offset: number): boolean | undefined
+  inTransit(): JobsInTransit
   /** Bytes of results at which an entry is full, and that may wait for one. */
   readonly limits: { readonly entryBytes: number; readonly queuedBytes: number }
 }
+
+const NO_JOBS = new JobsInTransit()
 
 export const NO_OUTBOX: GroupOutbox = {
   hasRoomFor: () => false,
   hasSpace: () => true,
   hasCounted: () => false,
+  inTransit: () => NO_JOBS,
   limits: { entryBytes: 0, queuedBytes: 0 },
 }
 
@@ -173,6 +178,6 @@ export class QueuedResults {
   }
 }
 
-function keyOf(fence: number, offset: number): string {
+export function keyOf(fence: number, offset: number): string {
   return `${fence} ${offset}`
 }

@@ -5,7 +5,7 @@ import type { PendingOffsets } from './pending-offsets.ts'
 
 export interface Lock {
   readonly pending: PendingOffsets
-  /** Records that wait for another attempt. */
+  /** Records that wait for another attempt, or for the arrival of their results. */
   waiting: number
   /** Records that a member holds: one member at a time. */
   held: number

@@ -176,6 +176,11 @@ export class MemberTable {
     this.#renew(joined)
   }
 
+  /** 0 for a member with a stream. */
+  leaseMsOf(member: number): number {
+    return this.#members.get(member)?.leaseMs ?? 0
+  }
+
   noteActivity(member: number): void {
     const known = this.#members.get(member)
     if (known === undefined) return

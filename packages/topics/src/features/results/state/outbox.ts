@@ -16,6 +16,7 @@ import {
 import { Fifo, MillraceError, recordSetIndex } from '@millrace/record'
 import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
 import type { AcknowledgedJob } from '../../groups/state/consumer-change.ts'
+import { JobsInTransit } from '../../groups/state/jobs-in-transit.ts'
 import { messageCodec, type Row, type RowCodec, RowTable } from './row-table.ts'
 
 /** Which records of a call of `appendAll`. */
@@ -51,6 +52,8 @@ export interface TargetQueue {
   records: number
   /** In memory. */
   bytes: number
+  /** How many of the first items the target has confirmed to this replica. Not replicated. */
+  arrived: number
 }
 
 const NUMBERS_PER_MS = 1_000
@@ -88,6 +91,7 @@ export class Outbox {
   readonly items: RowTable<OutboxItem>
   /** The last transfer that each target is known to have, by {@link targetKey}. */
   readonly delivered: RowTable<LastTransfer>
+  readonly inTransit: JobsInTransit = new JobsInTransit()
   lastNumber: number
   bytes = 0
   readonly #queues = new Map<string, TargetQueue>()
@@ -131,6 +135,17 @@ export class Outbox {
     this.#enqueue(item)
   }
 
+  /** The target has confirmed all items up to this number. They stay in the outbox until an entry removes them. */
+  noteArrival(key: string, upTo: number): void {
+    const queue = this.#queues.get(key)
+    if (queue === undefined) return
+    for (; queue.arrived < queue.items.length; queue.arrived++) {
+      const { number, job, records } = queue.items.at(queue.arrived)!
+      if (number > upTo) return
+      if (job !== undefined) this.inTransit.remove(job, bytesOf(records))
+    }
+  }
+
   /**
    * The target has all items up to its last transfer.
    *
@@ -141,9 +156,11 @@ export class Outbox {
     const key = targetKey(target)
     const queue = this.#queues.get(key)
     const upTo = last === undefined ? Number.POSITIVE_INFINITY : Number(last.number)
+    this.noteArrival(key, upTo)
     const removed: OutboxItem[] = []
     while (queue?.items.first !== undefined && queue.items.first.number <= upTo) {
       const item = queue.items.shift()!
+      queue.arrived--
       this.items.delete(String(item.number))
       queue.records -= item.count
       queue.bytes -= bytesOf(item.records)
@@ -159,9 +176,10 @@ export class Outbox {
 
   #enqueue(item: OutboxItem): void {
     const key = targetKey(item.records)
-    const queue = this.#queues.get(key) ?? { items: new Fifo<OutboxItem>(), records: 0, bytes: 0 }
+    const queue = this.#queues.get(key) ?? { items: new Fifo<OutboxItem>(), records: 0, bytes: 0, arrived: 0 }
     this.#queues.set(key, queue)
     queue.items.push(item)
+    if (item.job !== undefined) this.inTransit.add(item.job, bytesOf(item.records))
     queue.records += item.count
     queue.bytes += bytesOf(item.records)
     this.bytes += bytesOf(item.records)

@@ -1,0 +1,97 @@
+/**
+ * Answers to acknowledgements with results that must not be sent yet.
+ *
+ * A member that holds further records of a key begins the next one when it gets the answer. The answer therefore waits until
+ * the results have arrived. If the target is slow, the leader takes those records back and then answers, so an acknowledgement
+ * never depends on a target. Members need no support for this, and one without further records is answered at once.
+ */
+import type { GroupTransit } from '../state/jobs-in-transit.ts'
+import { type EndedMessage, type JobResults, keyOf } from './job-results.ts'
+
+type Job = Pick<JobResults, 'fence' | 'offset'>
+
+/** How long an answer waits for the target before the further records of its key are taken back. */
+export const STREAM_WAIT_MS = 250
+/** Longer, because a caller without a stream is not told that it has lost records, and handles them in vain. */
+const CALL_WAIT_MS = 2_000
+
+export interface Answer {
+  readonly member: number
+  readonly message: EndedMessage
+}
+
+interface Withheld {
+  readonly offset: number
+  readonly lock: number
+  /** Undefined: only a call waits. */
+  answer: Answer | undefined
+  dueMs: number
+  /** Once records are being taken back, the member must not begin them even if the results arrive. */
+  isTakingBack: boolean
+}
+
+export class WithheldAnswers {
+  readonly #withheld = new Map<string, Withheld>()
+  readonly #inTransit: () => GroupTransit
+  readonly #leaseMsOf: (lock: number) => number | undefined
+  #nextDueMs = Number.POSITIVE_INFINITY
+
+  /** @param leaseMsOf the lease of the member that holds records of a lock: 0 for a stream, undefined if there is no holder */
+  constructor(inTransit: () => GroupTransit, leaseMsOf: (lock: number) => number | undefined) {
+    this.#inTransit = inTransit
+    this.#leaseMsOf = leaseMsOf
+  }
+
+  /** The earliest time at which {@link takeOverdueLocks} may return a lock. */
+  get nextDueMs(): number {
+    return this.#nextDueMs
+  }
+
+  has({ fence, offset }: Job): boolean {
+    return this.#withheld.has(keyOf(fence, offset))
+  }
+
+  /** @returns false if the job can be answered now */
+  withhold({ fence, offset }: Job, nowMs: number, answer?: Answer): boolean {
+    const known = this.#withheld.size === 0 ? undefined : this.#withheld.get(keyOf(fence, offset))
+    if (known !== undefined) {
+      known.answer = answer ?? known.answer
+      return true
+    }
+    const job = this.#inTransit().get(offset)
+    if (job?.fence !== fence) return false
+    const leaseMs = this.#leaseMsOf(job.lock)
+    if (leaseMs === undefined) return false
+    const dueMs = nowMs + (leaseMs === 0 ? STREAM_WAIT_MS : Math.min(CALL_WAIT_MS, leaseMs / 2))
+    this.#withheld.set(keyOf(fence, offset), { offset, lock: job.lock, answer, dueMs, isTakingBack: false })
+    this.#nextDueMs = Math.min(this.#nextDueMs, dueMs)
+    return true
+  }
+
+  /** Removes and returns the answers that may be sent now. */
+  takeReady(): readonly Answer[] {
+    const ready: Answer[] = []
+    const inTransit = this.#inTransit()
+    for (const [key, { offset, lock, answer, isTakingBack }] of this.#withheld) {
+      if ((isTakingBack || inTransit.has(offset)) && this.#leaseMsOf(lock) !== undefined) continue
+      this.#withheld.delete(key)
+      if (answer !== undefined) ready.push(answer)
+    }
+    return ready
+  }
+
+  /** The locks whose records the caller must take back. A lock comes again later if a hand-out in flight was missed. */
+  takeOverdueLocks(nowMs: number): ReadonlySet<number> {
+    const locks = new Set<number>()
+    this.#nextDueMs = Number.POSITIVE_INFINITY
+    for (const withheld of this.#withheld.values()) {
+      if (withheld.dueMs <= nowMs) {
+        locks.add(withheld.lock)
+        withheld.isTakingBack = true
+        withheld.dueMs = nowMs + STREAM_WAIT_MS
+      }
+      this.#nextDueMs = Math.min(this.#nextDueMs, withheld.dueMs)
+    }
+    return locks
+  }
+}

@@ -1,0 +1,56 @@
+/**
+ * The acknowledged jobs of a partition whose results have not all reached their targets. Such a job has not ended.
+ *
+ * This is an index of the outbox, and is not replicated: a leader removes a job at the target's answer, and the other replicas
+ * at the entry that records the answer. A new leader may therefore list a job again until it has asked the target.
+ */
+import type { AcknowledgedJob } from './consumer-change.ts'
+
+/** The jobs in transit of one consumer group, by offset. */
+export type GroupTransit = ReadonlyMap<number, Pick<AcknowledgedJob, 'fence' | 'lock'>>
+
+export const NO_TRANSIT: GroupTransit = new Map()
+
+interface GroupJobs {
+  /** After a seek, two runs of a record may share an entry. It has the fence of the later one. */
+  readonly jobs: Map<number, { readonly fence: number; readonly lock: number; items: number }>
+  bytes: number
+}
+
+export class JobsInTransit {
+  readonly #groups = new Map<number, GroupJobs>()
+  #version = Symbol()
+
+  /** Changes whenever a job ends, and differs between instances. */
+  get version(): symbol {
+    return this.#version
+  }
+
+  /** The result is valid until the next change. */
+  of(group: number): GroupTransit {
+    return this.#groups.get(group)?.jobs ?? NO_TRANSIT
+  }
+
+  /** The memory of the group's items that have not arrived. */
+  bytesOf(group: number): number {
+    return this.#groups.get(group)?.bytes ?? 0
+  }
+
+  /** Counts an item of the outbox. */
+  add({ group, fence, offset, lock }: AcknowledgedJob, bytes: number): void {
+    const known: GroupJobs = this.#groups.get(group) ?? { jobs: new Map(), bytes: 0 }
+    this.#groups.set(group, known)
+    known.jobs.set(offset, { fence, lock, items: (known.jobs.get(offset)?.items ?? 0) + 1 })
+    known.bytes += bytes
+  }
+
+  /** Must be called once for each added item, when it has arrived or was dropped. */
+  remove({ group, offset }: AcknowledgedJob, bytes: number): void {
+    const known = this.#groups.get(group)!
+    known.bytes -= bytes
+    if (--known.jobs.get(offset)!.items > 0) return
+    known.jobs.delete(offset)
+    if (known.jobs.size === 0) this.#groups.delete(group)
+    this.#version = Symbol()
+  }
+}
