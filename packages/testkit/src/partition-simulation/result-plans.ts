@@ -122,6 +122,7 @@ function smallLimits(random: RandomStream): Partial<Record<keyof typeof RESULT_L
   const small = {
     targetBytes: 1_000,
     outboxBytes: 2_000,
+    shareBytes: 500,
     nodeOutboxBytes: 3_000,
     queuedBytes: 120,
     entryBytes: 1,

@@ -22,7 +22,7 @@ export interface JobResults {
 
 /** The partition's outbox, as the leader of a consumer group sees it. */
 export interface GroupOutbox {
-  hasRoomFor(results: readonly AddressedRecords[]): boolean
+  hasRoomFor(results: readonly AddressedRecords[], group: number): boolean
   /** False while the node refuses records for lack of disk space. */
   hasSpace(): boolean
   /** Whether an acknowledgement with results has counted; undefined: that is not known. */
@@ -51,6 +51,7 @@ export function endWithResults({ fence, offset, results }: JobResults): HandOutE
 }
 
 export class QueuedResults {
+  readonly #group: number
   readonly #state: ConsumerGroupState
   readonly #outbox: GroupOutbox
   #queue = new Fifo<JobResults>()
@@ -59,7 +60,8 @@ export class QueuedResults {
   readonly #open = new Map<string, number>()
   readonly #refusals = new Map<string, MillraceError>()
 
-  constructor(state: ConsumerGroupState, outbox: GroupOutbox) {
+  constructor(group: number, state: ConsumerGroupState, outbox: GroupOutbox) {
+    this.#group = group
     this.#state = state
     this.#outbox = outbox
   }
@@ -80,7 +82,7 @@ export class QueuedResults {
   /** Whether the first results have to wait for capacity in the outbox, or for disk space. Call {@link dropStale} before. */
   get isBlocked(): boolean {
     const job = this.#queue.first
-    return job !== undefined && !(this.#outbox.hasSpace() && this.#outbox.hasRoomFor(job.results))
+    return job !== undefined && !(this.#outbox.hasSpace() && this.#outbox.hasRoomFor(job.results, this.#group))
   }
 
   /**

@@ -66,11 +66,20 @@ export class PartitionResults {
     this.#groups = groups
   }
 
-  /** For the leader, before it adds to the outbox. The bounds are passed by what is in flight, and by the last item. */
-  hasRoomFor(targets: readonly AddressedRecords[]): boolean {
+  /**
+   * For the leader, before it adds to the outbox. The bounds are passed by what is in flight, and by the last item.
+   *
+   * @param group the consumer group whose results these are
+   * @param isNodeCrowded whether the node takes only records that are within their share
+   */
+  hasRoomFor(targets: readonly AddressedRecords[], group?: number, isNodeCrowded = false): boolean {
     const { outbox, isRestoring } = this.tables
-    if (isRestoring || outbox.bytes >= RESULT_LIMITS.outboxBytes) return false
-    return targets.every(target => (outbox.queues.get(targetKey(target))?.bytes ?? 0) < RESULT_LIMITS.targetBytes)
+    const { outboxBytes, shareBytes, targetBytes } = RESULT_LIMITS
+    if (isRestoring || outbox.bytes >= 2 * outboxBytes) return false
+    const isCrowded = isNodeCrowded || outbox.bytes >= outboxBytes
+    if (isCrowded && group !== undefined && outbox.inTransit.bytesOf(group) >= shareBytes) return false
+    const bytesMax = isCrowded ? Math.min(shareBytes, targetBytes) : targetBytes
+    return targets.every(target => (outbox.queues.get(targetKey(target))?.bytes ?? 0) < bytesMax)
   }
 
   /** Why the leader takes no jobs of flows now. */

@@ -2,8 +2,11 @@
 export const RESULT_LIMITS = {
   /** An outbox with so many bytes for one partition takes no more for it. */
   targetBytes: 4_194_304,
-  /** The same for all partitions together, and for all outboxes of a node. */
+  /** Above this size, and up to twice as much, an outbox only takes records that are within their share. */
   outboxBytes: 16_777_216,
+  /** The share of each consumer group and of each target. */
+  shareBytes: 262_144,
+  /** All outboxes of a node. The last quarter is for consumer groups that are within their share. */
   nodeOutboxBytes: 268_435_456,
   /** Results that wait in a leader's memory for room in the outbox, for each consumer group. */
   queuedBytes: 33_554_432,
