@@ -190,6 +190,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     commit: 7,
     has_moved_on: 7,
     is_unused: 9,
+    outcomes: 16,
   },
   'millrace.v1alpha1.ConsumerGroupSettings': {
     attempts_max: 2,
@@ -389,6 +390,8 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     error: 2,
     keeps_time: 5,
     results: 12,
+    key: 16,
+    holds_key: 16,
   },
   'millrace.v1alpha1.HandOutOutcome': {
     HAND_OUT_OUTCOME_UNSPECIFIED: 2,
@@ -491,6 +494,8 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     wait_ms: 2,
     error: 2,
     parked_ms: 5,
+    key: 16,
+    holds_key: 16,
   },
   'millrace.v1alpha1.LogStartEntry': {
     log_start_offset: 1,
@@ -536,6 +541,11 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     job: 16,
     added: 16,
   },
+  'millrace.v1alpha1.OutcomeRange': {
+    from: 16,
+    to: 16,
+    outcome: 16,
+  },
   'millrace.v1alpha1.PartitionCommand': {
     schedule: 6,
     cancel: 6,
@@ -575,6 +585,17 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
   },
   'millrace.v1alpha1.ReadmitAccountCommand': {
     name: 13,
+  },
+  'millrace.v1alpha1.RecordOutcome': {
+    RECORD_OUTCOME_UNSPECIFIED: 16,
+    RECORD_OUTCOME_DONE: 16,
+    RECORD_OUTCOME_CANCELLED: 16,
+    RECORD_OUTCOME_DROPPED: 16,
+    RECORD_OUTCOME_REMOVED: 16,
+  },
+  'millrace.v1alpha1.RecordOutcomes': {
+    complete_from: 16,
+    ranges: 16,
   },
   'millrace.v1alpha1.RecordSet': {
     count: 1,
