@@ -505,12 +505,13 @@ function offsetsOf(encoded: OffsetRuns | undefined): readonly number[] {
 }
 
 /** @throws MillraceError INVALID_ARGUMENT */
-function settlementOf({ fence, offsets, outcome, delayMs, error }: SettledRecords): Settlement {
+function settlementOf({ fence, offsets, outcome, delayMs, error, unstarted }: SettledRecords): Settlement {
   return {
     fence: Number(fence),
     offsets: offsetsOf(offsets),
     outcome: outcomeOf(outcome),
     ...(delayMs !== undefined && { delayMs }),
     ...(error !== '' && { error }),
+    ...(unstarted && { unstarted }),
   }
 }

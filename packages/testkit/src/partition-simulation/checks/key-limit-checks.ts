@@ -11,8 +11,8 @@ const ROUNDING_MS = 1
 export class KeyLimitChecks {
   readonly #world: World
   readonly #group: ConsumerGroupInfo
-  /** By term and key: the times of the entries that have handed out its records. */
-  readonly #handedOutMs = new Map<string, number[]>()
+  /** By term and key: the times of the entries that have handed out its records, by fence and offset. */
+  readonly #handedOutMs = new Map<string, Map<string, number>>()
 
   constructor(world: World, group: ConsumerGroupInfo) {
     this.#world = world
@@ -21,12 +21,16 @@ export class KeyLimitChecks {
 
   committed(committed: Committed): void {
     const { partition, frame } = committed
-    for (const { records } of changeOf(committed, this.#group.id)?.effect.started ?? [])
+    const { started = [], ended = [] } = changeOf(committed, this.#group.id)?.effect ?? {}
+    // These may never have begun.
+    for (const { fence, offsets } of ended.filter(({ outcome }) => outcome === 'returned' || outcome === 'superseded'))
+      for (const times of this.#handedOutMs.values()) for (const offset of offsets) times.delete(`${fence}/${offset}`)
+    for (const { fence, records } of started)
       for (const offset of records.keys()) {
         const { key } = partition.records[offset]!
         if (key === undefined) continue
         this.#checkConcurrency(committed, key)
-        this.#checkRate(`${key} in term ${frame.header.term}`, frame.header.timestamp)
+        this.#checkRate(`${key} in term ${frame.header.term}`, `${fence}/${offset}`, frame.header.timestamp)
       }
   }
 
@@ -45,11 +49,12 @@ export class KeyLimitChecks {
   }
 
   /** In any span of time a leader hands out what the rate allows, and a burst. */
-  #checkRate(name: string, timeMs: number): void {
+  #checkRate(name: string, attempt: string, timeMs: number): void {
     const { keyRatePerSecond = 0 } = this.#group
     if (keyRatePerSecond === 0) return
-    const times = [...(this.#handedOutMs.get(name) ?? []), timeMs]
-    this.#handedOutMs.set(name, times)
+    const byAttempt = (this.#handedOutMs.get(name) ?? new Map<string, number>()).set(attempt, timeMs)
+    this.#handedOutMs.set(name, byAttempt)
+    const times = [...byAttempt.values()]
     const burst = Math.max(1, keyRatePerSecond / 10)
     const isTooFast = times.some((sinceMs, at) => {
       return times.length - at > burst + ((timeMs - sinceMs + ROUNDING_MS) * keyRatePerSecond) / 1_000

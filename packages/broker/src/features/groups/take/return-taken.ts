@@ -25,7 +25,7 @@ export async function returnRecords(
   records: readonly Pick<TakenRecord, 'receipt'>[],
 ): Promise<void> {
   if (records.length === 0) return
-  const settlements = records.map(({ receipt }) => ({ receipt, outcome: SettledAs.RETURNED }))
+  const settlements = records.map(({ receipt }) => ({ receipt, outcome: SettledAs.RETURNED, unstarted: true }))
   await untilDone(context, () =>
     context.call(GroupService.method.settleRecords, { topic, group, settlements }, { signal: NEVER }),
   )

@@ -180,6 +180,7 @@ export class MemberPartition {
 
   /** The member leaves: what its handlers have not settled goes to others. */
   abandon(): void {
+    this.giveBack()
     for (const record of this.#held.all) record.abandon()
     // A handler that was told so must not get its result into the last message.
     this.link = undefined
@@ -190,7 +191,7 @@ export class MemberPartition {
     for (const record of [...this.#held.all]) {
       if (record.state !== 'running') continue
       record.lose()
-      this.settle(record, 'returned')
+      this.settle(record, 'returned', {})
     }
   }
 

@@ -138,7 +138,8 @@ export class NodeLink {
       return
     }
     const { delayMs, error = '' } = details ?? {}
-    if (outcome === 'returned' && delayMs === undefined) this.#returned.add(partition, fence, offset)
+    // Only records that no handler has started are returned without details.
+    if (outcome === 'returned' && details === undefined) this.#returned.add(partition, fence, offset)
     else {
       const sent = { error, ...(delayMs !== undefined && { delayMs: Math.round(delayMs) }) }
       this.#next.settlements.push(settlement(partition, fence, [offset], outcome, sent))
@@ -286,7 +287,7 @@ export class NodeLink {
     const results = this.#results.take()
     request.urgent ||= results.length > 0
     for (const { partition, fence, offsets } of this.#returned.take())
-      request.settlements.push(settlement(partition, fence, offsets, 'returned', { error: '' }))
+      request.settlements.push(settlement(partition, fence, offsets, 'returned', { error: '', unstarted: true }))
     if (!this.#mayGather(request)) {
       this.#doneMs = runningMs()
       for (const { partition, fence, offsets } of this.#done.take())
@@ -394,7 +395,7 @@ function settlement(
   fence: number,
   offsets: readonly number[],
   outcome: HandledAs,
-  details: { readonly error: string; readonly delayMs?: number },
+  details: { readonly error: string; readonly delayMs?: number; readonly unstarted?: boolean },
 ): SettledRecords {
   return create(SettledRecordsSchema, {
     partition,

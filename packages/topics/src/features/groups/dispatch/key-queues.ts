@@ -17,6 +17,9 @@ import { PendingOffsets } from './pending-offsets.ts'
 /** In the place of the hash of a key: the record has none, and no limit. */
 export const NO_KEY = 0
 
+/** Once half of a group's open records have failed, a key with failures may have this part of the capacity that is left. */
+const FAILED_SHARE = 1 / 16
+
 interface KeyQueue {
   /** Records that were not tried yet. */
   readonly fresh: PendingOffsets
@@ -27,7 +30,7 @@ interface KeyQueue {
 }
 
 export interface KeyQueuesOptions {
-  readonly state: Pick<ConsumerGroupState, 'listed'>
+  readonly state: Pick<ConsumerGroupState, 'listed' | 'listedOfKey'>
   readonly rates: KeyRates
   /** Of the dispatcher. Gets the records without a key, and the turns of records that did not have to wait. */
   readonly ready: Fifo<Ready>
@@ -55,6 +58,10 @@ export class KeyQueues {
   /** Records that were offered without their keys. */
   readonly #unknown = new PendingOffsets()
   #concurrency = Number.POSITIVE_INFINITY
+  /** Keys that get no fresh records, because too many of theirs have failed. */
+  #overShare = new Set<number>()
+  /** How many open records a key with failures may have. */
+  #share = Number.POSITIVE_INFINITY
 
   /** Takes over what is in `ready`. */
   constructor({ state, rates, ready, held, isOpen }: KeyQueuesOptions) {
@@ -99,6 +106,22 @@ export class KeyQueues {
     if (hasNewRate || this.#concurrency > before) this.#resumeAll()
   }
 
+  /** Follows the number of failed records, so that those of a few keys never reach `openMax` and stop all others. */
+  shareOpenRecords(openMax: number): void {
+    const left = openMax - this.#state.listed.size
+    const before = this.#share
+    this.#share = 2 * left > openMax ? Number.POSITIVE_INFINITY : left * FAILED_SHARE
+    if (this.#share === before) return
+    const keys = this.#overShare
+    this.#overShare = new Set()
+    for (const key of keys) this.resume(key)
+  }
+
+  /** The key of a record that a member holds; undefined: it is not known yet. */
+  keyOf(offset: number): number | undefined {
+    return this.#heldKeys.get(offset)
+  }
+
   /** The record can be handed out as soon as the limits of its key allow it. */
   offer(offset: number, key: number | undefined = this.#waitingKeys.get(offset)): void {
     this.#waitingKeys.delete(offset)
@@ -129,7 +152,7 @@ export class KeyQueues {
   nextOf(key: number): number | undefined {
     const queue = this.#queues.get(key)!
     const offset = this.#firstOpen(queue)
-    if (offset !== undefined && queue.held < this.#concurrency && this.#rates.allows(key)) return offset
+    if (this.#eligible(key, queue) > 0 && queue.held < this.#concurrency && this.#rates.allows(key)) return offset
     queue.turns--
     this.#forgetIfIdle(key, queue)
     return undefined
@@ -187,6 +210,13 @@ export class KeyQueues {
     return count
   }
 
+  /** Known records that wait for failed or postponed records of their keys. */
+  countBehindRetries(): number {
+    let count = 0
+    for (const [key, queue] of this.#queues) count += lengthOf(queue) - this.#eligible(key, queue)
+    return count
+  }
+
   /** Forgets records that the group has passed while they waited, as after retention. */
   dropPassed(): void {
     for (const [key, queue] of this.#queues) {
@@ -220,8 +250,16 @@ export class KeyQueues {
 
   #giveTurns(key: number, queue: KeyQueue, to: Fifo<Ready>): void {
     if (this.#uncounted.size > 0) return
-    const most = Math.min(lengthOf(queue), this.#concurrency - queue.held)
+    const most = Math.min(this.#eligible(key, queue), this.#concurrency - queue.held)
     for (; queue.turns < most && this.#rates.allows(key, queue.turns + 1); queue.turns++) to.push(-key)
+  }
+
+  /** How many records of the key wait only for its concurrency and rate. */
+  #eligible(key: number, queue: KeyQueue): number {
+    const failed = this.#state.listedOfKey(key)
+    if (failed === 0 || failed + queue.held < this.#share) return lengthOf(queue)
+    this.#overShare.add(key)
+    return queue.again?.length ?? 0
   }
 
   #firstOpen({ again, fresh }: KeyQueue): number | undefined {

@@ -90,6 +90,17 @@ export class KeyRates {
     this.#mustWakeAll = true
   }
 
+  /**
+   * A record that was handed out at `tookMs` never began. The key gets back the part of its interval that has not passed, since
+   * later records may have used the rest.
+   */
+  refund(key: number, tookMs: number): void {
+    const unusedMs = tookMs + this.#intervalMs - this.#nowMs
+    const { fullAtMs } = this.#recent.fullAtMs.has(key) ? this.#recent : this.#older
+    const beforeMs = fullAtMs.get(key)
+    if (beforeMs !== undefined && unusedMs > 0) fullAtMs.set(key, beforeMs - unusedMs)
+  }
+
   /** Not before now. */
   #fullAtMs(key: number): number {
     return Math.max(this.#nowMs, this.#recent.fullAtMs.get(key) ?? this.#older.fullAtMs.get(key) ?? 0)

@@ -176,6 +176,13 @@ export class MemberTable {
     this.#renew(joined)
   }
 
+  /** Whether the member has begun no record other than those it has announced. A call that has left gave its caller none. */
+  areStartsKnown(member: number): boolean {
+    const known = this.#members.get(member)
+    if (known === undefined) return false
+    return known.leaseMs > 0 ? known.connection === 'left' : known.credit.handlers !== undefined
+  }
+
   /** 0 for a member with a stream. */
   leaseMsOf(member: number): number {
     return this.#members.get(member)?.leaseMs ?? 0

@@ -16,6 +16,8 @@ export interface Settlement {
   /** When to try again; absent: by the backoff of the group. */
   readonly delayMs?: number
   readonly error?: string
+  /** With `returned`: no handler has started the records. */
+  readonly unstarted?: boolean
 }
 
 /** The end of a single record. */
@@ -71,15 +73,18 @@ export class Settlements {
   }
 
   /** @param endOf what becomes of a record that was not done */
-  ends(state: ConsumerGroupState, endOf: (settlement: Settlement, record: OpenRecord) => RecordEnd): HandOutEnd[] {
+  ends(
+    state: ConsumerGroupState,
+    endOf: (settlement: Settlement, record: OpenRecord, offset: number) => RecordEnd,
+  ): HandOutEnd[] {
     const others = new Map<string, GroupedEnd>()
     for (const [fence, byOffset] of this.#others) {
       const records = state.handOuts.get(fence)?.records
       for (const [offset, settlement] of byOffset) {
         const record = records?.get(offset)
         if (record === undefined) continue
-        const end = endOf(settlement, record)
-        const key = `${fence} ${end.outcome} ${end.waitMs} ${end.error}`
+        const end = endOf(settlement, record, offset)
+        const key = `${fence} ${end.outcome} ${end.waitMs} ${end.key} ${end.holdsKey} ${end.error}`
         const same = others.get(key)
         if (same === undefined) others.set(key, { ...end, offsets: [offset] })
         else same.offsets.push(offset)

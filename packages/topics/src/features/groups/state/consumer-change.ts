@@ -1,11 +1,12 @@
 /** What an entry of kind `cursor` says about consumer groups, apart from its encoding. */
 import type { AddressedRecords } from '@millrace/proto'
+import type { KeyMarks } from './key-marks.ts'
 
 /** How a hand-out ends for some of its records. `postponed`: as `returned`, but they wait first. */
 export type Outcome = 'done' | 'retry' | 'parked' | 'returned' | 'died' | 'postponed'
 
 /** Offsets rise in every list. */
-export interface HandOutEnd {
+export interface HandOutEnd extends KeyMarks {
   readonly fence: number
   /** Absent: all that are left. */
   readonly offsets?: readonly number[] | undefined

@@ -1,0 +1,37 @@
+/** The records of a group that wait for another attempt or are parked, by offset, with a count for each key. */
+export class ListedRecords<R extends { readonly key?: number | undefined }> {
+  readonly #records = new Map<number, R>()
+  readonly #countOfKey = new Map<number, number>()
+
+  get all(): ReadonlyMap<number, R> {
+    return this.#records
+  }
+
+  countOf(key: number): number {
+    return this.#countOfKey.get(key) ?? 0
+  }
+
+  set(offset: number, record: R): void {
+    this.#count(this.#records.get(offset), -1)
+    this.#count(record, 1)
+    this.#records.set(offset, record)
+  }
+
+  /** @returns whether the record was listed */
+  delete(offset: number): boolean {
+    this.#count(this.#records.get(offset), -1)
+    return this.#records.delete(offset)
+  }
+
+  clear(): void {
+    this.#records.clear()
+    this.#countOfKey.clear()
+  }
+
+  #count(record: R | undefined, step: 1 | -1): void {
+    if (record?.key === undefined) return
+    const count = this.countOf(record.key) + step
+    if (count === 0) this.#countOfKey.delete(record.key)
+    else this.#countOfKey.set(record.key, count)
+  }
+}
