@@ -43,16 +43,16 @@ test('a record is found, and cancelled, wherever it is', async () => {
     { concurrency: 3 },
   )
   await begun
-  await expect.poll(() => find(5)).toEqual({ state: 'done' })
+  await expect.poll(() => find(5)).toEqual({ state: 'done', outcome: 'done' })
   expect(await find(0)).toMatchObject({ state: 'handedOut', member: { name: 'w-1' }, since: expect.any(Number) })
   expect(await find(1)).toMatchObject({ state: 'parked', error: 'odd' })
   expect(await find(2)).toMatchObject({ state: 'waiting', error: 'busy', dueTime: expect.any(Number) })
   expect([await cancel(0), await cancel(1), await cancel(2), await cancel(3)]).toEqual([true, true, true, false])
   expect(await stopped.promise).toBe('RECORD_TAKEN_BACK')
   expect([await find(0), await find(1), await find(2)]).toEqual([
-    { state: 'done' },
-    { state: 'done' },
-    { state: 'done' },
+    { state: 'done', outcome: 'cancelled' },
+    { state: 'done', outcome: 'cancelled' },
+    { state: 'done', outcome: 'cancelled' },
   ])
   await worker.stop()
   await jobs.appendMany([{ value: 'ahead' }, { value: 'after' }])

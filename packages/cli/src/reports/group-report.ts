@@ -200,7 +200,8 @@ export function printFoundRecord(terminal: Terminal, found: FoundRecord, nowMs: 
     const others =
       found.before === 0 ? 'it is the next one' : `${formatCount(found.before)} records of its partition come first`
     terminal.print(`not handed out yet: ${others}`)
-  } else terminal.print('offset' in found ? recordLine(found, nowMs) : PLACES[found.state])
+  } else if ('offset' in found) terminal.print(recordLine(found, nowMs))
+  else terminal.print(found.outcome ?? PLACES[found.state])
 }
 
 /** `5s`, `3m`, `2h`, `4d`: one unit is enough to see how bad it is. */

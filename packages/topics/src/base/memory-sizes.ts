@@ -37,5 +37,7 @@ export const MEMORY_SIZES = {
   heldRecord: 100,
   /** A record that is parked or waits for another attempt. */
   listedRecord: 300,
+  /** A range of records that a group has cancelled, dropped or lost to retention. */
+  outcomeRange: 60,
   stream: 800,
 } as const

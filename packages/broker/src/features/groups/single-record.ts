@@ -1,5 +1,5 @@
 /** Finds a record for a consumer group, and ends it wherever it is. On the leader of its partition. */
-import { type GroupService, RecordPlace } from '@millrace/proto'
+import { type GroupService, RECORD_OUTCOMES, RecordPlace } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import type { Partition, TopicInfo } from '@millrace/topics'
 import { CONSUMER_LIMITS, type ConsumerGroupInfo, type ConsumerGroupState } from '@millrace/topics/consumers'
@@ -55,7 +55,8 @@ export const findRecord: PartitionMethod<Calls['findRecord']> = {
     }
     const place = placeOf(offset, partition, group, state)
     const before = place === RecordPlace.AHEAD ? recordsBefore(offset, partition, group, state) : 0
-    return { place, before: BigInt(before) }
+    const outcome = state?.outcomeOf(offset)
+    return { place, before: BigInt(before), ...(outcome !== undefined && { outcome: RECORD_OUTCOMES[outcome] }) }
   },
   join: ([answer]) => answer!,
 }

@@ -9,6 +9,7 @@ import {
   type OpenRecord,
   OpenRecordState,
   orderName,
+  outcomeName,
   RecordPlace,
 } from '@millrace/proto'
 import { fieldsIn, GROUP_FIELDS, plainFields } from '@millrace/record'
@@ -42,10 +43,10 @@ const PLACES = {
 }
 
 /** Where one record is. */
-export function foundJson({ place, before, record }: FindRecordResponse): object {
+export function foundJson({ place, before, record, outcome }: FindRecordResponse): object {
   if (record !== undefined) return recordJson(record)
   const state = nameIn(PLACES, place)
-  return { state, ...(place === RecordPlace.AHEAD && { before: Number(before) }) }
+  return { state, outcome: outcomeName(outcome), ...(place === RecordPlace.AHEAD && { before: Number(before) }) }
 }
 
 /** `next` is there where more records follow. */

@@ -1,5 +1,5 @@
 /** One record as a consumer group sees it. */
-import { type FindRecordResponse, RecordPlace } from '@millrace/proto'
+import { type FindRecordResponse, outcomeName, RecordPlace } from '@millrace/proto'
 import { checkNumber } from '@millrace/record'
 import { sleep } from '../../../base/cancellation.ts'
 import { type OpenRecord, openRecord } from './open-records.ts'
@@ -10,14 +10,18 @@ export interface RecordName {
   readonly offset: number
 }
 
+/** How a record has ended. A seek that passes a record cancels it; `removed` is by retention, before the record was done. */
+type Outcome = 'done' | 'cancelled' | 'dropped' | 'removed'
+
 export type FoundRecord =
   /** Nobody had it yet; `before`: records of its partition that are not done and come before it. */
   | { readonly state: 'ahead'; readonly before: number }
-  /** A member has it, it comes again, or it is parked. */
+  /** A member has it or its results are in transit, it comes again, or it is parked. */
   | OpenRecord
-  | { readonly state: 'done' }
+  /** It does not come again. `outcome` is absent where the node does not know it. */
+  | { readonly state: 'done'; readonly outcome?: Outcome }
   /** By retention; or the group began after it. */
-  | { readonly state: 'removed' }
+  | { readonly state: 'removed'; readonly outcome?: Outcome }
 
 /** @throws INVALID_ARGUMENT */
 export function wireName(record: RecordName): { readonly partition: number; readonly offset: bigint } {
@@ -45,8 +49,9 @@ export async function* followRecord(
   }
 }
 
-export function foundRecord({ place, before, record }: FindRecordResponse): FoundRecord {
+export function foundRecord({ place, before, record, outcome: wire }: FindRecordResponse): FoundRecord {
   if (record !== undefined) return openRecord(record)
   if (place === RecordPlace.AHEAD) return { state: 'ahead', before: Number(before) }
-  return { state: place === RecordPlace.REMOVED ? 'removed' : 'done' }
+  const outcome = outcomeName(wire)
+  return { state: place === RecordPlace.REMOVED ? 'removed' : 'done', ...(outcome && { outcome }) }
 }

@@ -98,6 +98,8 @@ export interface AcknowledgedJob {
 /** Where a change stands, and what it may refer to. */
 export interface ChangePosition {
   readonly index: number
+  /** The feature level of the entry. Default: 0. */
+  readonly level?: number
   /** Time of the entry. */
   readonly timeMs: number
   /** Records below it are gone. */

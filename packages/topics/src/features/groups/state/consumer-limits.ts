@@ -7,6 +7,8 @@ export const CONSUMER_LIMITS = {
    * out, since each may fail.
    */
   openMax: 16_384,
+  /** Ranges of records that were cancelled, dropped or removed. */
+  outcomeRangesMax: 1_024,
   /** Of the text that says why a record failed. */
   errorCharactersMax: 200,
 } as const

@@ -1,0 +1,79 @@
+/**
+ * How the settled records of a group have ended. Most are done, so only the others are kept, as ranges of offsets. When there
+ * are too many ranges, the lowest one is forgotten, and the outcomes up to its end become unknown. Part of the replicated state.
+ */
+import { ConsumerGroupCheckpointSchema, type OutcomeName, storedLevel } from '@millrace/proto'
+import { firstWhere } from '@millrace/record'
+import { CONSUMER_LIMITS } from './consumer-limits.ts'
+
+export const OUTCOMES_LEVEL: number = storedLevel(ConsumerGroupCheckpointSchema.field.outcomes)
+
+interface OutcomeRange {
+  readonly from: number
+  /** The offset behind the range. */
+  readonly to: number
+  readonly outcome: OutcomeName
+}
+
+export interface OutcomesSnapshot {
+  /** From this offset on, a settled record that is in no range is done. */
+  readonly completeFrom: number
+  /** Rising, without overlaps. */
+  readonly ranges: readonly OutcomeRange[]
+}
+
+export class RecordOutcomes {
+  #completeFrom: number
+  #ranges: OutcomeRange[]
+
+  constructor({ completeFrom, ranges }: OutcomesSnapshot) {
+    this.#completeFrom = completeFrom
+    this.#ranges = [...ranges]
+  }
+
+  /** The number of ranges. */
+  get size(): number {
+    return this.#ranges.length
+  }
+
+  /** The record must be settled. @returns undefined if its outcome is not known */
+  of(offset: number): OutcomeName | undefined {
+    const range = this.#ranges[this.#firstEndingAfter(offset)]
+    if (range !== undefined && range.from <= offset) return range.outcome
+    return offset >= this.#completeFrom ? 'done' : undefined
+  }
+
+  /** The records in [from, to) must have been unsettled until now. */
+  add(outcome: OutcomeName, from: number, to: number = from + 1): void {
+    if (from >= to) return
+    const ranges = this.#ranges
+    const at = this.#firstEndingAfter(from)
+    const [lower, upper] = [ranges[at - 1], ranges[at]]
+    const joinsLower = lower?.to === from && lower.outcome === outcome
+    const joinsUpper = upper?.from === to && upper.outcome === outcome
+    const joined = { from: joinsLower ? lower.from : from, to: joinsUpper ? upper.to : to, outcome }
+    ranges.splice(joinsLower ? at - 1 : at, Number(joinsLower) + Number(joinsUpper), joined)
+    if (ranges.length > CONSUMER_LIMITS.outcomeRangesMax) this.markIncompleteBelow(ranges.shift()!.to)
+  }
+
+  /** Records below the offset may have ended in any way. */
+  markIncompleteBelow(offset: number): void {
+    this.#completeFrom = Math.max(this.#completeFrom, offset)
+  }
+
+  /** All records from the offset on are unsettled again. */
+  reopenFrom(offset: number): void {
+    this.#completeFrom = Math.min(this.#completeFrom, offset)
+    this.#ranges = this.#ranges
+      .filter(({ from }) => from < offset)
+      .map(range => ({ ...range, to: Math.min(range.to, offset) }))
+  }
+
+  snapshot(): OutcomesSnapshot {
+    return { completeFrom: this.#completeFrom, ranges: [...this.#ranges] }
+  }
+
+  #firstEndingAfter(offset: number): number {
+    return firstWhere(0, this.#ranges.length, at => this.#ranges[at]!.to > offset)
+  }
+}
