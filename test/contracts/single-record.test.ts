@@ -106,3 +106,16 @@ test('a group hands out no more in a second than it may', async () => {
   await expect.poll(() => times.length).toBe(100)
   await worker.stop()
 })
+
+test('a handler puts off its whole key in a group without order, also the records that were fetched ahead', async () => {
+  await jobs.appendMany(
+    Array.from({ length: 400 }, (_, i) => ({ key: i >= 200 && i % 2 ? 'busy' : 'free', value: '' })),
+  )
+  const seen = { busy: 0, free: 0 }
+  jobs.consume({ group: 'g', order: 'none' }).run(({ key }, delivery) => {
+    seen[key as keyof typeof seen]++
+    if (key === 'busy') delivery.release({ delayMs: 3_600_000, key: true })
+  })
+  await broker.idle('jobs', 'g', { timeoutMs: 20_000 })
+  expect(seen).toEqual({ busy: 1, free: 300 })
+})

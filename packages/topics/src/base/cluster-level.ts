@@ -38,6 +38,7 @@ const USER_NAMES: Readonly<Record<string, string>> = {
   'ConsumerGroupSettings.rate_per_second': 'consumer groups with ratePerSecond',
   'FlowCondition.awaits_all': 'flows with after.jobs',
   'FlowCondition.counts_parked': 'flows with onParked',
+  'HandOutEnd.holds_key': 'releases that put off a key',
   'HandOutEnd.results': 'results, appends to several partitions and flows',
   'Identity.expire_time': 'identities with an end',
   'Identity.signer_key': 'signers',

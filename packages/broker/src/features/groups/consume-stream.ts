@@ -505,7 +505,7 @@ function offsetsOf(encoded: OffsetRuns | undefined): readonly number[] {
 }
 
 /** @throws MillraceError INVALID_ARGUMENT */
-function settlementOf({ fence, offsets, outcome, delayMs, error, unstarted }: SettledRecords): Settlement {
+function settlementOf({ fence, offsets, outcome, delayMs, error, unstarted, holdsKey }: SettledRecords): Settlement {
   return {
     fence: Number(fence),
     offsets: offsetsOf(offsets),
@@ -513,5 +513,6 @@ function settlementOf({ fence, offsets, outcome, delayMs, error, unstarted }: Se
     ...(delayMs !== undefined && { delayMs }),
     ...(error !== '' && { error }),
     ...(unstarted && { unstarted }),
+    ...(holdsKey && { holdsKey }),
   }
 }

@@ -102,7 +102,7 @@ export class Member implements StreamClient {
           return new HeldRecord(fence, offset, lock, attempts + 1)
         })
         this.#held.add(fence, given)
-      } else if (message.type !== 'waiting') {
+      } else if (message.type === 'holds' || message.type === 'ended') {
         const { fence, offsets } = message
         const lost =
           message.type === 'holds' ? this.#held.keepOnly(fence, new Set(offsets)) : this.#held.end(fence, offsets)

@@ -23,6 +23,11 @@ const failureObject = v.object(
 )
 /** Not `v.union`, whose message does not say what is wrong in the object. */
 const failure = v.lazy(entry => (typeof entry === 'string' ? receipt : failureObject))
+const releaseObject = v.object(
+  { ...failureObject.entries, key: v.optional(v.boolean('must be true or false')) },
+  failureObject.message,
+)
+const released = v.lazy(entry => (typeof entry === 'string' ? receipt : releaseObject))
 const doneObject = closedObject(
   { receipt, append: v.optional(v.array(resultSchema, 'must be a list of records'), []) },
   '{"receipt":…,"append":[{"topic":"mails","value":…}]}, or a receipt',
@@ -39,7 +44,7 @@ const settleSchema = v.object({
   extend: v.optional(v.array(receipt), []),
   nack: v.optional(v.array(failure), []),
   park: v.optional(v.array(failure), []),
-  release: v.optional(v.array(failure), []),
+  release: v.optional(v.array(released), []),
   report: v.optional(v.array(reportObject), []),
 })
 
@@ -56,10 +61,16 @@ export async function settleRoute(route: RouteCall): Promise<void> {
     settleRecords.input.field.settlements,
     RESULT_DEPTH,
   )
-  const failed = (entries: typeof nack, outcome: SettledAs) =>
+  const failed = (entries: typeof release, outcome: SettledAs) =>
     entries.map(entry => {
-      const { receipt: text, delayMs, reason } = typeof entry === 'string' ? { receipt: entry, reason: '' } : entry
-      return { receipt: text, outcome, error: reason, ...(delayMs !== undefined && { delayMs }) }
+      const { receipt: text, delayMs, reason, key } = typeof entry === 'string' ? { receipt: entry, reason: '' } : entry
+      return {
+        receipt: text,
+        outcome,
+        error: reason,
+        holdsKey: key === true,
+        ...(delayMs !== undefined && { delayMs }),
+      }
     })
   const settlements = [
     ...(await acknowledgements(route, ack)),

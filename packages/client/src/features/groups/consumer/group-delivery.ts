@@ -25,6 +25,8 @@ export interface NackOptions {
 export interface LaterOptions {
   /** When the record comes again, in ms, up to 49.7 days. Default: 1 s; at once where the worker is being stopped. */
   readonly delayMs?: number | undefined
+  /** Whether all records of its key wait as long, also with `order: 'none'`. Needs feature level 16. Default: false. */
+  readonly key?: boolean | undefined
 }
 
 const LATER_MS = 1_000
@@ -158,10 +160,11 @@ export class GroupDelivery<T, K = string> implements Processable<T, K> {
    * delay is refused as that of `nack`; the record comes again after 1 s then.
    */
   release(options: LaterOptions = {}): Confirmation {
-    const { delayMs = this.#held.isInterrupted ? 0 : LATER_MS } = options ?? {}
-    const refusal = optionsError('release()', options, ['delayMs']) ?? delayError(delayMs)
+    const { delayMs = this.#held.isInterrupted ? 0 : LATER_MS, key = false } = options ?? {}
+    const refusal = optionsError('release()', options, ['delayMs', 'key']) ?? delayError(delayMs) ?? keyError(key)
     const waitMs = isInRange('delayMs', delayMs) ? delayMs : LATER_MS
-    const details = waitMs > 0 ? { delayMs: waitMs } : {}
+    const putOffKey = key === true && this.record.rawKey
+    const details = waitMs > 0 ? { delayMs: waitMs, ...(putOffKey && { putOffKey }) } : {}
     if (refusal === undefined) return this.#end('returned', details)
     if (!this.settled) this.#refusal = refusal
     return refused(refusal, this.#end('returned', details))
@@ -203,6 +206,10 @@ function settledBefore(topic: string): MillraceError {
 
 function delayError(delayMs: unknown): MillraceError | undefined {
   return delayMs === undefined || isInRange('delayMs', delayMs) ? undefined : outOfRange('delayMs', delayMs)
+}
+
+function keyError(key: unknown): MillraceError | undefined {
+  return typeof key === 'boolean' ? undefined : new MillraceError('INVALID_ARGUMENT', 'key: must be true or false')
 }
 
 function refused(refusal: MillraceError, settled: Confirmation): Confirmation {

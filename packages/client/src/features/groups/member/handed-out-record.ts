@@ -44,6 +44,12 @@ export class HandedOutRecord extends HeldRecord {
     return run
   }
 
+  /** False once a handler was given the record. */
+  hasKey(key: Uint8Array): boolean {
+    const own = this.#run?.columns.key(this.offset - this.#run.baseOffset)
+    return own?.length === key.length && own.every((byte, at) => byte === key[at])
+  }
+
   /** Fires when the handler is to stop. */
   get signal(): AbortSignal {
     this.#abort ??= new AbortController()

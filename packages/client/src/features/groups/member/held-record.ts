@@ -14,6 +14,8 @@ export type RecordState = 'waiting' | 'running' | 'settled' | 'over'
 export interface SettleDetails {
   readonly delayMs?: number
   readonly error?: string
+  /** Of a record that is returned with a delay: its key, if that waits too in a group without order. */
+  readonly putOffKey?: Uint8Array
   /** Of a record that is done. */
   readonly results?: SettledResults
 }

@@ -256,11 +256,13 @@ export class HeldRecords<R extends HeldRecord> {
    * Gives back what was not started: everything, or the `count` records that come last. A record that came after a later
    * one of its key was started stays until that is done, because the leader takes back what is behind a record that it gets
    * back.
+   *
+   * @param test chooses among the records; default: all
    */
-  giveBack(count: number = Number.POSITIVE_INFINITY): readonly SettledRecord[] {
+  giveBack(count: number = Number.POSITIVE_INFINITY, test?: (record: R) => boolean): readonly SettledRecord[] {
     const given: SettledRecord[] = []
     if (this.#counts.waiting === 0) return given
-    const waiting = this.#where(({ state }) => state === 'waiting')
+    const waiting = this.#where(record => record.state === 'waiting' && test?.(record) !== false)
     for (const record of waiting.sort((a, b) => b.offset - a.offset)) {
       if (given.length >= count) break
       const lane = this.#lanes.get(record.lock)

@@ -29,6 +29,8 @@ export class MemberPartition {
   readonly #parts = new Map<number, readonly HandedOutRecord[]>()
   /** The last one of each handler, for the next leader. */
   readonly #reports = new WeakMap<HandedOutRecord, Report>()
+  /** Records that have put off their keys, until the leader has answered. Hand-outs in flight may have more of those keys. */
+  readonly #puttingOff = new Set<HandedOutRecord>()
 
   constructor(topic: string, partition: number) {
     this.partition = partition
@@ -107,9 +109,14 @@ export class MemberPartition {
         for (const earlier of this.#held.add(fence, records))
           if (earlier.outcome === undefined || earlier.outcome === 'done') earlier.lose()
           else earlier.confirm()
+        this.#giveBackPutOff()
       }
     } else if (event.case === 'holds') this.#keepOnly(event.value)
     else if (event.case === 'ended') this.#end(event.value)
+    else if (event.case === 'recalled') {
+      const offsets = new Set(decodeOffsets(event.value.offsets))
+      this.giveBack(undefined, ({ offset }) => offsets.has(offset))
+    }
   }
 
   /** Tells the leader which records begin now, up to `count`. @returns how many */
@@ -130,6 +137,9 @@ export class MemberPartition {
     if (settled !== undefined) this.link?.settle(this.partition, settled)
     // Taken away a moment ago: it is only for the handler to know.
     else record.outcome ??= outcome
+    if (details?.putOffKey === undefined || record.lock !== 0) return
+    this.#puttingOff.add(record)
+    this.giveBack(undefined, other => other.hasKey(details.putOffKey!))
   }
 
   /** The record is done if its results are appended, and has failed if they cannot be. */
@@ -167,8 +177,8 @@ export class MemberPartition {
   }
 
   /** Gives back the records that were not started, or the last `count` of them. @returns how many */
-  giveBack(count?: number): number {
-    const given = this.#held.giveBack(count)
+  giveBack(count?: number, test?: (record: HandedOutRecord) => boolean): number {
+    const given = this.#held.giveBack(count, test)
     for (const settled of given) this.link?.settle(this.partition, settled)
     return given.length
   }
@@ -200,6 +210,13 @@ export class MemberPartition {
     // With results it is urgent anyway.
     if (record.results === undefined) this.link?.commitNow()
     await record.confirmed()
+  }
+
+  #giveBackPutOff(): void {
+    for (const record of this.#puttingOff) {
+      if (record.state === 'over') this.#puttingOff.delete(record)
+      else this.giveBack(undefined, other => other.hasKey(record.details!.putOffKey!))
+    }
   }
 
   #keepOnly({ fence: given, offsets }: HandOutPart): void {

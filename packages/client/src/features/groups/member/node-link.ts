@@ -137,11 +137,15 @@ export class NodeLink {
       this.#sendDoneSoon()
       return
     }
-    const { delayMs, error = '' } = details ?? {}
+    const { delayMs, error = '', putOffKey } = details ?? {}
     // Only records that no handler has started are returned without details.
     if (outcome === 'returned' && details === undefined) this.#returned.add(partition, fence, offset)
     else {
-      const sent = { error, ...(delayMs !== undefined && { delayMs: Math.round(delayMs) }) }
+      const sent = {
+        error,
+        holdsKey: putOffKey !== undefined,
+        ...(delayMs !== undefined && { delayMs: Math.round(delayMs) }),
+      }
       this.#next.settlements.push(settlement(partition, fence, [offset], outcome, sent))
     }
     this.#sendSoon()
@@ -395,7 +399,12 @@ function settlement(
   fence: number,
   offsets: readonly number[],
   outcome: HandledAs,
-  details: { readonly error: string; readonly delayMs?: number; readonly unstarted?: boolean },
+  details: {
+    readonly error: string
+    readonly delayMs?: number
+    readonly unstarted?: boolean
+    readonly holdsKey?: boolean
+  },
 ): SettledRecords {
   return create(SettledRecordsSchema, {
     partition,

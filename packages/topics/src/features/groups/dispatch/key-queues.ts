@@ -1,6 +1,8 @@
 /**
  * The records of a group without order that has limits for each key: which of them wait for their key, and which keys may go
- * on. Only a `Dispatcher` has one, and only while there are such limits.
+ * on. Only a `Dispatcher` has one, and only while there are such limits or after a handler has put off a key.
+ *
+ * A record that puts off its key counts as held until it is due, and so does a job whose results are in transit.
  *
  * A key has a *turn* in a ready queue for each record that it could start now. Turns only decide who is next: the limits are
  * checked again when one is used, so a turn that is left over does no harm.
@@ -25,6 +27,8 @@ interface KeyQueue {
   readonly fresh: PendingOffsets
   /** Records that come again. They go first: a group that has no room for new records can still hand them out. */
   again: PendingOffsets | undefined
+  /** Postponed records for which the whole key waits. */
+  puttingOff: number
   held: number
   turns: number
 }
@@ -36,6 +40,8 @@ export interface KeyQueuesOptions {
   readonly ready: Fifo<Ready>
   /** The records that members hold now. */
   readonly held: Iterable<number>
+  /** The postponed records for which their keys wait now. */
+  readonly puttingOff: readonly number[]
   /** Whether a record can still be handed out. */
   readonly isOpen: (offset: number) => boolean
 }
@@ -55,6 +61,10 @@ export class KeyQueues {
   /** Records that members hold and whose keys are not known, and the same with the lowest offset last. */
   readonly #uncounted: Set<number>
   readonly #toCount: number[]
+  /** Postponed records for which their keys wait. */
+  readonly #puttingOff: Set<number>
+  /** Whether members may hold records of such keys without having been told. */
+  #isRecallDue = false
   /** Records that were offered without their keys. */
   readonly #unknown = new PendingOffsets()
   #concurrency = Number.POSITIVE_INFINITY
@@ -64,12 +74,13 @@ export class KeyQueues {
   #share = Number.POSITIVE_INFINITY
 
   /** Takes over what is in `ready`. */
-  constructor({ state, rates, ready, held, isOpen }: KeyQueuesOptions) {
+  constructor({ state, rates, ready, held, puttingOff, isOpen }: KeyQueuesOptions) {
     this.#state = state
     this.#rates = rates
     this.#ready = ready
     this.#isOpen = isOpen
-    this.#uncounted = new Set(held)
+    this.#puttingOff = new Set(puttingOff)
+    this.#uncounted = new Set([...held, ...puttingOff])
     this.#toCount = [...this.#uncounted].sort((a, b) => b - a)
     for (const offset of drain(ready).sort((a, b) => a - b)) this.#unknown.add(offset)
   }
@@ -93,6 +104,7 @@ export class KeyQueues {
       return
     }
     this.#hold(offset, key)
+    if (this.#puttingOff.has(offset)) this.#putOff(offset)
     this.#counted(offset)
   }
 
@@ -123,7 +135,9 @@ export class KeyQueues {
   }
 
   /** The record can be handed out as soon as the limits of its key allow it. */
-  offer(offset: number, key: number | undefined = this.#waitingKeys.get(offset)): void {
+  offer(offset: number, knownKey?: number): void {
+    this.#endPutOff(offset)
+    const key = knownKey ?? this.#waitingKeys.get(offset)
     this.#waitingKeys.delete(offset)
     if (key === undefined) this.#unknown.add(offset)
     else if (key === NO_KEY) this.#ready.push(offset)
@@ -171,6 +185,39 @@ export class KeyQueues {
 
   /** @param comesAgain it will be offered again, unless it is {@link cancelled} */
   letGo(offset: number, comesAgain: boolean): void {
+    if (this.#state.listed.get(offset)?.holdsKey === true) this.#putOff(offset)
+    else this.#release(offset, comesAgain)
+  }
+
+  /** The records that members should give back because their keys were put off; undefined: nothing has changed. */
+  takeRecalled(): ReadonlySet<number> | undefined {
+    if (!this.#isRecallDue || this.#uncounted.size > 0) return undefined
+    this.#isRecallDue = false
+    const offsets = new Set<number>()
+    for (const [offset, key] of this.#heldKeys) if ((this.#queues.get(key)?.puttingOff ?? 0) > 0) offsets.add(offset)
+    return offsets
+  }
+
+  /** A member may have missed a recall. */
+  recallAgain(): void {
+    this.#isRecallDue = this.#puttingOff.size > 0
+  }
+
+  /** If the key is not known yet, {@link learned} calls this again. */
+  #putOff(offset: number): void {
+    this.#puttingOff.add(offset)
+    const queue = this.#queues.get(this.keyOf(offset) ?? NO_KEY)
+    if (queue !== undefined && queue.puttingOff++ === 0) this.#isRecallDue = true
+  }
+
+  #endPutOff(offset: number): void {
+    if (!this.#puttingOff.delete(offset)) return
+    const queue = this.#queues.get(this.keyOf(offset) ?? NO_KEY)
+    if (queue !== undefined) queue.puttingOff--
+    this.#release(offset, true)
+  }
+
+  #release(offset: number, comesAgain: boolean): void {
     const key = this.#heldKeys.get(offset)
     if (key === undefined) {
       this.#counted(offset)
@@ -185,6 +232,7 @@ export class KeyQueues {
 
   /** A record that waited for another attempt does not come again. */
   cancelled(offset: number): void {
+    this.#endPutOff(offset)
     this.#waitingKeys.delete(offset)
   }
 
@@ -256,6 +304,7 @@ export class KeyQueues {
 
   /** How many records of the key wait only for its concurrency and rate. */
   #eligible(key: number, queue: KeyQueue): number {
+    if (queue.puttingOff > 0) return 0
     const failed = this.#state.listedOfKey(key)
     if (failed === 0 || failed + queue.held < this.#share) return lengthOf(queue)
     this.#overShare.add(key)
@@ -275,7 +324,7 @@ export class KeyQueues {
   #queueOf(key: number): KeyQueue {
     let queue = this.#queues.get(key)
     if (queue === undefined) {
-      queue = { fresh: new PendingOffsets(), again: undefined, held: 0, turns: 0 }
+      queue = { fresh: new PendingOffsets(), again: undefined, puttingOff: 0, held: 0, turns: 0 }
       this.#queues.set(key, queue)
     }
     return queue

@@ -40,6 +40,8 @@ export type MemberMessage =
       /** With `refused`. */
       readonly refusal?: MillraceError
     }
+  /** The key of these records was put off: the member should give back those that it has not started. */
+  | { readonly type: 'recalled'; readonly fence: number; readonly offsets: readonly number[] }
   /** Records wait, and the member has no room here. */
   | { readonly type: 'waiting' }
 

@@ -5,13 +5,15 @@ import type { RecordEnd, Settlement } from './settlements.ts'
 
 /** @param random from 0 to 1, for the spread of retries */
 export function endOf(
-  { fence, outcome, delayMs, error }: Settlement,
+  { fence, outcome, delayMs, error, holdsKey }: Settlement,
   { attempts }: OpenRecord,
   settings: PartitionSettings,
   random: () => number,
 ): RecordEnd {
+  // With an order, the lock of a record holds its key.
+  const marks = holdsKey === true && settings.order === 'none' && settings.storesKeys === true && { holdsKey }
   if (outcome === 'returned' && delayMs !== undefined && delayMs > 0 && settings.mayPostpone === true)
-    return { fence, outcome: 'postponed', waitMs: Math.round(delayMs) }
+    return { fence, outcome: 'postponed', waitMs: Math.round(delayMs), ...marks }
   if (outcome !== 'failed') return { fence, outcome, ...(error !== undefined && { error }) }
   const why = error ?? 'the handler failed'
   if (attempts + 1 >= settings.attemptsMax) return { fence, outcome: 'parked', error: why }

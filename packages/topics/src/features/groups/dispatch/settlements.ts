@@ -18,6 +18,8 @@ export interface Settlement {
   readonly error?: string
   /** With `returned`: no handler has started the records. */
   readonly unstarted?: boolean
+  /** With `returned` and a delay: the key waits also in a group without order. */
+  readonly holdsKey?: boolean
 }
 
 /** The end of a single record. */
