@@ -22,8 +22,6 @@ type Job = Pick<HeldRecord, 'fence' | 'offset'>
 interface Attempt {
   readonly unit: Unit
   readonly results: JobResults['results']
-  /** Of the group when the attempt counted. A seek or a loss of entries begins another one. */
-  epoch?: number
   /** It may overtake what its member has said of earlier records. */
   readonly isAlsoCalled: boolean
 }
@@ -73,7 +71,7 @@ export class Acknowledgements {
         const refusal = isDenied ? new MillraceError('PERMISSION_DENIED', 'may not append') : undefined
         return results && { fence, offset, results, refusal }
       },
-      answered: (job, as) => this.#answered(partition, group, job, as),
+      answered: (job, as) => this.#answered(partition, job, as),
     }
   }
 
@@ -112,20 +110,19 @@ export class Acknowledgements {
     const settled = this.#cluster.callLate(partition, async ({ consumers }) => {
       const { lost, inDoubt } = await consumers.settleTaken(group, [{ fence, offset, outcome: 'done', results }])
       const as = lost.length > 0 ? 'taken' : inDoubt.length > 0 ? 'inDoubt' : 'settled'
-      this.#answered(partition, group, { fence, offset }, as)
+      this.#answered(partition, { fence, offset }, as)
     })
     await settled.catch(ignoreRefusal)
   }
 
-  #answered(partition: SimPartition, group: ConsumerGroupInfo, job: Job, as: EndedAs): void {
+  #answered(partition: SimPartition, job: Job, as: EndedAs): void {
     const attempt = this.#attempts.get(nameOf(partition, job))
     if (attempt === undefined) return
-    const { unit, epoch } = attempt
+    const { unit } = attempt
     this.#cluster.world.trace?.(`${unit.name}: ${as}`)
     if (as === 'settled') invariant(unit.counts, 'results that were confirmed count', () => unit.name)
     else if (as === 'inDoubt') this.#cluster.world.count('acknowledgements in doubt')
-    // A leader that does not remember the acknowledgement finds the job open again after a seek.
-    else if (epoch === undefined || epoch === partition.state.consumers.get(group.id)?.epoch) this.#log.refused(unit)
+    else this.#log.refused(unit)
   }
 
   #committed(committed: Committed, { id }: ConsumerGroupInfo): void {
@@ -146,7 +143,6 @@ export class Acknowledgements {
     this.#counted.add(name)
     const attempt = this.#attempts.get(nameOf(partition, job))
     if (attempt === undefined) return
-    attempt.epoch = state.epoch
     this.#log.counted(attempt.unit)
     this.#cluster.world.count('jobs with results')
     const { lock } = partition.records[job.offset]!

@@ -90,9 +90,9 @@ export class HandedOutRecord extends HeldRecord {
     this.onRefused?.(refusal)
   }
 
-  /** It is done, and the leader no longer knows by which attempt. */
+  /** Nobody can say any more whether its results count. */
   doubt(): void {
-    const message = `record ${this.offset} is done, and it is not known whether with these results or those of another attempt`
+    const message = `it is not known whether record ${this.offset} counts with these results or those of another attempt`
     this.#end(new MillraceError('RECORD_TAKEN_BACK', message, { outcome: 'unknown' }))
   }
 

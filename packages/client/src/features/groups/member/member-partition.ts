@@ -106,8 +106,10 @@ export class MemberPartition {
       else {
         this.#parts.delete(fence)
         // A result of which this member has not heard does not count: otherwise the record would not come again.
+        // Appended results may count all the same, if a seek has brought the record back.
         for (const earlier of this.#held.add(fence, records))
-          if (earlier.outcome === undefined || earlier.outcome === 'done') earlier.lose()
+          if (earlier.details?.results !== undefined) earlier.doubt()
+          else if (earlier.outcome === undefined || earlier.outcome === 'done') earlier.lose()
           else earlier.confirm()
         this.#giveBackPutOff()
       }

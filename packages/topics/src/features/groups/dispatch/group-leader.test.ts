@@ -3,6 +3,7 @@ import type { GroupChange } from '../state/consumer-change.ts'
 import { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { HandOutRecords } from '../state/hand-out-records.ts'
 import { GroupLeader } from './group-leader.ts'
+import { NO_OUTBOX, QueuedResults } from './job-results.ts'
 import { CLOSED_MS, SILENT_MS } from './member-deadlines.ts'
 import type { Credit } from './member-table.ts'
 
@@ -89,4 +90,11 @@ test('what an operator takes from a member is free again, and the member hears i
   apply(leader, change)
   expect([wrong.taken, right.taken, leader.state.handedOut]).toEqual([0, 1, 0])
   expect(leader.takeMessages()).toMatchObject([{ member: MEMBER, message: { type: 'ended', as: 'taken' } }])
+})
+
+test('an acknowledgement that the leader does not remember is in doubt if a seek may have opened its job again', () => {
+  const outbox = { ...NO_OUTBOX, hasCounted: () => undefined }
+  const outcomeIn = (epoch: number) =>
+    new QueuedResults(1, ConsumerGroupState.startingAt(0, epoch), outbox).outcomeOf({ fence: 1, offset: 0 })
+  expect([outcomeIn(1), outcomeIn(2)]).toEqual(['taken', 'inDoubt'])
 })

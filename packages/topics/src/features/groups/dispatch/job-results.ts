@@ -32,6 +32,7 @@ export interface GroupOutbox {
   readonly limits: { readonly entryBytes: number; readonly queuedBytes: number }
 }
 
+const FIRST_EPOCH = 1
 const NO_JOBS = new JobsInTransit()
 
 export const NO_OUTBOX: GroupOutbox = {
@@ -148,7 +149,9 @@ export class QueuedResults {
   outcomeOf({ fence, offset }: Pick<JobResults, 'fence' | 'offset'>): 'settled' | 'taken' | 'inDoubt' {
     const hasCounted = this.#outbox.hasCounted(fence, offset)
     if (hasCounted === true) return 'settled'
-    return hasCounted === undefined && this.#state.isSettled(offset) ? 'inDoubt' : 'taken'
+    // A job that has counted stays settled, unless a seek or a loss of entries has begun another epoch.
+    const mayHaveCounted = this.#state.isSettled(offset) || this.#state.epoch > FIRST_EPOCH
+    return hasCounted === undefined && mayHaveCounted ? 'inDoubt' : 'taken'
   }
 
   /** The member hears why when the record has left its hand-out: before that it would go on with the key. */
