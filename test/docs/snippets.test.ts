@@ -35,7 +35,7 @@ const PRINTS: Readonly<Record<string, RegExp>> = {
   'README.md': /pack 2 × mill/,
   'docs/start.md': /^12$/m,
   'docs/concepts/browser.md': /^hello$/m,
-  'docs/concepts/results.md': /^packed mill\nplaced \d \d audit\n\{ price: 12 \} \{ error: 'no moon for sale' \}$/m,
+  'docs/concepts/results.md': /^packed mill\nplaced \d \d audit\na mill costs 12$/m,
   'docs/concepts/flows.md':
     /^Your import is done: 50000 rows$.*^published mill.jpg$.*^bound 9\nimport-7 finished\nimport-8 waiting\ncancelled$/ms,
   'docs/concepts/keys.md': /^left: 10\n\{ balance: 10 \} 1$/m,
