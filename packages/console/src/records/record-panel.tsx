@@ -255,12 +255,14 @@ function Fate({ topic, partition, offset, missing }: FateProps): VNode {
 }
 
 /** `tone`: a class of the sign. */
-function fateOf({ place, before, record }: Found): {
+function fateOf({ place, before, record, outcome }: Found): {
   readonly sign: string
   readonly text: string
   readonly tone: string
 } {
   if (record === undefined) {
+    if (outcome === 'RECORD_OUTCOME_CANCELLED') return { sign: '–', text: 'cancelled', tone: 'w' }
+    if (outcome === 'RECORD_OUTCOME_DROPPED') return { sign: '–', text: 'dropped', tone: 'w' }
     if (place === 'RECORD_PLACE_DONE') return { sign: '✓', text: 'done', tone: '' }
     if (place === 'RECORD_PLACE_REMOVED') return { sign: '–', text: 'not for this group: it began later', tone: 'w' }
     return { sign: '…', text: `not reached: ${count(before)} records before it`, tone: 'w' }

@@ -163,7 +163,7 @@ export class GroupDelivery<T, K = string> implements Processable<T, K> {
     const { delayMs = this.#held.isInterrupted ? 0 : LATER_MS, key = false } = options ?? {}
     const refusal = optionsError('release()', options, ['delayMs', 'key']) ?? delayError(delayMs) ?? keyError(key)
     const waitMs = isInRange('delayMs', delayMs) ? delayMs : LATER_MS
-    const putOffKey = key === true && this.record.rawKey
+    const putOffKey = key === true && this.record.keyBytes
     const details = waitMs > 0 ? { delayMs: waitMs, ...(putOffKey && { putOffKey }) } : {}
     if (refusal === undefined) return this.#end('returned', details)
     if (!this.settled) this.#refusal = refusal
