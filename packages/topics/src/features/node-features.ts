@@ -86,7 +86,15 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
     for (const [kind, bytesOf] of Object.entries(REPLICA_MEMORY))
       memory.count(kind, () => replicas().reduce((sum, replica) => sum + bytesOf(replica), 0))
     this.#keys = new NodeKeys(options.keys, clock, log)
-    this.consumers = new ConsumerGroups({ ...shared, timeMs, proposals, hasSpace, hasRoomForResults, memory })
+    this.consumers = new ConsumerGroups({
+      ...shared,
+      timeMs,
+      proposals,
+      hasSpace,
+      hasRoomForResults,
+      areOutboxesCrowded: () => this.results.isCrowded,
+      memory,
+    })
     this.schedules = new Schedules({ ...shared, time, level, hasSpace, recordsMax })
     this.results = new Results({ ...shared, timeMs, memory, onStored: options.onResultsStored })
     // Retention only asks about replicas for which `configOf` has just found the topic.

@@ -65,11 +65,6 @@ export class PartitionGroups {
     return this.#host
   }
 
-  /** The memory of the outbox that the groups share. */
-  get outboxBytes(): number {
-    return this.#replica.machine.results.tables.outbox.bytes
-  }
-
   /** How many groups the topic has. */
   get size(): number {
     const { state } = this.#catalogue

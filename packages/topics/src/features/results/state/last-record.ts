@@ -1,8 +1,7 @@
 /** Reads and completes the last record of a flow. `apply` calls these functions, so they do not throw for bad bytes. */
+import { FLOW_HEADER } from '@millrace/proto/plain-flow'
 import { encodeRecordSet, type FlowName, keyHash, MillraceError, recordInputs, recordSetIndex } from '@millrace/record'
 import { flowsIn } from './flow-names.ts'
-
-const FLOW_HEADER = 'millrace-flow'
 
 /** The flow of which the last record is a job. */
 export function outerFlowOf(recordSet: Uint8Array): FlowName | undefined {
