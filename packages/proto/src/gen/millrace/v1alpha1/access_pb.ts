@@ -2,17 +2,17 @@
 // @generated from file millrace/v1alpha1/access.proto (package millrace.v1alpha1, syntax proto3)
 /* eslint-disable */
 
-import type { GenEnum, GenExtension, GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
-import { enumDesc, extDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import type { MethodOptions } from "@bufbuild/protobuf/wkt";
-import { file_google_protobuf_descriptor } from "@bufbuild/protobuf/wkt";
-import type { Message, UnknownEnum } from "@bufbuild/protobuf";
+import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
+import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
+import type { Permission } from "./permissions_pb.ts";
+import { file_millrace_v1alpha1_permissions } from "./permissions_pb.ts";
+import type { Message } from "@bufbuild/protobuf";
 
 /**
  * Describes the file millrace/v1alpha1/access.proto.
  */
 export const file_millrace_v1alpha1_access: GenFile = /*@__PURE__*/
-  fileDesc("Ch5taWxscmFjZS92MWFscGhhMS9hY2Nlc3MucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIkoKBUdyYW50EjEKCnBlcm1pc3Npb24YASABKA4yHS5taWxscmFjZS52MWFscGhhMS5QZXJtaXNzaW9uEg4KBnRvcGljcxgCIAEoCSJrCg5JZGVudGl0eUxpbWl0cxIYChBieXRlc19wZXJfc2Vjb25kGAEgASgEEhsKE3JlcXVlc3RzX3Blcl9zZWNvbmQYAiABKA0SEwoLY29ubmVjdGlvbnMYAyABKA0SDQoFcmVhZHMYBCABKA0ikAIKCElkZW50aXR5EgwKBG5hbWUYASABKAkSKAoGZ3JhbnRzGAIgAygLMhgubWlsbHJhY2UudjFhbHBoYTEuR3JhbnQSMQoGbGltaXRzGAMgASgLMiEubWlsbHJhY2UudjFhbHBoYTEuSWRlbnRpdHlMaW1pdHMSGAoQdXNlc19jZXJ0aWZpY2F0ZRgEIAEoCBITCgtjcmVhdGVfdGltZRgFIAEoAxIYCgtleHBpcmVfdGltZRgGIAEoA0gAiAEBEhoKDWxhc3RfdXNlZF9kYXkYByABKA1IAYgBARISCgpzaWduZXJfa2V5GAggASgMQg4KDF9leHBpcmVfdGltZUIQCg5fbGFzdF91c2VkX2RheSJuChVDcmVhdGVJZGVudGl0eVJlcXVlc3QSLQoIaWRlbnRpdHkYASABKAsyGy5taWxscmFjZS52MWFscGhhMS5JZGVudGl0eRISCgp0b2tlbl9oYXNoGAIgASgMEhIKCm9ubHlfZmlyc3QYAyABKAgiRwoWQ3JlYXRlSWRlbnRpdHlSZXNwb25zZRItCghpZGVudGl0eRgBIAEoCzIbLm1pbGxyYWNlLnYxYWxwaGExLklkZW50aXR5IhcKFUxpc3RJZGVudGl0aWVzUmVxdWVzdCLJAQoWTGlzdElkZW50aXRpZXNSZXNwb25zZRIvCgppZGVudGl0aWVzGAEgAygLMhsubWlsbHJhY2UudjFhbHBoYTEuSWRlbnRpdHkSHAoPdXNlc19zaW5jZV90aW1lGAIgASgDSACIAQESOwoQcmV2b2tlZF9hY2NvdW50cxgDIAMoCzIhLm1pbGxyYWNlLnYxYWxwaGExLlJldm9rZWRBY2NvdW50Eg8KB2lzc3VlcnMYBCADKAlCEgoQX3VzZXNfc2luY2VfdGltZSJaCg5SZXZva2VkQWNjb3VudBIMCgRuYW1lGAEgASgJEhMKC3Jldm9rZV90aW1lGAIgASgDEg8KB2lzX3NlZW4YAyABKAgSFAoMbGlrZWx5X21lYW50GAQgASgJIiUKFVJldm9rZUlkZW50aXR5UmVxdWVzdBIMCgRuYW1lGAEgASgJIhgKFlJldm9rZUlkZW50aXR5UmVzcG9uc2UiJQoVUmVhZG1pdEFjY291bnRSZXF1ZXN0EgwKBG5hbWUYASABKAkiGAoWUmVhZG1pdEFjY291bnRSZXNwb25zZSIyCg9Ob3RlVXNlc1JlcXVlc3QSCwoDZGF5GAEgASgNEhIKCmlkZW50aXRpZXMYAiADKAQiEgoQTm90ZVVzZXNSZXNwb25zZSrIAgoKUGVybWlzc2lvbhIaChZQRVJNSVNTSU9OX1VOU1BFQ0lGSUVEEAASFQoRUEVSTUlTU0lPTl9BUFBFTkQQARITCg9QRVJNSVNTSU9OX1JFQUQQAhIWChJQRVJNSVNTSU9OX0NPTlNVTUUQAxIVChFQRVJNSVNTSU9OX01BTkFHRRAEEhYKElBFUk1JU1NJT05fTU9OSVRPUhAFEhkKFVBFUk1JU1NJT05fQURNSU5JU1RFUhAGEhUKEVBFUk1JU1NJT05fU1RSRUFNEAcSGQoVUEVSTUlTU0lPTl9LTk9XX1RPUElDEGQSFAoQUEVSTUlTU0lPTl9LTk9XThBlEhMKD1BFUk1JU1NJT05fTk9ERRBmEhMKD1BFUk1JU1NJT05fSk9JThBnEh4KGlBFUk1JU1NJT05fS05PV05fT1JfU0lHTkVEEGgyngQKDUFjY2Vzc1NlcnZpY2USawoOQ3JlYXRlSWRlbnRpdHkSKC5taWxscmFjZS52MWFscGhhMS5DcmVhdGVJZGVudGl0eVJlcXVlc3QaKS5taWxscmFjZS52MWFscGhhMS5DcmVhdGVJZGVudGl0eVJlc3BvbnNlIgTg4BgGEmsKDkxpc3RJZGVudGl0aWVzEigubWlsbHJhY2UudjFhbHBoYTEuTGlzdElkZW50aXRpZXNSZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuTGlzdElkZW50aXRpZXNSZXNwb25zZSIE4OAYBhJrCg5SZXZva2VJZGVudGl0eRIoLm1pbGxyYWNlLnYxYWxwaGExLlJldm9rZUlkZW50aXR5UmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLlJldm9rZUlkZW50aXR5UmVzcG9uc2UiBODgGAYSawoOUmVhZG1pdEFjY291bnQSKC5taWxscmFjZS52MWFscGhhMS5SZWFkbWl0QWNjb3VudFJlcXVlc3QaKS5taWxscmFjZS52MWFscGhhMS5SZWFkbWl0QWNjb3VudFJlc3BvbnNlIgTg4BgGElkKCE5vdGVVc2VzEiIubWlsbHJhY2UudjFhbHBoYTEuTm90ZVVzZXNSZXF1ZXN0GiMubWlsbHJhY2UudjFhbHBoYTEuTm90ZVVzZXNSZXNwb25zZSIE4OAYZjpVCgVuZWVkcxIeLmdvb2dsZS5wcm90b2J1Zi5NZXRob2RPcHRpb25zGIyMAyABKA4yHS5taWxscmFjZS52MWFscGhhMS5QZXJtaXNzaW9uUgVuZWVkc2IGcHJvdG8z", [file_google_protobuf_descriptor]);
+  fileDesc("Ch5taWxscmFjZS92MWFscGhhMS9hY2Nlc3MucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIkoKBUdyYW50EjEKCnBlcm1pc3Npb24YASABKA4yHS5taWxscmFjZS52MWFscGhhMS5QZXJtaXNzaW9uEg4KBnRvcGljcxgCIAEoCSJrCg5JZGVudGl0eUxpbWl0cxIYChBieXRlc19wZXJfc2Vjb25kGAEgASgEEhsKE3JlcXVlc3RzX3Blcl9zZWNvbmQYAiABKA0SEwoLY29ubmVjdGlvbnMYAyABKA0SDQoFcmVhZHMYBCABKA0ikAIKCElkZW50aXR5EgwKBG5hbWUYASABKAkSKAoGZ3JhbnRzGAIgAygLMhgubWlsbHJhY2UudjFhbHBoYTEuR3JhbnQSMQoGbGltaXRzGAMgASgLMiEubWlsbHJhY2UudjFhbHBoYTEuSWRlbnRpdHlMaW1pdHMSGAoQdXNlc19jZXJ0aWZpY2F0ZRgEIAEoCBITCgtjcmVhdGVfdGltZRgFIAEoAxIYCgtleHBpcmVfdGltZRgGIAEoA0gAiAEBEhoKDWxhc3RfdXNlZF9kYXkYByABKA1IAYgBARISCgpzaWduZXJfa2V5GAggASgMQg4KDF9leHBpcmVfdGltZUIQCg5fbGFzdF91c2VkX2RheSJuChVDcmVhdGVJZGVudGl0eVJlcXVlc3QSLQoIaWRlbnRpdHkYASABKAsyGy5taWxscmFjZS52MWFscGhhMS5JZGVudGl0eRISCgp0b2tlbl9oYXNoGAIgASgMEhIKCm9ubHlfZmlyc3QYAyABKAgiRwoWQ3JlYXRlSWRlbnRpdHlSZXNwb25zZRItCghpZGVudGl0eRgBIAEoCzIbLm1pbGxyYWNlLnYxYWxwaGExLklkZW50aXR5IhcKFUxpc3RJZGVudGl0aWVzUmVxdWVzdCLJAQoWTGlzdElkZW50aXRpZXNSZXNwb25zZRIvCgppZGVudGl0aWVzGAEgAygLMhsubWlsbHJhY2UudjFhbHBoYTEuSWRlbnRpdHkSHAoPdXNlc19zaW5jZV90aW1lGAIgASgDSACIAQESOwoQcmV2b2tlZF9hY2NvdW50cxgDIAMoCzIhLm1pbGxyYWNlLnYxYWxwaGExLlJldm9rZWRBY2NvdW50Eg8KB2lzc3VlcnMYBCADKAlCEgoQX3VzZXNfc2luY2VfdGltZSJaCg5SZXZva2VkQWNjb3VudBIMCgRuYW1lGAEgASgJEhMKC3Jldm9rZV90aW1lGAIgASgDEg8KB2lzX3NlZW4YAyABKAgSFAoMbGlrZWx5X21lYW50GAQgASgJIiUKFVJldm9rZUlkZW50aXR5UmVxdWVzdBIMCgRuYW1lGAEgASgJIhgKFlJldm9rZUlkZW50aXR5UmVzcG9uc2UiJQoVUmVhZG1pdEFjY291bnRSZXF1ZXN0EgwKBG5hbWUYASABKAkiGAoWUmVhZG1pdEFjY291bnRSZXNwb25zZSIyCg9Ob3RlVXNlc1JlcXVlc3QSCwoDZGF5GAEgASgNEhIKCmlkZW50aXRpZXMYAiADKAQiEgoQTm90ZVVzZXNSZXNwb25zZTKeBAoNQWNjZXNzU2VydmljZRJrCg5DcmVhdGVJZGVudGl0eRIoLm1pbGxyYWNlLnYxYWxwaGExLkNyZWF0ZUlkZW50aXR5UmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLkNyZWF0ZUlkZW50aXR5UmVzcG9uc2UiBODgGAYSawoOTGlzdElkZW50aXRpZXMSKC5taWxscmFjZS52MWFscGhhMS5MaXN0SWRlbnRpdGllc1JlcXVlc3QaKS5taWxscmFjZS52MWFscGhhMS5MaXN0SWRlbnRpdGllc1Jlc3BvbnNlIgTg4BgGEmsKDlJldm9rZUlkZW50aXR5EigubWlsbHJhY2UudjFhbHBoYTEuUmV2b2tlSWRlbnRpdHlSZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuUmV2b2tlSWRlbnRpdHlSZXNwb25zZSIE4OAYBhJrCg5SZWFkbWl0QWNjb3VudBIoLm1pbGxyYWNlLnYxYWxwaGExLlJlYWRtaXRBY2NvdW50UmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLlJlYWRtaXRBY2NvdW50UmVzcG9uc2UiBODgGAYSWQoITm90ZVVzZXMSIi5taWxscmFjZS52MWFscGhhMS5Ob3RlVXNlc1JlcXVlc3QaIy5taWxscmFjZS52MWFscGhhMS5Ob3RlVXNlc1Jlc3BvbnNlIgTg4BhmYgZwcm90bzM", [file_millrace_v1alpha1_permissions]);
 
 /**
  * @generated from message millrace.v1alpha1.Grant
@@ -385,107 +385,6 @@ export const NoteUsesResponseSchema: GenMessage<NoteUsesResponse> = /*@__PURE__*
   messageDesc(file_millrace_v1alpha1_access, 13);
 
 /**
- * @generated from enum millrace.v1alpha1.Permission
- */
-export const Permission = {
-  /**
-   * @generated from enum value: PERMISSION_UNSPECIFIED = 0;
-   */
-  UNSPECIFIED: 0,
-
-  /**
-   * @generated from enum value: PERMISSION_APPEND = 1;
-   */
-  APPEND: 1,
-
-  /**
-   * @generated from enum value: PERMISSION_READ = 2;
-   */
-  READ: 2,
-
-  /**
-   * Take part in consumer groups of the topic, and create them.
-   *
-   * @generated from enum value: PERMISSION_CONSUME = 3;
-   */
-  CONSUME: 3,
-
-  /**
-   * Create, change and delete topics and their consumer groups.
-   *
-   * @generated from enum value: PERMISSION_MANAGE = 4;
-   */
-  MANAGE: 4,
-
-  /**
-   * Status and metrics of the cluster.
-   *
-   * @generated from enum value: PERMISSION_MONITOR = 5;
-   */
-  MONITOR: 5,
-
-  /**
-   * Nodes, identities and backups; includes all other permissions.
-   *
-   * @generated from enum value: PERMISSION_ADMINISTER = 6;
-   */
-  ADMINISTER: 6,
-
-  /**
-   * Read and write some streams of a topic, and nothing else of it. No call needs it: READ and APPEND include streams.
-   *
-   * @generated from enum value: PERMISSION_STREAM = 7;
-   */
-  STREAM: 7,
-
-  /**
-   * Any permission for the topic, except PERMISSION_STREAM.
-   *
-   * @generated from enum value: PERMISSION_KNOW_TOPIC = 100;
-   */
-  KNOW_TOPIC: 100,
-
-  /**
-   * Any identity, whatever it may do.
-   *
-   * @generated from enum value: PERMISSION_KNOWN = 101;
-   */
-  KNOWN: 101,
-
-  /**
-   * A node of the cluster.
-   *
-   * @generated from enum value: PERMISSION_NODE = 102;
-   */
-  NODE: 102,
-
-  /**
-   * A node with a certificate of the cluster, which may still have to join.
-   *
-   * @generated from enum value: PERMISSION_JOIN = 103;
-   */
-  JOIN: 103,
-
-  /**
-   * Any identity, or a signed token. Needed by calls about a stream before their request is read.
-   *
-   * @generated from enum value: PERMISSION_KNOWN_OR_SIGNED = 104;
-   */
-  KNOWN_OR_SIGNED: 104,
-} as const;
-
-/**
- * @generated from enum millrace.v1alpha1.Permission
- */
-export type Permission = (typeof Permission)[keyof typeof Permission] | UnknownEnum;
-
-/**
- * Describes the enum millrace.v1alpha1.Permission.
- */
-export const PermissionSchema: GenEnum<Permission> = /*@__PURE__*/
-  enumDesc(file_millrace_v1alpha1_access, 0);
-
-/**
  * Who may use the cluster while `auth.enabled` is set.
  *
  * @generated from service millrace.v1alpha1.AccessService
@@ -542,13 +441,4 @@ export const AccessService: GenService<{
   },
 }> = /*@__PURE__*/
   serviceDesc(file_millrace_v1alpha1_access, 0);
-
-/**
- * What a call needs; every call of every service declares it. A permission for topics is needed for the one that the
- * request names, in its field `topic` or, in the TopicService, `name`; for the consumer group in its field `group`.
- *
- * @generated from extension: millrace.v1alpha1.Permission needs = 50700;
- */
-export const needs: GenExtension<MethodOptions, Permission> = /*@__PURE__*/
-  extDesc(file_millrace_v1alpha1_access, 0);
 
