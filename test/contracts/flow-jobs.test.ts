@@ -1,6 +1,6 @@
 /** Which jobs belong to a flow: added ones, cancelled ones, inner flows, and none of an earlier flow with its name. */
 import { hash, randomBytes } from 'node:crypto'
-import { type BrokerOptions, startBroker } from '@millrace/broker'
+import { startBroker } from '@millrace/broker'
 import { connect, text } from '@millrace/client'
 import { expect, onTestFinished, test } from 'vitest'
 
@@ -8,7 +8,7 @@ const FLOW = { topic: 'reports', id: 'import' }
 const SOON = { timeout: 20_000 }
 const DAY_MS = 86_400_000
 
-async function start(options: BrokerOptions = {}) {
+async function start(options: Parameters<typeof startBroker>[0] = {}) {
   const broker = await startBroker({
     ...options,
     topics: { rows: { partitions: 2 }, files: { partitions: 1 }, reports: { partitions: 1 } },

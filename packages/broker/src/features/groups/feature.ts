@@ -26,6 +26,7 @@ import { listOpenRecords } from './list-open-records.ts'
 import { openKeys } from './open-keys.ts'
 import { retryNow } from './retry-now.ts'
 import { cancelRecord, findRecord } from './single-record.ts'
+import { FirstResults } from './take/first-results.ts'
 import { settleRecords, withRepeats } from './take/settle-records.ts'
 import { finishTake, takeRecords } from './take/take-records.ts'
 
@@ -36,6 +37,7 @@ declare module '../../core/cluster/broker-context.ts' {
       readonly creations: Map<string, GroupCreation>
       /** The calls for records that this node is answering for other nodes, by member. */
       readonly forwardedTakes: Map<number, AbortController>
+      readonly firstResults: FirstResults
     }
   }
 }
@@ -48,7 +50,7 @@ const RELEASE_MS = 30_000
 const TAKE_MS = 10_000
 
 export const GROUPS: BrokerFeature<'groups'> = {
-  createState: () => ({ creations: new Map(), forwardedTakes: new Map() }),
+  createState: () => ({ creations: new Map(), forwardedTakes: new Map(), firstResults: new FirstResults() }),
   calls: [
     onThisNode(groups.createGroup, createdOnce(onCatalogueLeader(groups.createGroup, createGroup, checkNewGroup).run)),
     onCatalogueLeader(groups.alterGroup, alterGroup, checkSettings),

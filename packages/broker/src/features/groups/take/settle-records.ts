@@ -1,7 +1,7 @@
 /** Settles records that were taken without a stream, or starts their leases again. */
 import { type GroupService, type ReceiptSettlement, SettledAs, type SettleRecordsRequest } from '@millrace/proto'
 import { checkNumber, MillraceError } from '@millrace/record'
-import type { ConsumerHost, Partition, Topics } from '@millrace/topics'
+import type { ConsumerHost, Partition } from '@millrace/topics'
 import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
 import { inPieces, isStepEnd, mapped } from '../../../base/pieces/in-pieces.ts'
 import { giveWay } from '../../../base/support/give-way.ts'
@@ -15,7 +15,7 @@ import { findGroup } from '../group-admin.ts'
 import { formatReceipt, parseReceipt } from '../receipts.ts'
 import { checkReport, keepReport } from '../reports.ts'
 import { hasResults } from '../settled-results.ts'
-import { checksumOf, FirstResults } from './first-results.ts'
+import { checksumOf, type FirstResults } from './first-results.ts'
 
 type Method = typeof GroupService.method.settleRecords
 
@@ -23,8 +23,6 @@ interface Unsettled {
   readonly lost: string[]
   readonly inDoubt: string[]
 }
-
-const firstResultsByNode = new WeakMap<Topics, FirstResults>()
 
 /** Resolves when everything is committed, with the receipts of records that the caller no longer held. */
 export const settleRecords: PartitionMethod<Method> = {
@@ -55,7 +53,10 @@ export const settleRecords: PartitionMethod<Method> = {
     const { host } = partition.groups
     // Results may have to wait for room.
     const answer = await (request.settlements.some(hasResults)
-      ? inTime(settleFirstResults(context.topics, partition, group, request.settlements), cutoffsOf(call))
+      ? inTime(
+          settleFirstResults(context.features.groups.firstResults, partition, group, request.settlements),
+          cutoffsOf(call),
+        )
       : settleHere(host, group, request.settlements))
     for (const [at, { receipt, report }] of request.settlements.entries()) {
       if (report === undefined) continue
@@ -105,13 +106,11 @@ function canonicalReceipt({ receipt }: ReceiptSettlement): string {
 
 /** As {@link settleHere}, but a receipt is lost if an earlier call has brought other results for it. */
 async function settleFirstResults(
-  node: Topics,
+  firstResults: FirstResults,
   partition: Partition,
   group: ConsumerGroupInfo,
   settlements: readonly ReceiptSettlement[],
 ): Promise<Unsettled> {
-  const firstResults = firstResultsByNode.get(node) ?? new FirstResults()
-  firstResultsByNode.set(node, firstResults)
   const jobs = []
   for (const settlement of settlements.filter(hasResults)) {
     const checksum = await checksumOf(settlement.results)
