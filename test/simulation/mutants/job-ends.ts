@@ -29,7 +29,6 @@ export const JOB_ENDS: readonly Mutant[] = [
     name: 'seek-forgets-jobs-in-transit',
     description: 'a seek frees the keys whose results are in transit',
     simulation,
-    seeds: 1_000,
     edits: [
       { file: GROUP_LEADER, from: 'this.moved, this.#keyRates, this.#inTransit', to: 'this.moved, this.#keyRates' },
     ],
@@ -44,7 +43,6 @@ export const JOB_ENDS: readonly Mutant[] = [
     name: 'repeated-acknowledgement-is-answered-at-once',
     description: 'a member that has joined again goes on with a key whose results are in transit',
     simulation,
-    seeds: 1_000,
     edits: [{ file: GROUP_LEADER, from: 'this.#answer(member, { type', to: 'this.#members.tell(member, { type' }],
   },
   {

@@ -30,6 +30,7 @@ export class KeyLimitChecks {
         const { key } = partition.records[offset]!
         if (key === undefined) continue
         this.#checkConcurrency(committed, key)
+        this.#checkPutOff(committed, key)
         this.#checkRate(`${key} in term ${frame.header.term}`, `${fence}/${offset}`, frame.header.timestamp)
       }
   }
@@ -46,6 +47,18 @@ export class KeyLimitChecks {
     invariant(held.length <= keyConcurrency, 'members hold no more records of a key than its limit', () => {
       return `${key}: ${held.join(', ')}`
     })
+  }
+
+  #checkPutOff({ partition, frame }: Committed, key: string): void {
+    for (const [offset, { holdsKey, dueMs = 0 }] of partition.state.consumers.get(this.#group.id)!.listed) {
+      if (holdsKey !== true || dueMs <= frame.header.timestamp + ROUNDING_MS) continue
+      this.#world.count('hand-outs beside a key that is put off')
+      invariant(
+        partition.records[offset]!.key !== key,
+        'a key that is put off gets no records',
+        () => `${key}: ${offset}`,
+      )
+    }
   }
 
   /** In any span of time a leader hands out what the rate allows, and a burst. */

@@ -9,7 +9,7 @@ import {
   type SettledRecord,
 } from '@millrace/client/member'
 import { FIRST_TIMELINE } from '@millrace/record'
-import type { ConsumerGroupInfo, MemberMessage } from '@millrace/topics/consumers'
+import type { ConsumerGroupInfo, MemberMessage, Settlement } from '@millrace/topics/consumers'
 import type { SimReplica } from '../cluster/sim-replica.ts'
 import type { World } from '../cluster/world.ts'
 import type { MemberResults } from './acknowledgements.ts'
@@ -191,7 +191,12 @@ export class Member implements StreamClient {
     const stream = this.#stream
     if (stream === undefined) return
     const plain = settled.filter(({ details }) => details?.results === undefined)
-    const settlements = plain.map(({ fence, offset, outcome }) => ({ fence, offsets: [offset], outcome }))
+    const settlements = plain.map(({ fence, offset, outcome }) => ({
+      fence,
+      offsets: [offset],
+      outcome,
+      ...this.#putOff(outcome),
+    }))
     const jobs = settled.flatMap(record => this.#options.results?.sent(record) ?? [])
     const isBlocked = this.#held.running < HANDLERS && this.#held.mayStart(this.#world.nowMs)
     const room = this.isOld ? WINDOW - this.#held.size : freeRoom(this.#room, isBlocked)
@@ -202,6 +207,13 @@ export class Member implements StreamClient {
       begun: this.isOld ? [] : begun,
       saidMs: this.#world.nowMs,
     })
+  }
+
+  /** In a group without order, some records that are given back put off their keys. */
+  #putOff(outcome: HandledAs): Pick<Settlement, 'delayMs' | 'holdsKey'> {
+    const { random, hasFaults } = this.#world
+    const putsOff = hasFaults && outcome === 'returned' && this.#options.group.order === 'none' && random.chance(0.3)
+    return putsOff ? { delayMs: 1 + random.int(800), holdsKey: true } : {}
   }
 
   #sendHeartbeats(): void {
