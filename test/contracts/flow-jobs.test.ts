@@ -1,6 +1,6 @@
 /** Which jobs belong to a flow: added ones, cancelled ones, inner flows, and none of an earlier flow with its name. */
 import { hash, randomBytes } from 'node:crypto'
-import { startBroker } from '@millrace/broker'
+import { type StartBrokerOptions, startBroker } from '@millrace/broker'
 import { connect, text } from '@millrace/client'
 import { expect, onTestFinished, test } from 'vitest'
 
@@ -8,12 +8,12 @@ const FLOW = { topic: 'reports', id: 'import' }
 const SOON = { timeout: 20_000 }
 const DAY_MS = 86_400_000
 
-async function start(options: Parameters<typeof startBroker>[0] = {}) {
+async function start(options: StartBrokerOptions = {}) {
   const broker = await startBroker({
     ...options,
     topics: { rows: { partitions: 2 }, files: { partitions: 1 }, reports: { partitions: 1 } },
   })
-  const client = connect(broker)
+  const client = connect(broker.url, broker.adminToken === undefined ? {} : { token: broker.adminToken })
   onTestFinished(async () => {
     await client.close()
     await broker.close()

@@ -44,3 +44,11 @@ test('a job is acknowledged while its target is silent, and ends when the target
   expect(await take('jobs', '?waitMs=20s')).toMatchObject([{ offset: 1, attempt: 1 }])
   expect([await find(), await overlapping()]).toMatchObject([{ state: 'done', outcome: 'done' }, []])
 })
+
+test('a release puts off its key in a group without order', async () => {
+  await createTopic('hooks', ['a', 'a', 'b'])
+  await send('hooks/groups', { group: 'g', order: 'none' })
+  const [{ receipt }] = await take('hooks', '?waitMs=20s')
+  await send('hooks/groups/g/settle', { release: [{ receipt, delayMs: 3_600_000, key: true }] })
+  expect(await take('hooks', '?max=3&waitMs=20s')).toMatchObject([{ key: 'b' }])
+})

@@ -135,10 +135,12 @@ async function settleHere(
   group: ConsumerGroupInfo,
   settlements: readonly ReceiptSettlement[],
 ): Promise<Unsettled> {
-  const resultOf = ({ receipt, outcome, delayMs, error, results }: ReceiptSettlement) => ({
+  const resultOf = ({ receipt, outcome, delayMs, error, results, unstarted, holdsKey }: ReceiptSettlement) => ({
     receipt,
     ...parseReceipt(receipt),
     ...(outcome !== SettledAs.UNSPECIFIED && { outcome: outcomeOf(outcome) }),
+    unstarted,
+    holdsKey,
     ...(delayMs !== undefined && { delayMs }),
     ...(error !== '' && { error }),
     ...(results.length > 0 && { results }),
