@@ -15,7 +15,7 @@ import type { CallRights } from '../../access/call-rights.ts'
 import { alsoRequire } from '../../access/named-topics.ts'
 import { cutoffsOf, inTime } from '../../core/calls/in-time.ts'
 import { levelHasRisen } from '../../core/catalogue/level-rise.ts'
-import { findTopic } from '../../core/catalogue/topic-lookup.ts'
+import { catchUp, findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { HandledCall, PartitionMethod, Run } from '../../core/cluster/node-call.ts'
 import { assertResultsSupported, checkPlainBatch } from './check-results.ts'
@@ -83,7 +83,9 @@ export function asPage(run: Run<Calls['listFlows']>): Run<Calls['listFlows']> {
 
 export const endFlow: PartitionMethod<Calls['endFlow']> = {
   split: (context, request) => toHome(context, { ...request, cancels: request.cancels.map(known) }),
-  handle: async (_context, partition, request, call) => {
+  handle: async (context, partition, request, call) => {
+    // The cancel has to reach all groups and partitions that exist by now.
+    if (request.cancelJobs) await catchUp(context)
     const { flow, ended } = await inTime(partition.results.flows.end(request), cutoffsOf(call))
     return { ended, ...(flow && { flow }) }
   },

@@ -13,7 +13,7 @@ import { MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { TopicInfo } from '@millrace/topics'
 import { cutoffsOf, inTime } from '../../core/calls/in-time.ts'
-import { checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
+import { catchUp, checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { PartitionMethod } from '../../core/cluster/node-call.ts'
 
@@ -56,6 +56,8 @@ export const closeJobs: PartitionMethod<typeof FlowService.method.closeJobs> = {
   split: (context, request) => toPartition(context, request, request.topicId),
   handle: async (context, partition, { closed }, call) => {
     if (closed === undefined) throw new MillraceError('INVALID_ARGUMENT', 'closed: is missing')
+    // A cancel passes down to inner flows, and has to reach all their partitions.
+    if (closed.flows.some(({ rights }) => rights.length > 0)) await catchUp(context)
     const topicId = BigInt((await findTopic(context, closed.topic, closed.topicId)).id)
     return await inTime(partition.results.closeJobs({ ...closed, topicId }), cutoffsOf(call))
   },

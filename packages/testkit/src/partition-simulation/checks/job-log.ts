@@ -72,6 +72,8 @@ export class JobLog {
   }
 
   #checkNotHeld({ flow, partition, offset, settled }: Job, { id, name }: ConsumerGroupInfo): void {
+    // A partition that is added may hear of the cancel only with its first report.
+    if (partition.number >= this.#cluster.settings.partitions) return
     // A seek may replay what was settled before the cancel.
     if (this.#cancelled.get(flow)?.includes(name) !== true || settled.has(name) || this.hasLosses) return
     const isHeld = [...(partition.state.consumers.get(id)?.handOuts.values() ?? [])].some(({ records }) =>

@@ -49,7 +49,7 @@ export class SimCluster implements Peers {
   level: number
   /** The latest time of day by which any partition has gone. */
   latestMs = 0
-  readonly #settings: ClusterSettings
+  readonly settings: ClusterSettings
   readonly network: SimNetwork
   /** As it is committed. Nodes follow it. */
   readonly #catalogue = new CatalogueState(undefined, () => undefined)
@@ -58,7 +58,7 @@ export class SimCluster implements Peers {
   constructor(world: World, settings: ClusterSettings) {
     const { partitions, level, retentionBytes, hasKeys } = settings
     this.world = world
-    this.#settings = settings
+    this.settings = settings
     this.network = new SimNetwork(world, settings.lostAnswersShare)
     this.level = level
     this.nodes = NODES.map(id => new SimNode(world, id, this, world.random.int(settings.skewMs), settings.diskMs))
@@ -194,7 +194,7 @@ export class SimCluster implements Peers {
   }
 
   get #otherTopicCreation(): CatalogueCommand {
-    const { otherPartitions: partitions, retentionBytes } = this.#settings
+    const { otherPartitions: partitions, retentionBytes } = this.settings
     const config = { partitions, replication: NODES.length, retentionMs: 0, retentionBytes }
     return { type: 'createTopic', name: OTHER_TOPIC, config, ifNotExists: false, nodes: NODES }
   }
@@ -204,7 +204,7 @@ export class SimCluster implements Peers {
     if (info === undefined) return
     for (const { partition: number, group } of info.partitions.slice(opened.length)) {
       const name = { topic, topicId: info.id, number, group }
-      const partition = new SimPartition(this.world, name, this.#settings, committed => {
+      const partition = new SimPartition(this.world, name, this.settings, committed => {
         if (topic === TOPIC) for (const listener of this.onCommitted) listener(committed)
         for (const listener of this.onAnyCommitted) listener(committed)
       })
