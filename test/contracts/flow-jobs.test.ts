@@ -57,6 +57,22 @@ test('a flow waits for the jobs that its jobs add, also where another group hand
   expect(await client.flows.get(FLOW)).toMatchObject({ state: 'finished', after: [{ done: 3 }] })
 })
 
+test('an inner flow is open while it waits, and until its last record is handled', async () => {
+  const { broker, client, topic, schedule, append, work } = await start()
+  await append(
+    ['a'],
+    await topic('files').schedule({ id: 'a', value: 'a', after: { group: 'rows', jobs: 1 }, partOf: FLOW }),
+  )
+  await work('files')
+  await schedule(0, 'files')
+  await broker.idle('files', 'files')
+  expect(await client.flows.get(FLOW)).toMatchObject({ state: 'waiting', after: [{ needed: 1 }] })
+  await work('rows')
+  expect(await client.flows.get(FLOW)).toMatchObject({ state: 'waiting', after: [{ needed: 1 }] })
+  await work('files')
+  expect(await client.flows.get(FLOW)).toMatchObject({ state: 'finished', after: [{ needed: 1, done: 1 }] })
+})
+
 test('each condition of a join waits only for the topics of its group', async () => {
   const { client, topic, append, work } = await start()
   await topic('reports').schedule({

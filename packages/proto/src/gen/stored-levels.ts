@@ -467,6 +467,8 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     received: 16,
     cancelled_flows: 16,
     time: 16,
+    waiting_flows: 16,
+    finished_flows: 16,
   },
   'millrace.v1alpha1.JobsRow': {
     jobs: 12,
@@ -475,6 +477,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     sent: 16,
     received: 16,
     cancelled_flows: 16,
+    finished_flows: 16,
   },
   'millrace.v1alpha1.LastTransfer': {
     number: 12,

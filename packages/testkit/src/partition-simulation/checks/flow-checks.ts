@@ -105,6 +105,7 @@ export class FlowChecks {
   surelyHolds(flow: KnownFlow, condition: FlowCondition): boolean {
     const { group, done, awaitsAll } = condition
     if (!awaitsAll) return this.surelyEnded(flow, group) >= done
+    if (this.#innerOf(flow.id).length > 0) return false
     return !this.jobs.hasLosses && this.hasEndedAll(flow, group) && this.ended(flow, condition) >= done
   }
 
@@ -126,16 +127,26 @@ export class FlowChecks {
     const detail = (): string => `${flow.id} is said to be in state ${state}, and is in ${flow.state}`
     const isPast = isOver({ state }) ? false : state < flow.state && state >= (before ?? FlowState.UNSPECIFIED)
     invariant(state === flow.state || isPast, 'a flow is as its program is told', detail)
+    const inner = [...this.#flows.values()].filter(({ versions }) =>
+      versions.some(({ partOf }) => partOf?.id === flow.id),
+    )
     for (const { condition, counts } of after) {
       const { appended, done, dropped, cancelled, removed } = counts!
       const jobs = this.jobs.of(flow.id)
       const ended = this.ended(flow, { ...condition!, awaitsAll: false, countsParked: false })
-      const isRight = appended <= jobs.length + flow.cancelledFlows && done + dropped + cancelled + removed <= ended
+      const isRight =
+        appended <= jobs.length + flow.cancelledFlows + (condition!.awaitsAll ? inner.length : 0) &&
+        done + dropped + cancelled + removed <= ended
       const isDone = this.jobs.hasLosses || done <= jobs.filter(job => job.done.has(condition!.group)).length
       invariant(isRight && isDone, 'progress counts no job that has not ended so', () => {
         return `${flow.id}, ${condition!.group}: ${[appended, done, dropped, cancelled, removed].join(' ')}`
       })
     }
+  }
+
+  /** The inner flows that wait. */
+  #innerOf(id: string): readonly KnownFlow[] {
+    return [...this.#flows.values()].filter(other => !isOver(other) && other.waiting?.partOf?.id === id)
   }
 
   #followFlows({ partition, frame, isLost }: Committed): void {
@@ -169,8 +180,7 @@ export class FlowChecks {
     const { id, waiting, asked } = flow
     invariant(!isOver(flow) && isOver({ state }), 'a flow ends once, and is remembered', () => id)
     flow.state = state
-    const inner = [...this.#flows.values()].filter(other => !isOver(other) && other.waiting?.partOf?.id === id)
-    flow.inner = new Map(inner.map(other => [other, other.waiting!]))
+    flow.inner = new Map(this.#innerOf(id).map(other => [other, other.waiting!]))
     this.#cluster.world.count(state === FlowState.FINISHED ? 'finished flows' : 'cancelled flows')
     if (state === FlowState.CANCELLED) {
       invariant(

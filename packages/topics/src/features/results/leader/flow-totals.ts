@@ -99,14 +99,18 @@ export class FlowTotals {
     return this.#sources.flatMap(source => {
       const isNamed = this.#names(condition, source)
       if (!isNamed && (topic !== '' || (awaitsAll && !this.awaitsAnyGroup(source)))) return []
-      const { groups, appended, cancelledFlows } = source.report
+      const { groups, appended, cancelledFlows, waitingFlows } = source.report
       const isCounted = isNamed || countsOthers
       const candidates = groups
         .filter(jobs => (isNamed ? jobs.group === group : isCounted))
         .map(jobs => jobs.counts ?? NO_JOBS)
       const furthest = candidates.sort((a, b) => Number(endedFor(condition, b) - endedFor(condition, a)))[0] ?? NO_JOBS
       const inner = isCounted ? cancelledFlows : 0n
-      const counts = { ...furthest, appended: appended + inner, cancelled: furthest.cancelled + inner }
+      const counts = {
+        ...furthest,
+        appended: appended + inner + (awaitsAll ? waitingFlows : 0n),
+        cancelled: furthest.cancelled + inner,
+      }
       if (!wasDeleted(this.#catalogue, source.topicId)) return [{ source, counts }]
       // The open jobs of a deleted topic are gone, and its ended ones still count.
       return [
@@ -147,7 +151,7 @@ function endedFor({ countsParked }: FlowCondition, counts: JobCounts): bigint {
 /** The jobs that no job of the flow has added. In a deleted topic it is not known which kind has ended. */
 function callersJobs({ source: { report }, counts }: Share): bigint {
   const jobs = report.appended + report.cancelledFlows - sum(report.received, added => added.jobs)
-  return BigInt(Math.min(Number(jobs), Number(counts.appended)))
+  return report.finishedFlows + BigInt(Math.min(Number(jobs), Number(counts.appended)))
 }
 
 function sum<T>(items: readonly T[], numberOf: (item: T) => bigint): bigint {

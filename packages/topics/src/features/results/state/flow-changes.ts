@@ -11,9 +11,10 @@ import {
   type ForgottenJobs,
   type WaitingFlow,
 } from '@millrace/proto'
-import { type Frame, type FrameHeader, framePayload } from '@millrace/record'
+import { type FlowName, type Frame, type FrameHeader, framePayload } from '@millrace/record'
 import type { PartitionConsumers } from '../../groups/state/partition-consumers.ts'
 import { flowKey, flowOfKey, flowsIn } from './flow-names.ts'
+import type { JobsOfFlow } from './jobs-of-flow.ts'
 import { outerFlowOf, withSummary } from './last-record.ts'
 import { OffsetRanges } from './offset-ranges.ts'
 import { targetKey } from './outbox.ts'
@@ -21,25 +22,32 @@ import { JOB_ENDS_LEVEL } from './result-levels.ts'
 import type { ResultTables } from './result-tables.ts'
 
 export function startFlow(tables: ResultTables, flow: WaitingFlow, header: FrameHeader): void {
-  if (tables.flows.start(flow, header)) tellOuterFlow(tables, flow.recordSet, false, header)
+  const replaced = tables.flows.waiting.get(flow.id)
+  if (!tables.flows.start(flow, header)) return
+  for (const { recordSet } of replaced === undefined ? [flow] : [replaced, flow]) {
+    const outer = countingFlow(tables, recordSet, header)
+    if (outer !== undefined) tables.jobs.innerFlowChanged(outer, header.timestamp)
+  }
 }
 
+/** The last record of an inner flow travels as an added job, so the outer flow never finds it neither waiting nor open. */
 export function endFlows(tables: ResultTables, { ends }: FlowEnds, header: FrameHeader): void {
-  tables.flows.end(ends, header, ({ target, summary }, recordSet) => {
-    if (target === undefined) tellOuterFlow(tables, recordSet, true, header)
-    else tables.outbox.add({ ...target, recordSet: withSummary(recordSet, summary) }, header.timestamp)
+  const { flows, jobs, outbox } = tables
+  const { timestamp } = header
+  flows.end(ends, header, ({ target, summary }, recordSet) => {
+    const name = countingFlow(tables, recordSet, header)
+    const outer =
+      name && jobs.innerFlowChanged(name, timestamp, target === undefined ? 'cancelledFlows' : 'finishedFlows')
+    if (target === undefined) return
+    const records = { ...target, recordSet: withSummary(recordSet, summary) }
+    outbox.add(records, timestamp, { added: sendJobs(tables, outer, records, timestamp) })
   })
 }
 
-function tellOuterFlow(
-  { jobs, cancelled }: ResultTables,
-  recordSet: Uint8Array,
-  isCancelled: boolean,
-  { level, timestamp }: FrameHeader,
-): void {
-  const outer = level < JOB_ENDS_LEVEL ? undefined : outerFlowOf(recordSet)
-  if (outer !== undefined && cancelled.get(outer, timestamp) === undefined)
-    jobs.innerFlowChanged(outer, isCancelled, timestamp)
+/** The outer flow that counts the flow with this last record. */
+function countingFlow({ cancelled }: ResultTables, recordSet: Uint8Array, header: FrameHeader): FlowName | undefined {
+  const outer = header.level < JOB_ENDS_LEVEL ? undefined : outerFlowOf(recordSet)
+  return cancelled.get(outer, header.timestamp) === undefined ? outer : undefined
 }
 
 /** A transfer cannot be refused, so its jobs of cancelled flows are stored as cancelled. */
@@ -56,14 +64,13 @@ export function storeJobs({ jobs, cancelled }: ResultTables, frame: Frame): void
   jobs.appended(counted, baseOffset, timestamp)
 }
 
-/** Counts the results of the job at `offset` that are jobs of its own flow. @returns undefined: there are none */
+/** Counts the results that add jobs to the flow which has produced them. @returns undefined: there are none */
 export function sendJobs(
   { jobs }: ResultTables,
-  offset: number,
+  flow: JobsOfFlow | undefined,
   results: AddressedRecords,
   timeMs: number,
 ): AddedJobs | undefined {
-  const flow = jobs.flowOf(offset)
   if (flow === undefined) return undefined
   const { length } = flowsIn(results.recordSet).filter(name => name?.id === flow.id && name.topic === flow.topic)
   if (length === 0) return undefined

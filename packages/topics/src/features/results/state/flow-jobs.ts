@@ -90,11 +90,12 @@ export class FlowJobs {
     this.#changed(flow, timeMs)
   }
 
-  /** An inner flow has begun to wait here, or was cancelled. The report tells the outer flow where its cancel has to go. */
-  innerFlowChanged(outer: FlowName, isCancelled: boolean, timeMs: number): void {
+  /** An inner flow of `outer` has begun or ceased to wait here. @param end absent: it has not ended */
+  innerFlowChanged(outer: FlowName, timeMs: number, end?: 'cancelledFlows' | 'finishedFlows'): JobsOfFlow {
     const flow = this.#open(outer, timeMs)
-    if (isCancelled) flow.cancelledFlows++
+    if (end !== undefined) flow[end]++
     this.#changed(flow, timeMs)
+    return flow
   }
 
   /** Counts the jobs that a change of a group has settled. @param hasResults whether results of a job are in the outbox */
@@ -188,6 +189,7 @@ export class FlowJobs {
       sent: [],
       received: [],
       cancelledFlows: 0,
+      finishedFlows: 0,
     }
     this.#flowBytes += bytesOf(key)
     this.table.set(key, flow)

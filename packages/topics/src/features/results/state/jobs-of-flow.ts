@@ -24,10 +24,11 @@ export interface JobsOfFlow extends FlowName {
   timeMs: number
   /** By the id of the consumer group. */
   readonly groups: Map<number, EndedJobs>
-  /** These three are as in `JobsReport`. */
+  /** These four are as in `JobsReport`. */
   sent: AddedJobs[]
   received: AddedJobs[]
   cancelledFlows: number
+  finishedFlows: number
 }
 
 export function noEndedJobs(): EndedJobs {
@@ -52,7 +53,7 @@ export function withAdded(list: readonly AddedJobs[], added: AddedJobs): AddedJo
 const ROW = messageCodec(JobsRowSchema)
 
 export const JOBS_CODEC: RowCodec<JobsOfFlow> = {
-  encode: ({ jobs, timeMs, groups, sent, received, cancelledFlows }) =>
+  encode: ({ jobs, timeMs, groups, sent, received, cancelledFlows, finishedFlows }) =>
     ROW.encode(
       create(JobsRowSchema, {
         jobs: jobs.runs,
@@ -67,10 +68,11 @@ export const JOBS_CODEC: RowCodec<JobsOfFlow> = {
         sent,
         received,
         cancelledFlows: BigInt(cancelledFlows),
+        finishedFlows: BigInt(finishedFlows),
       }),
     ),
   decode: (bytes, key) => {
-    const { jobs, time, groups, sent, received, cancelledFlows } = ROW.decode(bytes, key)
+    const { jobs, time, groups, sent, received, cancelledFlows, finishedFlows } = ROW.decode(bytes, key)
     const ended = groups.map(({ group, jobs: runs, counts, name, delivering }): [number, EndedJobs] => [
       Number(group),
       {
@@ -94,6 +96,7 @@ export const JOBS_CODEC: RowCodec<JobsOfFlow> = {
       sent,
       received,
       cancelledFlows: Number(cancelledFlows),
+      finishedFlows: Number(finishedFlows),
     }
   },
 }

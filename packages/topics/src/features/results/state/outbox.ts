@@ -26,13 +26,13 @@ export interface CallPart {
   readonly part: number
 }
 
-/** Where an item comes from. The last record of a flow has neither member. */
+/** Where an item comes from. */
 interface ItemOrigin {
   /** The call that waits for the place of the records. */
   readonly of?: CallPart | undefined
   /** The job that ends when all of its items have arrived. */
   readonly job?: AcknowledgedJob | undefined
-  /** The records that are jobs of the same flow as `job`. */
+  /** The records that are jobs of the same flow as `job`, or the last record of an inner flow. */
   readonly added?: AddedJobs | undefined
 }
 

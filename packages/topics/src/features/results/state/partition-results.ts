@@ -173,7 +173,10 @@ export class PartitionResults {
   acknowledged(job: AcknowledgedJob, results: readonly AddressedRecords[], { timestamp, level }: FrameHeader): void {
     const { tables } = this
     for (const records of results) {
-      const origin = level < JOB_ENDS_LEVEL ? {} : { job, added: sendJobs(tables, job.offset, records, timestamp) }
+      const origin =
+        level < JOB_ENDS_LEVEL
+          ? {}
+          : { job, added: sendJobs(tables, tables.jobs.flowOf(job.offset), records, timestamp) }
       tables.outbox.add(records, timestamp, origin)
     }
     this.counted.add(job.fence, job.offset)
