@@ -39,23 +39,27 @@ async function start(options: StartBrokerOptions = {}) {
   }
 }
 
-test('a flow waits for the jobs that its jobs add, also where another group handles them', async () => {
-  const { broker, client, topic, schedule, append, work } = await start()
-  await schedule(1)
-  await append(['list'])
-  topic('rows')
-    .consume({ group: 'rows' })
-    .run(({ value }, delivery) =>
-      delivery.ack({ append: [topic(value === 'list' ? 'rows' : 'files').record({ value: 'page', partOf: FLOW })] }),
-    )
-  await broker.idle('rows', 'rows', { timeoutMs: SOON.timeout })
-  expect(await client.flows.get(FLOW)).toMatchObject({
-    state: 'waiting',
-    after: [{ needed: 3, ended: 2, open: [{ topic: 'files' }] }],
-  })
-  await work('files')
-  expect(await client.flows.get(FLOW)).toMatchObject({ state: 'finished', after: [{ done: 3 }] })
-})
+test.for(['done', 'deleted'])(
+  'a flow waits until the jobs that its jobs add in the topic of another group are %s',
+  async end => {
+    const { broker, client, topic, schedule, append, work } = await start()
+    await schedule(1)
+    await append(['list'])
+    topic('rows')
+      .consume({ group: 'rows' })
+      .run(({ value }, delivery) =>
+        delivery.ack({ append: [topic(value === 'list' ? 'rows' : 'files').record({ value: 'page', partOf: FLOW })] }),
+      )
+    await broker.idle('rows', 'rows', { timeoutMs: SOON.timeout })
+    expect(await client.flows.get(FLOW)).toMatchObject({
+      state: 'waiting',
+      after: [{ needed: 3, ended: 2, open: [{ topic: 'files' }] }],
+    })
+    await (end === 'done' ? work('files') : client.topics.delete('files'))
+    const counts = end === 'done' ? { done: 3 } : { done: 2, removed: 1 }
+    await expect.poll(() => client.flows.get(FLOW), SOON).toMatchObject({ state: 'finished', after: [counts] })
+  },
+)
 
 test('an inner flow is open while it waits, and until its last record is handled', async () => {
   const { broker, client, topic, schedule, append, work } = await start()

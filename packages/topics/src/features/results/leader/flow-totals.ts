@@ -111,18 +111,10 @@ export class FlowTotals {
         appended: appended + inner + (awaitsAll ? waitingFlows : 0n),
         cancelled: furthest.cancelled + inner,
       }
-      if (!wasDeleted(this.#catalogue, source.topicId)) return [{ source, counts }]
-      // The open jobs of a deleted topic are gone, and its ended ones still count.
-      return [
-        {
-          source,
-          counts: {
-            ...counts,
-            appended: endedFor(condition, counts),
-            parked: condition.countsParked ? counts.parked : 0n,
-          },
-        },
-      ]
+      return {
+        source,
+        counts: wasDeleted(this.#catalogue, source.topicId) ? afterDeletion(condition, source, counts) : counts,
+      }
     })
   }
 
@@ -148,10 +140,25 @@ function endedFor({ countsParked }: FlowCondition, counts: JobCounts): bigint {
   return endedOf(counts) + (countsParked ? counts.parked : 0n)
 }
 
-/** The jobs that no job of the flow has added. In a deleted topic it is not known which kind has ended. */
-function callersJobs({ source: { report }, counts }: Share): bigint {
-  const jobs = report.appended + report.cancelledFlows - sum(report.received, added => added.jobs)
-  return report.finishedFlows + BigInt(Math.min(Number(jobs), Number(counts.appended)))
+/** The ended jobs of a deleted topic still count. Callers can append their open ones again; added ones count as removed. */
+function afterDeletion(condition: FlowCondition, source: Reported, counts: JobCounts): JobCounts {
+  const ended = endedFor(condition, counts)
+  const lost = BigInt(condition.awaitsAll ? Math.min(Number(counts.appended - ended), Number(addedIn(source))) : 0)
+  return {
+    ...counts,
+    appended: ended + lost,
+    removed: counts.removed + lost,
+    parked: condition.countsParked ? counts.parked : 0n,
+  }
+}
+
+/** The jobs and inner flows that no job of the flow has added. */
+function callersJobs({ source, counts }: Share): bigint {
+  return counts.appended + source.report.finishedFlows - addedIn(source)
+}
+
+function addedIn({ report }: Reported): bigint {
+  return sum(report.received, ({ jobs }) => jobs)
 }
 
 function sum<T>(items: readonly T[], numberOf: (item: T) => bigint): bigint {
