@@ -8,6 +8,7 @@ import {
   FlowService,
   FlowState,
   GroupService,
+  LogService,
   Permission,
   ResultService,
   SettledAs,
@@ -154,6 +155,26 @@ test('a cancel that a partition does not answer has an unknown outcome, goes on,
   await expect
     .poll(async () => (await schedule(3n)).flow, SOON)
     .toMatchObject({ state: FlowState.WAITING, after: [{ counts: { appended: 0n } }] })
+})
+
+test('a job of a cancelled flow does not fail the other appends of an SDK that cannot split its batch', async () => {
+  const { nodes, call, create, schedule } = await start(1)
+  await create('rows')
+  await schedule(1n)
+  await call(endFlow, { ...FLOW, cancelJobs: true })
+  const log = createClient(LogService, transportTo(nodes[0]!.url))
+  const append = (value: Uint8Array, splitsBatches: boolean) =>
+    log.append({
+      topic: 'rows',
+      partition: 0,
+      body: { case: 'recordSet', value },
+      producer: { id: new Uint8Array(16).fill(1), splitsBatches },
+    })
+  const mixed = encodeRecordSet([FLOW, undefined].map(partOf => ({ value: 'x', createTime: 1, partOf }))).bytes
+  await expect(append(mixed, true)).rejects.toThrow('cancelled with its jobs')
+  await expect(append(setOf(2, FLOW), false)).rejects.toThrow('cancelled with its jobs')
+  await append(mixed, false)
+  await expect.poll(() => cursorOf(nodes[0]!, 'rows'), SOON).toBe(1)
 })
 
 test.for(['\uFEFFa', 'a\uD83D', 'x'.repeat(LIMITS.recordIdBytesMax)])(

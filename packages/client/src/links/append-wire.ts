@@ -34,7 +34,7 @@ export function streamRequest(id: number, request: BatchRequest): AppendStreamRe
 
 export function wireProducer(request: BatchRequest): MessageInitShape<typeof ProducerPositionSchema> {
   const { producerId, epoch, sequence, retry } = request
-  return { id: producerId, epoch, sequence, retry }
+  return { id: producerId, epoch, sequence, retry, splitsBatches: true }
 }
 
 export function wireExpectation(

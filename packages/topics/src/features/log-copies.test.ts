@@ -15,5 +15,5 @@ test('a job has not ended for retention while its results are in the outbox', as
   outbox.add(result, at.group.now, { job: { group: 1, fence: 1, offset: 3, lock: 0 } })
   expect(logCopiesOf(at.replica, 8)).toMatchObject({ untilMs: at.group.now, endedBefore: 3 })
   outbox.remove(result, undefined)
-  expect([8, undefined].map(done => logCopiesOf(at.replica, done)?.endedBefore)).toEqual([8, 10])
+  expect([8, undefined].map(done => logCopiesOf(at.replica, done)?.endedBefore)).toEqual([8, undefined])
 })

@@ -4,20 +4,21 @@ import { fenceTimeMs } from './groups/state/partition-consumers.ts'
 import type { PartitionReplica } from './partition-replica.ts'
 
 /**
- * @param doneBefore as `PartitionGroups.doneBefore`. A topic without consumer groups has no jobs to protect
- * @returns undefined if the log holds no copy
+ * @param doneBefore as `PartitionGroups.doneBefore`
+ * @returns undefined if the log holds no copy, or the topic has no consumer group yet, so that no job has ended
  */
 export function logCopiesOf(
   { machine, handle }: PartitionReplica,
   doneBefore: number | undefined,
 ): LogCopies | undefined {
+  if (doneBefore === undefined) return undefined
   const { outbox, flows } = machine.results.tables
   // Items of the outbox are numbered like fences.
   const lastItemMs = fenceTimeMs(outbox.lastNumber)
   // The last record of a flow is in the log before it enters the outbox, and also if it never does.
   const untilMs = flows.bytes + flows.endedBytes > 0 ? Number.POSITIVE_INFINITY : lastItemMs
   if (untilMs === 0 || untilMs < handle.log.base.timestamp) return undefined
-  let endedBefore = doneBefore ?? machine.nextOffset
+  let endedBefore = doneBefore
   for (const { job } of outbox.items.all.values())
     if (job !== undefined) endedBefore = Math.min(endedBefore, job.offset)
   return { untilMs, endedBefore, pinnedBytes: machine.schedules.waiting.bytes }

@@ -166,7 +166,13 @@ function producerPosition(wire: WireProducer | undefined): ProducerPosition | un
   }
   // The producer table keeps the id for longer than the request, whose memory may be reused for the frame. So the id is
   // copied; `slice` of a Buffer would be a view.
-  return { id: new Uint8Array(wire.id), epoch: wire.epoch, sequence: wire.sequence, retry: wire.retry }
+  return {
+    id: new Uint8Array(wire.id),
+    epoch: wire.epoch,
+    sequence: wire.sequence,
+    retry: wire.retry,
+    splitsBatches: wire.splitsBatches,
+  }
 }
 
 /** Those about keys become conditions. */
