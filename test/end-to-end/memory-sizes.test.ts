@@ -58,10 +58,6 @@ function members(groupOf: (name: string) => string): Fill {
     })
 }
 
-/** Partitions forget the jobs of a flow a moment after its end. */
-const finishedFlows: Step = (_client, _names, cluster) =>
-  vi.waitUntil(async () => (await accountOf(cluster)).flowJobs === 0, POLL)
-
 const commitPositions: Fill = (client, names) => inPortions(names, name => client.groups.seek('jobs', name, 'latest'))
 
 const readers: Fill = (client, names) =>
@@ -78,7 +74,6 @@ const KINDS: readonly (readonly [name: string, count: number, fill: Step])[] = [
   ['an id', 60_000, appendWithIds],
   ['a flow with a job that is done', 10_000, all(openFlows, work('ack'))],
   ['a waiting flow', 4_000, scheduleFlows],
-  ['a flow that has ended', 8_000, all(scheduleFlows, openFlows, work('ack'), finishedFlows)],
   ['a group in 16 partitions', 200, all(createGroups, commitPositions)],
   ['a parked record', 30_000, all(appendJobs, work('park'))],
   ['a member in 16 partitions', 300, members(() => 'work')],

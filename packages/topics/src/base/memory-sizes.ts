@@ -8,12 +8,12 @@ export const MEMORY_SIZES = {
   scheduleRules: 35,
   recordId: 160,
   /** A flow that has jobs in a partition. */
-  flowWithJobs: 750,
+  flowWithJobs: 850,
   /** In addition, for each run of jobs that follow each other, and for each consumer group of the topic. */
   jobRange: 100,
   jobsOfGroup: 350,
   /** In the home of a flow: the report of a partition, each consumer group in it, and each partition in its added jobs. */
-  jobSource: 550,
+  jobSource: 900,
   groupOfSource: 300,
   addedJobs: 200,
   waitingFlow: 750,
@@ -28,7 +28,7 @@ export const MEMORY_SIZES = {
   caller: 500,
   call: 250,
   /** A consumer group, in each partition of its topic. */
-  group: 1_500,
+  group: 2_000,
   /** In addition, on the leader while it has members. */
   activeGroup: 10_500,
   /** For each partition that the member has joined. */

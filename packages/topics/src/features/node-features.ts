@@ -23,7 +23,7 @@ import { NodeKeys } from './keys/node-keys.ts'
 import { logCopiesOf } from './log-copies.ts'
 import { PartitionMachine } from './partition-machine.ts'
 import type { PartitionPeers } from './partition-peers.ts'
-import { REPLICA_MEMORY } from './replica-memory.ts'
+import { flowJobBytes, REPLICA_MEMORY } from './replica-memory.ts'
 import { Results } from './results/leader/results.ts'
 import { Schedules } from './schedules/leader/schedules.ts'
 
@@ -85,6 +85,7 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
     this.#memory = memory
     for (const [kind, bytesOf] of Object.entries(REPLICA_MEMORY))
       memory.count(kind, () => replicas().reduce((sum, replica) => sum + bytesOf(replica), 0))
+    memory.count('flowJobs', () => flowJobBytes(replicas()))
     this.#keys = new NodeKeys(options.keys, clock, log)
     this.consumers = new ConsumerGroups({
       ...shared,

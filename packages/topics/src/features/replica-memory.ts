@@ -10,10 +10,6 @@ export const REPLICA_MEMORY: Readonly<Record<string, Measure>> = {
     schedules.waiting.size * MEMORY_SIZES.scheduledRecord +
     schedules.waiting.ruleRows.size * MEMORY_SIZES.scheduleRules,
   recordIds: replica => replica.rememberedIds * MEMORY_SIZES.recordId,
-  flowJobs: ({ machine, groups }) => {
-    const { jobs, flows } = machine.results.tables
-    return flows.counts.bytes + jobs.bytes + jobs.size * Math.max(1, groups.size) * MEMORY_SIZES.jobsOfGroup
-  },
   waitingFlows: ({ machine }) => machine.results.tables.flows.bytes,
   endedFlows: ({ machine }) => machine.results.tables.flows.endedBytes + machine.results.tables.cancelled.bytes,
   outboxes: ({ machine }) => machine.results.tables.outbox.bytes,
@@ -24,4 +20,21 @@ export const REPLICA_MEMORY: Readonly<Record<string, Measure>> = {
   members: ({ groups }) => groups.startedHost?.memberBytes ?? 0,
   keyIndexes: replica => replica.keyIndexBytes,
   streams: replica => replica.streamsInMemory * MEMORY_SIZES.stream,
+}
+
+/**
+ * The jobs of flows on a node, and the reports about them in the flows' homes. Reports follow their jobs and are rarely refused, so
+ * the node reserves as much for them as its own jobs will cause.
+ */
+export function flowJobBytes(replicas: readonly HostedReplica[]): number {
+  const { jobsOfGroup, jobSource, groupOfSource } = MEMORY_SIZES
+  const bytes = { jobs: 0, expectedReports: 0, storedReports: 0 }
+  for (const { machine, groups } of replicas) {
+    const { jobs, flows } = machine.results.tables
+    const groupCount = Math.max(1, groups.size)
+    bytes.jobs += jobs.bytes + jobs.size * groupCount * jobsOfGroup
+    bytes.expectedReports += jobs.size * (jobSource + groupCount * groupOfSource)
+    bytes.storedReports += flows.counts.bytes
+  }
+  return bytes.jobs + Math.max(bytes.expectedReports, bytes.storedReports)
 }
