@@ -1,5 +1,5 @@
 import { Registry } from 'prom-client'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { JobNode } from '../../testing/job-node.ts'
 import { startMemoryNodes } from '../../testing/memory-nodes.ts'
 import { addResultMetrics } from './result-metrics.ts'
@@ -31,4 +31,24 @@ test('results count while they wait and when they are dropped, and flows while t
     'outbox_oldest_seconds{topic="orders"}': 0,
     'flows_waiting{topic="reports"}': 0,
   })
+})
+
+test('the flow without progress for the longest time is named, after a minute', async () => {
+  await using served = (await startMemoryNodes(1))[0]!
+  const node = new JobNode(served)
+  const { results } = served.topics
+  const render = addResultMetrics(new Registry(), served.topics)
+  await node.createTopics('orders', 'reports')
+  for (const id of ['a', 'b']) await node.call('POST', `/reports/records?id=${id}&after=orders/work:1`, 'report')
+  await expect.poll(() => results.progress()[0]?.stalled?.id).toBe('a')
+  const stalledAfterJob = async () => {
+    await node.call('POST', '/orders/records?partOf=reports/a', 'job')
+    return results.progress()[0]?.stalled?.id
+  }
+  await expect.poll(stalledAfterJob).toBe('b')
+  const rows = [60_000, 61_000].map(ms => ({ ...results.progress()[0]!, stalled: { id: `f${ms}`, ms } }))
+  vi.spyOn(results, 'progress').mockReturnValue(rows)
+  expect((await render()).match(/^millrace_flow_stalled.*/gm)).toEqual([
+    'millrace_flow_stalled_seconds{topic="reports",flow="f61000"} 61',
+  ])
 })
