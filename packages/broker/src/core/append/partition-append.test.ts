@@ -8,8 +8,8 @@ const payload = encodeRecordSet([{ value: 'a', key: null, createTime: 1 }], { co
 const id = new Uint8Array(16).fill(7)
 
 test.each([true, false])('a producer position is converted completely, retry %s', retry => {
-  const producer = create(ProducerPositionSchema, { id, epoch: 3, sequence: 9, retry })
-  expect(checkBatch({ payload, producer }).producer).toEqual({ id, epoch: 3, sequence: 9, retry })
+  const position = { id, epoch: 3, sequence: 9, retry, splitsBatches: !retry }
+  expect(checkBatch({ payload, producer: create(ProducerPositionSchema, position) }).producer).toEqual(position)
 })
 
 test('a producer id is copied, since the memory of its request may be reused for a frame', () => {
