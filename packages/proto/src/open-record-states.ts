@@ -7,6 +7,7 @@ export const OPEN_RECORD_STATES: Readonly<Record<'handedOut' | 'waiting' | 'park
   parked: OpenRecordState.PARKED,
 }
 
+/** How a record has ended. A seek that passes a record cancels it; `removed` is by retention, before the record was done. */
 export type OutcomeName = 'done' | 'cancelled' | 'dropped' | 'removed'
 
 export const RECORD_OUTCOMES: Readonly<Record<OutcomeName, RecordOutcome>> = {

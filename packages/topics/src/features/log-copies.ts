@@ -1,7 +1,7 @@
 /** Tells retention about the copies of results, of records of `appendAll`, and of last records in a partition's log. */
 import type { LogCopies } from '../retention/retention-decision.ts'
-import { fenceTimeMs } from './groups/state/partition-consumers.ts'
 import type { PartitionReplica } from './partition-replica.ts'
+import { itemTimeMs } from './results/state/outbox.ts'
 
 /**
  * @param doneBefore as `PartitionGroups.doneBefore`
@@ -13,8 +13,7 @@ export function logCopiesOf(
 ): LogCopies | undefined {
   if (doneBefore === undefined) return undefined
   const { outbox, flows } = machine.results.tables
-  // Items of the outbox are numbered like fences.
-  const lastItemMs = fenceTimeMs(outbox.lastNumber)
+  const lastItemMs = itemTimeMs({ number: outbox.lastNumber })
   // The last record of a flow is in the log before it enters the outbox, and also if it never does.
   const untilMs = flows.bytes + flows.endedBytes > 0 ? Number.POSITIVE_INFINITY : lastItemMs
   if (untilMs === 0 || untilMs < handle.log.base.timestamp) return undefined

@@ -14,6 +14,7 @@ import {
   recordSetFlows,
 } from '@millrace/record'
 import type { AppendBatch } from '../../partition/partition.ts'
+import { flowKey } from '../results/state/flow-names.ts'
 import type { Duplicate } from './batch-ids.ts'
 import type { Identified } from './identified-appends.ts'
 
@@ -48,7 +49,7 @@ export class DuplicateJobs {
   }
 
   decide(batch: AppendBatch, { ids, flowsElsewhere }: Identified): JobsDecision {
-    const duplicates = batch.hasFlows === true ? ids.duplicates() : []
+    const duplicates = ids.duplicates()
     if (duplicates.length === 0) return { type: 'accept' }
     const flows = recordSetFlows(batch.payload) ?? []
     const jobs = duplicates.filter(({ record }) => flows[record] !== undefined)
@@ -117,9 +118,9 @@ export class DuplicateJobs {
   }
 }
 
-/** As in `FindIdsResponse.flows`. The name of a topic has no space. */
+/** As in `FindIdsResponse.flows`. */
 function flowText(flow: FlowName | undefined): string {
-  return flow === undefined ? '' : `${flow.topic} ${flow.id}`
+  return flow === undefined ? '' : flowKey(flow)
 }
 
 /** @param flow of the first refused job */

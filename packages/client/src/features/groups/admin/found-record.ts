@@ -1,5 +1,5 @@
 /** One record as a consumer group sees it. */
-import { type FindRecordResponse, outcomeName, RecordPlace } from '@millrace/proto'
+import { type FindRecordResponse, type OutcomeName, outcomeName, RecordPlace } from '@millrace/proto'
 import { checkNumber } from '@millrace/record'
 import { sleep } from '../../../base/cancellation.ts'
 import { type OpenRecord, openRecord } from './open-records.ts'
@@ -10,18 +10,15 @@ export interface RecordName {
   readonly offset: number
 }
 
-/** How a record has ended. A seek that passes a record cancels it; `removed` is by retention, before the record was done. */
-type Outcome = 'done' | 'cancelled' | 'dropped' | 'removed'
-
 export type FoundRecord =
   /** Nobody had it yet; `before`: records of its partition that are not done and come before it. */
   | { readonly state: 'ahead'; readonly before: number }
   /** A member has it or its results are in transit, it comes again, or it is parked. */
   | OpenRecord
   /** It does not come again. `outcome` is absent where the node does not know it. */
-  | { readonly state: 'done'; readonly outcome?: Outcome }
+  | { readonly state: 'done'; readonly outcome?: OutcomeName }
   /** By retention; or the group began after it. */
-  | { readonly state: 'removed'; readonly outcome?: Outcome }
+  | { readonly state: 'removed'; readonly outcome?: OutcomeName }
 
 /** @throws INVALID_ARGUMENT */
 export function wireName(record: RecordName): { readonly partition: number; readonly offset: bigint } {

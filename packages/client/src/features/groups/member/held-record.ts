@@ -14,9 +14,9 @@ export type RecordState = 'waiting' | 'running' | 'settled' | 'over'
 export interface SettleDetails {
   readonly delayMs?: number
   readonly error?: string
-  /** Of a record that is returned with a delay: its key, if that waits too in a group without order. */
+  /** The key that `release({ key: true })` delays together with this record. */
   readonly putOffKey?: Uint8Array
-  /** Of a record that is done. */
+  /** The results of an acknowledged record. */
   readonly results?: SettledResults
 }
 

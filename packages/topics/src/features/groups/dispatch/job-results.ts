@@ -4,7 +4,7 @@
  */
 import type { AddressedRecords } from '@millrace/proto'
 import { Fifo, MillraceError } from '@millrace/record'
-import type { HandOutEnd } from '../state/consumer-change.ts'
+import { type HandOutEnd, jobKey } from '../state/consumer-change.ts'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
 import { JobsInTransit } from '../state/jobs-in-transit.ts'
 import type { MemberMessage } from './member-table.ts'
@@ -104,7 +104,7 @@ export class QueuedResults {
 
   /** Whether it is neither applied nor dropped yet. */
   has({ fence, offset }: Pick<JobResults, 'fence' | 'offset'>): boolean {
-    return this.#open.has(keyOf(fence, offset))
+    return this.#open.has(jobKey(fence, offset))
   }
 
   /** The members whose results are neither applied nor dropped yet. */
@@ -113,7 +113,7 @@ export class QueuedResults {
   }
 
   add(job: JobResults): void {
-    this.#open.set(keyOf(job.fence, job.offset), job.fence)
+    this.#open.set(jobKey(job.fence, job.offset), job.fence)
     this.#queue.push(job)
     this.#bytes += resultBytes(job.results)
   }
@@ -142,7 +142,7 @@ export class QueuedResults {
   }
 
   applied(jobs: readonly JobResults[]): void {
-    for (const { fence, offset } of jobs) this.#open.delete(keyOf(fence, offset))
+    for (const { fence, offset } of jobs) this.#open.delete(jobKey(fence, offset))
   }
 
   /** What has become of the results of a record that is no longer in its hand-out. */
@@ -156,11 +156,11 @@ export class QueuedResults {
 
   /** The member hears why when the record has left its hand-out: before that it would go on with the key. */
   refuse({ fence, offset }: JobResults, refusal: MillraceError): void {
-    this.#refusals.set(keyOf(fence, offset), refusal)
+    this.#refusals.set(jobKey(fence, offset), refusal)
   }
 
   isRefused({ fence, offset }: JobResults): boolean {
-    return this.#refusals.has(keyOf(fence, offset))
+    return this.#refusals.has(jobKey(fence, offset))
   }
 
   /** Says of the records in a message whose results were refused why that was. */
@@ -168,7 +168,7 @@ export class QueuedResults {
     if (this.#refusals.size === 0) return [message]
     const refused: EndedMessage[] = []
     const offsets = message.offsets.filter(offset => {
-      const key = keyOf(message.fence, offset)
+      const key = jobKey(message.fence, offset)
       const refusal = this.#refusals.get(key)
       if (refusal !== undefined) refused.push({ ...message, offsets: [offset], as: 'refused', refusal })
       return !this.#refusals.delete(key)
@@ -181,8 +181,4 @@ export class QueuedResults {
     this.#bytes -= resultBytes(job.results)
     return job
   }
-}
-
-export function keyOf(fence: number, offset: number): string {
-  return `${fence} ${offset}`
 }

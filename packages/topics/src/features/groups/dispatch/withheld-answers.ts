@@ -5,8 +5,10 @@
  * the results have arrived. If the target is slow, the leader takes those records back and then answers, so an acknowledgement
  * never depends on a target. Members need no support for this, and one without further records is answered at once.
  */
+
+import { jobKey } from '../state/consumer-change.ts'
 import type { GroupTransit } from '../state/jobs-in-transit.ts'
-import { type EndedMessage, type JobResults, keyOf } from './job-results.ts'
+import type { EndedMessage, JobResults } from './job-results.ts'
 
 type Job = Pick<JobResults, 'fence' | 'offset'>
 
@@ -48,12 +50,12 @@ export class WithheldAnswers {
   }
 
   has({ fence, offset }: Job): boolean {
-    return this.#withheld.has(keyOf(fence, offset))
+    return this.#withheld.has(jobKey(fence, offset))
   }
 
   /** @returns false if the job can be answered now */
   withhold({ fence, offset }: Job, nowMs: number, answer?: Answer): boolean {
-    const known = this.#withheld.size === 0 ? undefined : this.#withheld.get(keyOf(fence, offset))
+    const known = this.#withheld.size === 0 ? undefined : this.#withheld.get(jobKey(fence, offset))
     if (known !== undefined) {
       known.answer = answer ?? known.answer
       return true
@@ -63,7 +65,7 @@ export class WithheldAnswers {
     const leaseMs = this.#leaseMsOf(job.lock)
     if (leaseMs === undefined) return false
     const dueMs = nowMs + (leaseMs === 0 ? STREAM_WAIT_MS : Math.min(CALL_WAIT_MS, leaseMs / 2))
-    this.#withheld.set(keyOf(fence, offset), { offset, lock: job.lock, answer, dueMs, isTakingBack: false })
+    this.#withheld.set(jobKey(fence, offset), { offset, lock: job.lock, answer, dueMs, isTakingBack: false })
     this.#nextDueMs = Math.min(this.#nextDueMs, dueMs)
     return true
   }

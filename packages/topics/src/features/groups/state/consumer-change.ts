@@ -95,6 +95,11 @@ export interface AcknowledgedJob {
   readonly lock: number
 }
 
+/** Identifies one attempt of a job in a map. */
+export function jobKey(fence: number, offset: number): string {
+  return `${fence} ${offset}`
+}
+
 /** Where a change stands, and what it may refer to. */
 export interface ChangePosition {
   readonly index: number

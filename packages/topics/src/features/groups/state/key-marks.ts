@@ -1,4 +1,4 @@
-/** What is stored about the key of a record that comes again or is parked, in a group without order. Such a record has no lock. */
+/** The stored key of a delayed or parked record. A group without order needs it, because its records have no locks. */
 export interface KeyMarks {
   /** The hash of the key. Absent: the record has none, or the leader did not know it. */
   readonly key?: number | undefined

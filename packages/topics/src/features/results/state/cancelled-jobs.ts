@@ -1,5 +1,5 @@
 /**
- * What a partition keeps of flows that were cancelled with their jobs. Changed by committed entries only.
+ * The cancelled jobs of a partition, and the flows whose new jobs it refuses. Changed by committed entries only.
  *
  * The jobs are kept by offset and group name, apart from the flow. So they stay cancelled for a group that is created later,
  * and a later flow with the same name has nothing to do with them.

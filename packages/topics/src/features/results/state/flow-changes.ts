@@ -30,7 +30,7 @@ export function startFlow(tables: ResultTables, flow: WaitingFlow, header: Frame
   }
 }
 
-/** The last record of an inner flow travels as an added job, so the outer flow never finds it neither waiting nor open. */
+/** The last record of an inner flow travels as an added job, so the outer flow keeps waiting while it is in transit. */
 export function endFlows(tables: ResultTables, { ends }: FlowEnds, header: FrameHeader): void {
   const { flows, jobs, outbox } = tables
   const { timestamp } = header

@@ -5,7 +5,7 @@
  * Invariant: a job is counted once for each name of a group: by the first entry after which it is settled there, or, if it has
  * results, by the entry that records their arrival. So totals only rise, also after a seek or the deletion of a group.
  */
-import type { AddedJobs } from '@millrace/proto'
+import type { AddedJobs, OutcomeName } from '@millrace/proto'
 import type { FlowName } from '@millrace/record'
 import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
 import type { AcknowledgedJob } from '../../groups/state/consumer-change.ts'
@@ -13,7 +13,7 @@ import type { ConsumerGroupState } from '../../groups/state/consumer-group-state
 import type { AppliedChange } from '../../groups/state/partition-consumers.ts'
 import { flowKey } from './flow-names.ts'
 import { JobIndex } from './job-index.ts'
-import { type EndedJobs, JOBS_CODEC, type JobEnd, type JobsOfFlow, noEndedJobs, withAdded } from './jobs-of-flow.ts'
+import { type EndedJobs, JOBS_CODEC, type JobsOfFlow, noEndedJobs, withAdded } from './jobs-of-flow.ts'
 import { OffsetRanges } from './offset-ranges.ts'
 import { type Row, RowTable } from './row-table.ts'
 import { SettledRanges } from './settled-ranges.ts'
@@ -107,7 +107,7 @@ export class FlowJobs {
     const { cursor } = group.state
     const isCommit = effect.commit === 'forward'
     const isSeek = change.seek !== undefined || effect.commit === 'back'
-    const count = (offsets: readonly number[], end: JobEnd, fence?: number): void => {
+    const count = (offsets: readonly number[], end: OutcomeName, fence?: number): void => {
       for (const offset of offsets) {
         const flow = this.flowOf(offset)
         if (flow === undefined) continue
@@ -135,7 +135,7 @@ export class FlowJobs {
   }
 
   /** Counts the jobs in [from, to) that are settled. */
-  countSettled(group: GroupAt, from: number, to: number, how: JobEnd): void {
+  countSettled(group: GroupAt, from: number, to: number, how: OutcomeName): void {
     const settled = new SettledRanges(group.state)
     this.#index.each(from, to, (jobsFrom, jobsTo, flow) =>
       settled.each(jobsFrom, jobsTo, (first, end) => this.#count(group, flow, first, end, how)),
@@ -214,7 +214,7 @@ export class FlowJobs {
     this.#settled(group, flow, ended)
   }
 
-  #count(group: GroupAt, flow: JobsOfFlow, from: number, to: number, end: JobEnd): void {
+  #count(group: GroupAt, flow: JobsOfFlow, from: number, to: number, end: OutcomeName): void {
     const ended = flow.groups.get(group.id) ?? noEndedJobs()
     const jobs = ended.jobs.add(from, to)
     if (jobs === 0) return

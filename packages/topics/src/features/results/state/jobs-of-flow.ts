@@ -1,15 +1,13 @@
-/** What a partition keeps of one flow whose jobs it has, and the row that stores it. */
+/** The state of one flow in a partition of its jobs, and the row that stores it. */
 import { create } from '@bufbuild/protobuf'
-import { type AddedJobs, type JobCounts, JobCountsSchema, JobsRowSchema } from '@millrace/proto'
+import { type AddedJobs, type JobCounts, JobCountsSchema, JobsRowSchema, type OutcomeName } from '@millrace/proto'
 import type { FlowName } from '@millrace/record'
 import { flowOfKey } from './flow-names.ts'
 import { OffsetRanges } from './offset-ranges.ts'
 import { messageCodec, type RowCodec } from './row-table.ts'
 
-export type JobEnd = 'done' | 'dropped' | 'cancelled' | 'removed'
-
 /** The jobs that one consumer group has settled. */
-export interface EndedJobs extends Record<JobEnd, number> {
+export interface EndedJobs extends Record<OutcomeName, number> {
   readonly jobs: OffsetRanges
   /** The name of the group; empty until an entry has carried it. */
   name: string

@@ -15,7 +15,7 @@ import {
 } from '@millrace/proto'
 import { Fifo, MillraceError, recordSetIndex } from '@millrace/record'
 import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
-import type { AcknowledgedJob } from '../../groups/state/consumer-change.ts'
+import { type AcknowledgedJob, jobKey } from '../../groups/state/consumer-change.ts'
 import { JobsInTransit } from '../../groups/state/jobs-in-transit.ts'
 import { messageCodec, type Row, type RowCodec, RowTable } from './row-table.ts'
 
@@ -63,7 +63,7 @@ export function targetKey({ topicId, partition }: Target): string {
 }
 
 /** When an item was accepted: time of day. */
-export function itemTimeMs({ number }: OutboxItem): number {
+export function itemTimeMs({ number }: Pick<OutboxItem, 'number'>): number {
   return Math.floor(number / NUMBERS_PER_MS)
 }
 
@@ -118,7 +118,7 @@ export class Outbox {
 
   /** Whether results of the job are still here. */
   hasJob(job: Pick<AcknowledgedJob, 'fence' | 'offset'>): boolean {
-    return this.#itemsOfJob.has(jobKey(job))
+    return this.#itemsOfJob.has(jobKey(job.fence, job.offset))
   }
 
   /** @param timeMs of the entry */
@@ -188,15 +188,11 @@ export class Outbox {
 
   #countForJob({ job }: OutboxItem, step: 1 | -1): void {
     if (job === undefined) return
-    const key = jobKey(job)
+    const key = jobKey(job.fence, job.offset)
     const items = (this.#itemsOfJob.get(key) ?? 0) + step
     if (items === 0) this.#itemsOfJob.delete(key)
     else this.#itemsOfJob.set(key, items)
   }
-}
-
-function jobKey({ fence, offset }: Pick<AcknowledgedJob, 'fence' | 'offset'>): string {
-  return `${fence} ${offset}`
 }
 
 const ROW = messageCodec(OutboxRowSchema)

@@ -10,6 +10,7 @@ import {
   type AddressedRecords,
   type Delivered,
   LastTransferSchema,
+  type OutcomeName,
   type RestatedRows,
   type ResultsCommand,
 } from '@millrace/proto'
@@ -31,7 +32,6 @@ import {
   storeJobs,
 } from './flow-changes.ts'
 import { flowsIn } from './flow-names.ts'
-import type { JobEnd } from './jobs-of-flow.ts'
 import { targetKey } from './outbox.ts'
 import { JOB_ENDS_LEVEL, RESULTS_LEVEL } from './result-levels.ts'
 import { RESULT_LIMITS } from './result-limits.ts'
@@ -280,7 +280,7 @@ export class PartitionResults {
     if (end === undefined) this.#countSettled(0, Number.POSITIVE_INFINITY, 'done', timestamp)
   }
 
-  #countSettled(from: number, to: number, end: JobEnd, timeMs: number): void {
+  #countSettled(from: number, to: number, end: OutcomeName, timeMs: number): void {
     const { jobs } = this.tables
     if (jobs.size === 0) return
     // The order decides that of the groups in a row, and must be the same on all replicas.
