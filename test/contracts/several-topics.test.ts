@@ -2,7 +2,8 @@
 /** One worker for several topics, in order of preference or by weights. */
 import { type Broker, startBroker } from '@millrace/broker'
 import { type Client, connect, json, type Topic, text } from '@millrace/client'
-import { afterEach, beforeEach, expect, expectTypeOf, onTestFinished, test } from 'vitest'
+import { afterEach, beforeEach, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
+import { Patience } from '../../packages/client/src/features/groups/member/patience.ts'
 
 interface Letter {
   readonly to: string
@@ -168,19 +169,24 @@ test.each([
 ])('$concurrency handlers start records in the ratio $weights', async ({ concurrency, weights, handler }) => {
   await Promise.all([urgent.appendMany(calls(100)), normal.appendMany(letters(100))])
   const seen: string[] = []
+  // A topic whose records are later than usual loses its turns. Here it keeps them, so the machine's speed does not matter.
+  vi.spyOn(Patience.prototype, 'limitMs', 'get').mockReturnValue(60_000)
+  vi.spyOn(Patience.prototype, 'isEarly').mockImplementation(Number.isFinite)
+  onTestFinished(() => void vi.restoreAllMocks())
   // Weights count only among topics that the worker has joined, so the first handlers wait for that.
   const joined = Promise.withResolvers<void>()
   await using worker = client.consume([urgent, normal], { group: 'mail', weights, concurrency }).run(({ topic }) => {
     if (seen.push(topic) <= concurrency) return joined.promise
+    if (seen.length === 100) vi.restoreAllMocks()
     return seen.length < 100 ? handler() : undefined
   })
   await worker.ready
   joined.resolve()
   await expect.poll(() => seen.length, { timeout: 20_000 }).toBe(200)
-  // 20 of 100. A topic whose records are late on a busy machine loses some turns.
+  // 20 of 100, apart from the first handlers.
   const lighter = seen.slice(0, 100).filter(topic => topic === (weights[0] === 1 ? 'urgent' : 'normal'))
-  expect(lighter.length).toBeGreaterThan(10)
-  expect(lighter.length).toBeLessThan(35)
+  expect(lighter.length).toBeGreaterThan(12)
+  expect(lighter.length).toBeLessThan(28)
 })
 
 test('with weights, all handlers work for the only topic that has records', async () => {

@@ -4,11 +4,14 @@ import { StatusBoard } from '../../../cluster/client-status.ts'
 import type { ReaderContext } from '../../../reader/reader-context.ts'
 import { GroupNode } from '../../../testing/group-node.ts'
 import type { GroupMemberOptions } from './group-member.ts'
+import { HandlerPlaces } from './handler-places.ts'
 
 /** What the member does every two seconds. */
 let beat: () => void = () => {}
 /** How long nothing that nodes have said was read. */
 let pausedMs = 0
+/** Replaces the running clock. */
+let frozenMs: number | undefined
 vi.mock('@millrace/record/real-timers', async original => ({
   ...(await original<typeof import('@millrace/record/real-timers')>()),
   setInterval: (run: () => void) => {
@@ -17,7 +20,7 @@ vi.mock('@millrace/record/real-timers', async original => ({
 }))
 vi.mock('../../../base/running-clock.ts', async original => {
   const clock = await original<typeof import('../../../base/running-clock.ts')>()
-  return { ...clock, runningMs: () => clock.runningMs() + pausedMs }
+  return { ...clock, runningMs: () => frozenMs ?? clock.runningMs() + pausedMs }
 })
 const { GroupMember } = await import('./group-member.ts')
 
@@ -27,7 +30,9 @@ const AWAY = new MillraceError('UNREACHABLE', 'no broker answers')
 function startMember({
   start = () => {},
   topic = async () => {},
+  places,
 }: {
+  readonly places?: HandlerPlaces
   readonly start?: GroupMemberOptions['start']
   /** Asks for the topic. */
   readonly topic?: () => Promise<void>
@@ -62,6 +67,7 @@ function startMember({
     concurrency: 1,
     fetchesAhead: false,
     start,
+    ...(places && { places }),
     joined: () => {},
     failed: error => expect.unreachable(error.message),
   })
@@ -149,6 +155,37 @@ test('a record that comes again on a new stream leaves the room of the member as
   await expect.poll(done).toEqual([0n, 1n, 2n])
   // It is given once a turn, and may come with the next message.
   await expect.poll(room).toBe(3)
+})
+
+test('a preferred member keeps its free places while a node with a backlog has sent only some records', async () => {
+  frozenMs = 1_000
+  onTestFinished(() => {
+    frozenMs = undefined
+  })
+  const places = new HandlerPlaces(2)
+  const handlers: (() => void)[] = []
+  const { member, node } = startMember({
+    places,
+    start: (running, partition) => {
+      handlers.push(() => {
+        partition.settle(running, 'done', {})
+        member.settled(running)
+      })
+    },
+  })
+  places.add({ running: 0, overdue: 0, coming: 0, work: () => {} })
+  const room = () => node.requests.reduce((sum, { grant }) => sum + grant, 0)
+  await expect.poll(room).toBe(2)
+  node.handOut(0)
+  node.handOut(1)
+  await expect.poll(() => handlers.length).toBe(2)
+  for (const end of handlers.splice(0)) end()
+  await expect.poll(room).toBe(4)
+  node.handOut(2)
+  await expect.poll(() => handlers.length).toBe(1)
+  expect(member.coming).toBe(2)
+  frozenMs += 1_000
+  expect(member.coming).toBe(0)
 })
 
 test('a node is not given up before its answers were read', async () => {

@@ -430,9 +430,9 @@ export class GroupMember implements PlaceUser, RoomUser {
 
   /** Keeps free places for records that nodes seem to have. */
   #keepPlaces(): void {
-    const isEarly = this.#patience.isEarly(runningMs())
+    const hasMore = (link: NodeLink): boolean => link.isWaiting || this.#patience.isEarly(runningMs() - link.backlogMs)
     if (this.#running >= this.places) this.#patience.end()
-    else if ([...this.#links.values()].some(link => link.isWaiting || (isEarly && link.isUsedUp))) this.#awaitRecords()
+    else if ([...this.#links.values()].some(hasMore)) this.#awaitRecords()
   }
 
   #awaitRecords(): void {

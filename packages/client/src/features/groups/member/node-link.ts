@@ -61,8 +61,8 @@ export class NodeLink {
   isWaiting = false
   /** Whether it was asked for room back since it has said so. It may have said it before the last grant arrived. */
   isWaitingChecked = false
-  /** Whether it has sent all records for which it had room. */
-  isUsedUp = false
+  /** When the node last used up its room, or got room for waiting records: more are probably on their way. */
+  backlogMs = Number.NEGATIVE_INFINITY
   /** Whether the transport has asked for the first request. */
   hasBegun = false
   readonly #lease: ReadLease
@@ -157,9 +157,9 @@ export class NodeLink {
 
   grant(records: number): void {
     this.granted += records
+    if (this.isWaiting) this.backlogMs = runningMs()
     this.isWaiting = false
     this.isWaitingChecked = false
-    this.isUsedUp = false
     this.#next.grant += records
     this.#sendSoon()
   }
@@ -346,7 +346,7 @@ export class NodeLink {
       // What an earlier stream did not deliver comes again, and takes up no room.
       if (event.event.case === 'handedOut') {
         this.granted = Math.max(0, this.granted - countOffsets(event.event.value.offsets))
-        this.isUsedUp = this.granted === 0
+        if (this.granted === 0) this.backlogMs = runningMs()
       }
       this.#events.event(event)
     }

@@ -12,7 +12,6 @@ const LAST_SHARE = 0.25
 export class Patience {
   #usualMs = USUAL_MS
   #sinceMs: number | undefined
-  #cameMs = Number.NEGATIVE_INFINITY
 
   get limitMs(): number {
     return 2 * this.#usualMs
@@ -23,9 +22,9 @@ export class Patience {
     return this.#sinceMs !== undefined && nowMs - this.#sinceMs < this.limitMs
   }
 
-  /** Whether a node that has just sent records had no time yet to say that it has more. */
-  isEarly(nowMs: number): boolean {
-    return nowMs - this.#cameMs < this.#usualMs
+  /** Whether a node that had a backlog `agoMs` ago has had no time yet to send more. */
+  isEarly(agoMs: number): boolean {
+    return agoMs < this.#usualMs
   }
 
   /** There are free places, and a node seems to have records. @returns false where that is known: time runs only once */
@@ -41,7 +40,6 @@ export class Patience {
       const tookMs = Math.min(nowMs - this.#sinceMs, USUAL_MAX_MS)
       this.#usualMs += (tookMs - this.#usualMs) * LAST_SHARE
     }
-    this.#cameMs = nowMs
     this.end()
   }
 
