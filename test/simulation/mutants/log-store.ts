@@ -67,11 +67,6 @@ export const LOG_STORE: readonly Mutant[] = [
     ],
   },
   {
-    name: 'one-salt-for-all-segments',
-    description: 'rounds of a trimmed segment are accepted as part of the segment that overwrites it',
-    edits: [{ file: 'log-store/log/log-writer.ts', from: 'random(salt)', to: 'random(new Uint8Array(salt.length))' }],
-  },
-  {
     name: 'one-copy-of-the-votes',
     description: 'term and vote are written once, not twice',
     edits: [

@@ -6,6 +6,7 @@ import { beforeAll, describe, expect, test } from 'vitest'
 import type { GroupLog, LogStore } from '../contract/log-store.ts'
 import { readMark } from '../files/mark-file.ts'
 import { decodeRoundRecord, encodeRoundRecord, ROUND_RECORD_BYTES } from '../files/round-record.ts'
+import { decodeSegmentHeader } from '../files/segment-header.ts'
 import { FaultDisk, openOn, samplePositions, seededRandom, TestLog, testBase, written } from '../testing/index.ts'
 import { allOf, FOLDER, GROUP, hex, lastRoundLength, makeSample, type Sample } from '../testing/sample-log.ts'
 
@@ -91,6 +92,16 @@ test('a log that ends below the mark has an uncertain end, until the host clears
   expect(uncertain.recovered.uncertainUntil).toEqual({ index: mark.lastIndex, term: mark.lastTerm })
   await written(uncertain, { clearsUncertain: true })
   expect(only(await openOn(later.losePower())).recovered.uncertainUntil).toBe(undefined)
+})
+
+test('each segment has a salt of its own, so that a client cannot forge a record', () => {
+  const segments = sample.clean.files().filter(path => path.endsWith('.log'))
+  const salts = segments.map(path => {
+    const header = decodeSegmentHeader(sample.clean.contentOf(path))
+    if (typeof header === 'string') throw new Error(header)
+    return hex(header.salt)
+  })
+  expect(new Set(salts).size).toBe(segments.length)
 })
 
 describe('garbage after the end', () => {
