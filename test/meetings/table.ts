@@ -18,9 +18,6 @@ import * as jobs from './questions/jobs.ts'
 import * as keys from './questions/keys.ts'
 import * as records from './questions/records.ts'
 
-/** The known fault `results-after-more-partitions`. It shows only in some runs, so no cell can be expected to fail for it. */
-const RESULTS_AFTER_MORE_PARTITIONS: Allowance = 'reordered'
-
 const DELETED: readonly Allowance[] = ['lost', 'UNKNOWN_TOPIC', 'TOPIC_REPLACED']
 const WORKER_DELETED: readonly Allowance[] = [...DELETED, 'GROUP_DELETED', 'RECORD_TAKEN_BACK']
 
@@ -79,7 +76,7 @@ export const TABLE: Readonly<Record<string, Row>> = {
       groups: runs(),
       kafka: runs(),
       schedules: runs(),
-      results: runs(RESULTS_AFTER_MORE_PARTITIONS),
+      results: runs(),
       flows: runs(),
       keys: cannotOccur(HAS_KEYS, keys.refusesPartitions('accounts')),
       streams: cannotOccur(HAS_KEYS, keys.refusesPartitions('chats')),
@@ -139,7 +136,7 @@ export const TABLE: Readonly<Record<string, Row>> = {
   },
   'a node is behind': {
     event: nodeBehind,
-    cells: { ...OUTAGE, appends: asks(records.readHasNewPartitions), results: runs(RESULTS_AFTER_MORE_PARTITIONS) },
+    cells: { ...OUTAGE, appends: asks(records.readHasNewPartitions) },
   },
   'a replica is made from a snapshot': { event: fromSnapshot, cells: REMOVAL },
   'a node stays down': { event: nodeStaysDown, cells: OUTAGE },

@@ -18,6 +18,12 @@ export const EARLIER_IS_MISSING = hasCommit(EARLIER) ? undefined : `commit ${EAR
 /** Its nodes run the earlier version. */
 class EarlierCluster extends TestCluster {
   earlierNodes: readonly AsyncDisposable[] = []
+  /** The nodes with ids up to this one run the current version. */
+  lastUpgraded = 0
+}
+
+export function runsEarlierVersion(cluster: TestCluster, node: number): boolean {
+  return cluster instanceof EarlierCluster && node > cluster.lastUpgraded
 }
 
 export async function startEarlierCluster(options: ClusterOptions): Promise<TestCluster> {
@@ -45,6 +51,7 @@ export const upgrade: ClusterEvent = async ({ cluster }, programs) => {
   if (!(cluster instanceof EarlierCluster)) throw new Error('the nodes do not run the earlier version')
   for (const [at, earlierNode] of cluster.earlierNodes.entries()) {
     await earlierNode[Symbol.asyncDispose]()
+    cluster.lastUpgraded = at + 1
     await cluster.nodes[at]!.restart()
     await programs.progress()
   }

@@ -8,6 +8,7 @@ import { createIdentity, listIdentities, revokeIdentity, tokenOf } from '../base
 import type { Feature } from '../base/program.ts'
 import { named, topicOf } from '../base/records.ts'
 import { NODES, type Request, until } from '../base/stage.ts'
+import { runsEarlierVersion } from '../events/upgrade.ts'
 
 const TOPIC = 'guarded'
 
@@ -45,7 +46,8 @@ export const tokens: Feature = async program => {
     const [name, fromMs] = [`guest-${number}`, Date.now()]
     await createIdentity(stage, node, name, TOPIC, { signal })
     const next = (node % NODES.length) + 1
-    if (!(await counts(name, next, { signal }).catch(() => true)))
+    // The earlier version refuses a new token for good while the catalogue has no leader.
+    if (!runsEarlierVersion(stage.cluster, next) && !(await counts(name, next, { signal }).catch(() => true)))
       program.findings.push(finding('UNAUTHENTICATED', `node ${next} refuses the new token of ${name}`, since(fromMs)))
     if (number % 2 === 1) await revokeIdentity(stage, node, name, { signal })
     guests.set(name, { exists: number % 2 === 0, ...since(fromMs) })
