@@ -123,14 +123,16 @@ function largeJsonRecords(topic: string): readonly (RouteCall & { readonly statu
   const times = (count: number, item: string): string => Array(count).fill(item).join()
   const all = (records: string) => ['/v1/records', `{"records":[${records}]}`] as const
   const settle = (acks: string) => [`/v1/topics/${topic}/groups/${LARGE.group}/settle`, `{"ack":[${acks}]}`] as const
-  const ackOf = (records: string): string => `{"receipt":"0-1-2","append":[${records}]}`
+  const ackOf = (records: string, offset: number = 1): string => `{"receipt":"0-${offset}-2","append":[${records}]}`
+  const acks = Array.from({ length: 11_000 }, (_, offset) => ackOf(recordOf('1'), offset))
   const bodies: readonly (readonly [name: string, status: number, path: string, body: string])[] = [
     ['23,000 records of two topics', 200, ...all(times(11_500, `${recordOf('1')},${recordOf('2', 'routes')}`))],
     ['too many records', 400, ...all(times(60_000, recordOf('1')))],
     ['a record of small values among others', 200, ...all(recordOf(`[${times(340_000, '{}')}]`))],
     ['too large a record among others', 413, ...all(recordOf(`[${times(660_000, '{}')}]`))],
     ['23,000 results of one job', 200, ...settle(ackOf(times(23_000, recordOf('1'))))],
-    ['results of 11,000 jobs', 200, ...settle(times(11_000, ackOf(recordOf('1'))))],
+    ['results of 11,000 jobs', 200, ...settle(acks.join())],
+    ['11,000 results of one receipt', 400, ...settle(times(11_000, ackOf(recordOf('1'))))],
   ]
   const headers = { 'content-type': 'application/json' }
   return bodies.map(([name, status, path, body]) => ({ name, path, method: 'POST', headers, body, status }))

@@ -110,15 +110,18 @@ function killWorker(pool: WorkerPool<WorkerSettings, OrderEvent>, size: number):
   ready[Math.floor(Math.random() * ready.length)]?.child.kill(Math.random() < 0.5 ? 'SIGKILL' : 'SIGUSR2')
 }
 
-/** Asks, for results that have just become readable, whether their orders are done. @returns what is wrong */
+/** Asks, for results that have just become readable, whether their orders are acknowledged. @returns what is wrong */
 async function watchResults(client: Client, signal: AbortSignal): Promise<readonly string[]> {
   const violations: string[] = []
   try {
     for await (const { records } of topicsOf(client).invoices.read({ from: 'earliest', live: true, signal })) {
       for (const { value } of Array.from(records).slice(-1)) {
         const place = { partition: value.partition, offset: value.offset }
-        const { state } = await persist('the state of an order', () => client.groups.find('orders', GROUP, place))
-        if (state !== 'done') violations.push(`a result of order ${value.order} was read while the order was ${state}`)
+        const found = await persist('the state of an order', () => client.groups.find('orders', GROUP, place))
+        // An order ends with its last result. Until then it counts as handed out, but no member has it.
+        const isInTransit = found.state === 'handedOut' && found.member === undefined
+        if (found.state !== 'done' && !isInTransit)
+          violations.push(`a result of order ${value.order} was read while the order was ${found.state}`)
       }
     }
   } catch (error) {
