@@ -62,7 +62,7 @@ export class NodeLink {
   /** Whether it was asked for room back since it has said so. It may have said it before the last grant arrived. */
   isWaitingChecked = false
   /** When the node last used up its room, or got room for waiting records: more are probably on their way. */
-  backlogMs = Number.NEGATIVE_INFINITY
+  backlogMs: number = Number.NEGATIVE_INFINITY
   /** Whether the transport has asked for the first request. */
   hasBegun = false
   readonly #lease: ReadLease
