@@ -49,6 +49,7 @@ test('a release puts off its key in a group without order', async () => {
   await createTopic('hooks', ['a', 'a', 'b'])
   await send('hooks/groups', { group: 'g', order: 'none' })
   const [{ receipt }] = await take('hooks', '?waitMs=20s')
+  await expect(send('hooks/groups/g/settle', { nack: [{ receipt, key: true }] })).rejects.toThrow('nack.0.key')
   await send('hooks/groups/g/settle', { release: [{ receipt, delayMs: 3_600_000, key: true }] })
   expect(await take('hooks', '?max=3&waitMs=20s')).toMatchObject([{ key: 'b' }])
 })

@@ -18,6 +18,8 @@ const failureObject = v.object(
     receipt,
     delayMs: v.optional(v.pipe(numberOf('delayMs'), v.transform(Math.round))),
     reason: v.optional(v.string('must be text'), ''),
+    // Callers may send whole records, whose keys are no booleans.
+    key: v.optional(v.custom(key => key !== true, 'can be true only in the list "release"')),
   },
   'must be a receipt, or {"receipt":…,"delayMs":5000,"reason":"…"}',
 )
@@ -61,7 +63,7 @@ export async function settleRoute(route: RouteCall): Promise<void> {
     settleRecords.input.field.settlements,
     RESULT_DEPTH,
   )
-  const failed = (entries: typeof release, outcome: SettledAs) =>
+  const failed = (entries: typeof nack, outcome: SettledAs) =>
     entries.map(entry => {
       const { receipt: text, delayMs, reason, key } = typeof entry === 'string' ? { receipt: entry, reason: '' } : entry
       return {
