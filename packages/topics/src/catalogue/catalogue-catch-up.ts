@@ -56,7 +56,7 @@ export class CatalogueCatchUp {
       if (this.#clock.monotonicMs() >= warnAtMs) {
         warnAtMs = Number.POSITIVE_INFINITY
         const effect =
-          'its retention waits, and partitions that it has begun to lead hand out no records and take no records with ids'
+          'its retention waits, and partitions that it has begun to lead hand out no records and take no records with id or partOf'
         this.#log({ level: 'warn', message: `this node cannot catch up with the catalogue, so ${effect}: ${problem}` })
       }
       await new Promise<void>(resolve => {
