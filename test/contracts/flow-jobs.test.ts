@@ -110,6 +110,31 @@ test('cancelled jobs never run, new ones are refused for a day, and the next flo
   expect(await client.flows.get(FLOW)).toMatchObject({ state: 'waiting', after: [{ appended: 1, ended: 1 }] })
 })
 
+test('a partition that is added after a cancel refuses new jobs too', async () => {
+  const { broker, client, topic, schedule } = await start()
+  await client.groups.ensure('rows', 'rows')
+  await schedule(1)
+  await client.flows.cancel(FLOW, { jobs: true })
+  await client.topics.alter('rows', { partitions: 3 })
+  await broker.idle('rows', 'rows', { timeoutMs: SOON.timeout })
+  await expect(topic('rows').append({ value: 'a', partition: 2, partOf: FLOW })).rejects.toThrow('was cancelled')
+})
+
+test.for([0, 1])('a failed job still counts when its group is deleted, beside %i that are done', async done => {
+  const { broker, client, topic, work } = await start()
+  const after = [{ group: 'scan', jobs: done + 1, onParked: 'count' } as const, { group: 'files', jobs: done + 1 }]
+  await topic('reports').schedule({ id: FLOW.id, value: '', after })
+  await topic('files').appendMany(['bad', 'good'].slice(0, done + 1).map(value => ({ value, partOf: FLOW })))
+  const worker = topic('files')
+    .consume({ group: 'scan', attemptsMax: 1 })
+    .run(({ value }, delivery) => (value === 'bad' ? delivery.nack() : undefined))
+  await broker.idle('files', 'scan', { timeoutMs: SOON.timeout })
+  await worker.stop()
+  await client.groups.delete('files', 'scan')
+  await work('files')
+  expect(await client.flows.get(FLOW)).toMatchObject({ state: 'finished', after: [{ done, failed: 1 }, {}] })
+})
+
 test('the jobs of a deleted topic’s flow neither count for the next one nor are cancelled with it', async () => {
   const { client, schedule, append, work } = await start()
   await append(['a', 'b'])

@@ -377,6 +377,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
   'millrace.v1alpha1.GroupJobs': {
     group: 16,
     counts: 16,
+    is_deleted: 16,
   },
   'millrace.v1alpha1.GroupRange': {
     first: 3,

@@ -16,6 +16,7 @@ import { MillraceError } from '@millrace/record'
 import { flowKey } from '../state/flow-names.ts'
 import { compareIds, flowBytes, hasOtherKey } from '../state/flow-table.ts'
 import { RESULT_LIMITS } from '../state/result-limits.ts'
+import { lastGrowthMs, reportsOfAddedPartitions } from './added-partitions.ts'
 import { FlowCloser } from './flow-closer.ts'
 import { FlowEnder } from './flow-ender.ts'
 import { ReportReceiver } from './report-receiver.ts'
@@ -32,6 +33,8 @@ export class FlowLeader {
   readonly closer: FlowCloser
   readonly ender: FlowEnder
   readonly #term: ResultsTerm
+  /** The last addition of partitions that {@link closeInAddedPartitions} has followed. */
+  #growthMs = 0
 
   constructor(term: ResultsTerm) {
     this.#term = term
@@ -144,6 +147,17 @@ export class FlowLeader {
     this.ender.check(ids)
     for (const id of ids) this.closer.close(id)
     return answers
+  }
+
+  /** Extends earlier cancels to the partitions that were added since. @throws MillraceError as a proposal does */
+  async closeInAddedPartitions(): Promise<void> {
+    const { tables, options } = this.#term
+    if (tables.flows.endedBytes === 0) return
+    const growthMs = lastGrowthMs(options.machine.state)
+    if (growthMs === this.#growthMs || growthMs + RESULT_LIMITS.endedFlowMs < options.timeMs()) return
+    for (const request of reportsOfAddedPartitions(tables.flows, options.machine.state, options.timeMs()))
+      await this.report(request)
+    this.#growthMs = growthMs
   }
 
   /**

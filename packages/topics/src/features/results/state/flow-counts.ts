@@ -78,14 +78,23 @@ function isSame(a: JobSource, b: JobSource): boolean {
   return a.partition === b.partition && a.topicId === b.topicId
 }
 
-/** Jobs that have ended stay so, even if the partition has lost the counts of a deleted group. */
+/** Jobs that have ended or failed stay so, even if the partition has lost the counts of a deleted group. */
 function merged(known: JobsReport | undefined, report: JobsReport): JobsReport {
   const groups = new Map(report.groups.map(jobs => [jobs.group, jobs]))
-  for (const jobs of known?.groups ?? [])
-    if (endedOf(jobs.counts) > endedOf(groups.get(jobs.group)?.counts))
-      groups.set(jobs.group, { ...jobs, counts: { ...jobs.counts!, parked: 0n } })
+  for (const before of known?.groups ?? []) {
+    const now = groups.get(before.group) ?? { ...before, isDeleted: true }
+    const counts = (endedOf(before.counts) > endedOf(now.counts) ? before : now).counts!
+    const parked = stillParked((now.isDeleted ? before : now).counts!, counts)
+    groups.set(before.group, { ...now, counts: { ...counts, parked } })
+  }
   const appended = known !== undefined && known.appended > report.appended ? known.appended : report.appended
   return { ...report, id: '', appended, groups: [...groups.values()] }
+}
+
+/** The jobs that have ended since `earlier` may be its parked ones, which must not count twice. */
+function stillParked(earlier: JobCounts, later: JobCounts): bigint {
+  const parked = earlier.parked + endedOf(earlier) - endedOf(later)
+  return parked > 0n ? parked : 0n
 }
 
 function bytesOf(sources: readonly JobSource[]): number {
