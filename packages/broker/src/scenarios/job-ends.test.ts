@@ -51,5 +51,8 @@ test('a release puts off its key in a group without order', async () => {
   const [{ receipt }] = await take('hooks', '?waitMs=20s')
   await expect(send('hooks/groups/g/settle', { nack: [{ receipt, key: true }] })).rejects.toThrow('nack.0.key')
   await send('hooks/groups/g/settle', { release: [{ receipt, delayMs: 3_600_000, key: true }] })
-  expect(await take('hooks', '?max=3&waitMs=20s')).toMatchObject([{ key: 'b' }])
+  const others = await take('hooks', '?max=3&waitMs=20s')
+  expect(others).toMatchObject([{ key: 'b' }])
+  // A whole record has a member `key` too.
+  expect(await send('hooks/groups/g/settle', { release: others })).toMatchObject({ settled: 1 })
 })

@@ -25,10 +25,7 @@ const failureObject = v.object(
 )
 /** Not `v.union`, whose message does not say what is wrong in the object. */
 const failure = v.lazy(entry => (typeof entry === 'string' ? receipt : failureObject))
-const releaseObject = v.object(
-  { ...failureObject.entries, key: v.optional(v.boolean('must be true or false')) },
-  failureObject.message,
-)
+const releaseObject = v.object({ ...failureObject.entries, key: v.optional(v.unknown()) }, failureObject.message)
 const released = v.lazy(entry => (typeof entry === 'string' ? receipt : releaseObject))
 const doneObject = closedObject(
   { receipt, append: v.optional(v.array(resultSchema, 'must be a list of records'), []) },

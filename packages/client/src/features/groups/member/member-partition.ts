@@ -139,7 +139,7 @@ export class MemberPartition {
     if (settled !== undefined) this.link?.settle(this.partition, settled)
     // Taken away a moment ago: it is only for the handler to know.
     else record.outcome ??= outcome
-    if (details?.putOffKey === undefined || record.lock !== 0) return
+    if (settled === undefined || details?.putOffKey === undefined || record.lock !== 0) return
     this.#puttingOff.add(record)
     this.giveBack(undefined, other => other.hasKey(details.putOffKey!))
   }
