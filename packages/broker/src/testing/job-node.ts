@@ -1,6 +1,6 @@
 /** Jobs with results over HTTP, and transfers that a test can hold up. */
 import { ResultService } from '@millrace/proto'
-import { MillraceError } from '@millrace/record'
+import { type FlowName, MillraceError } from '@millrace/record'
 import { expect, vi } from 'vitest'
 import type { BrokerContext } from '../core/cluster/broker-context.ts'
 
@@ -27,11 +27,11 @@ export class JobNode {
   }
 
   /** Has the group `work` do the next job of a topic. @param to the topic that gets one result */
-  async doJob(topic: string, to?: string): Promise<void> {
+  async doJob(topic: string, to?: string, partOf?: FlowName): Promise<void> {
     const group = `/${topic}/groups/work`
     const { records } = await this.call<{ records: { receipt: string }[] }>('POST', `${group}/take?max=1&waitMs=10000`)
     const { receipt } = records[0]!
-    const ack = [to === undefined ? receipt : { receipt, append: [{ topic: to, value: 'result' }] }]
+    const ack = [to === undefined ? receipt : { receipt, append: [{ topic: to, value: 'result', partOf }] }]
     expect(await this.call('POST', `${group}/settle`, { ack })).toMatchObject({ settled: 1 })
   }
 

@@ -26,6 +26,8 @@ function lineOf(mismatch: ResultMismatch): string {
         : 'its last record is missing'
       return `flow ${JSON.stringify(mismatch.id)} of ${mismatch.topic} ended after the last entry that its own partition has; ${advice}`
     }
+    case 'flowLostJobs':
+      return `flow ${JSON.stringify(mismatch.id)} of ${mismatch.topic} has lost jobs that were added in ${mismatch.to}: make them again, and finish it if it still waits then`
     case 'flowWithoutJobs':
       return `flow ${JSON.stringify(mismatch.id)} of ${mismatch.topic} waits for jobs of ${mismatch.jobs}, which is not in the backup: finish or cancel it`
   }

@@ -11,7 +11,7 @@ test('a restore drops the reports in the homes of flows, except those of deleted
     timeMs: 0,
     nextOffset: 0,
     forgotten: [],
-    results: { ...nothing, reportingTopics: [1, 2, 3] },
+    results: { ...nothing, deliveredJobs: new Map(), receivedJobs: new Map(), reportingTopics: [1, 2, 3] },
   }
   expect(compareResults(catalogue, [copy]).commands.get(5)).toEqual([
     { case: 'forgetCounts', value: { topicIds: [2n, 3n] } },

@@ -111,6 +111,24 @@ test('a chain is copied from its first step on, and results that go back are rep
   await expect.poll(() => after.node.records('orders'), { timeout: 20_000 }).toBe(2)
 })
 
+test('a flow is reported if jobs that it has added are lost, and not if they are in an outbox', async () => {
+  const { node, backUp } = await original('pages', 'lists', 'reports')
+  const addJob = async (id: string) => {
+    await node.call('POST', `/lists/records?partOf=reports/${id}`, 'list')
+    await node.doJob('lists', 'pages', { topic: 'reports', id })
+  }
+  beforeCopy.set(2, async () => {
+    await addJob('lost')
+    await node.delivered()
+    node.holdTransfers()
+    await addJob('in-transit')
+  })
+  expect((await backUp()).mismatches).toEqual([
+    { kind: 'lost', from: 'lists/0', to: 'pages/0', offset: 0 },
+    { kind: 'flowLostJobs', topic: 'reports', id: 'lost', to: 'pages/0' },
+  ])
+})
+
 test('a flow goes on after a restore, and one that ended between two copies is reported', async () => {
   const { node, backUp } = await original('reports', 'rows', 'pages')
   for (const _ of [1, 2]) await node.call('POST', '/rows/records?partOf=reports/import', 'row')
