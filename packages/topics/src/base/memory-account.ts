@@ -6,6 +6,7 @@
  * A full account must not block the work that empties it:
  * - New things are refused at the limit ({@link MemoryAccount.take}).
  * - What open flows need in order to end may use a reserve above the limit.
+ * - An early step of those flows can use up the reserve. Later steps then get an overdraft, a few flows at a time.
  * - Readers, members and their work go on, unless their kind has more than its share ({@link MemoryAccount.isOverShare}).
  *
  * The reserve and all shares together are less than the limit once more.
@@ -17,6 +18,8 @@ import type { MemoryLevel, PeerMemory } from './peer-memory.ts'
 /** The sizes are summed at most this often, and only when somebody asks. */
 const MEASURE_MS = 250
 const RESERVE_PER_LIMIT = 1 / 4
+/** Includes the reserve. */
+const OVERDRAFT_PER_LIMIT = 1 / 2
 /** The last request may end in the reserve. Otherwise a node would refuse just below its limit, and never report that it is full. */
 const EXCESS_PER_LIMIT = 1 / 16
 const SHARE_PER_LIMIT = 1 / 8
@@ -40,6 +43,8 @@ export interface MemoryRequest {
   readonly what: string
   readonly code: 'SCHEDULE_FULL' | 'THROTTLED'
   readonly mayUseReserve?: boolean
+  /** Called only if the request would be refused otherwise. */
+  readonly mayOverdraw?: () => boolean
 }
 
 /** Must be called once, when the entry is applied or has failed. */
@@ -97,15 +102,11 @@ export class MemoryAccount {
    * @param nodes all nodes that will keep it
    * @throws MillraceError with the code of the request, if this node or one of `nodes` has no memory for it
    */
-  take({ bytes, what, code, mayUseReserve = false }: MemoryRequest, nodes: readonly number[]): EndRequest {
+  take(request: MemoryRequest, nodes: readonly number[]): EndRequest {
+    const { bytes } = request
     if (bytes <= 0) return () => undefined
-    if (!this.#fits(bytes, mayUseReserve)) throw this.refusal(what, code)
-    for (const node of nodes) {
-      const level = this.#peers?.levelOf(node) ?? 'free'
-      if (level === 'free' || (level === 'full' && mayUseReserve)) continue
-      const message = `node ${node}, which has a replica, has no memory for ${what}: it has reached its ${SETTING}`
-      throw new MillraceError(code, message, { details: { limit: SETTING, node } })
-    }
+    const refusal = this.#refusalOf(request, nodes)
+    if (refusal !== undefined && !this.#allowsOverdraft(request)) throw refusal
     this.#pendingBytes += bytes
     return () => {
       this.#pendingBytes -= bytes
@@ -131,6 +132,26 @@ export class MemoryAccount {
     const kept = `it keeps ${this.#usedBytes()} of ${this.bytesMax} bytes (${SETTING}), most for ${kind}: ${remedy}`
     const details = { limit: SETTING, max: this.bytesMax }
     return new MillraceError(code, `this node has no memory for ${what}: ${kept}`, { details })
+  }
+
+  #refusalOf(
+    { bytes, what, code, mayUseReserve = false }: MemoryRequest,
+    nodes: readonly number[],
+  ): MillraceError | undefined {
+    if (!this.#fits(bytes, mayUseReserve)) return this.refusal(what, code)
+    for (const node of nodes) {
+      const level = this.#peers?.levelOf(node) ?? 'free'
+      if (level === 'free' || (level === 'full' && mayUseReserve)) continue
+      const message = `node ${node}, which has a replica, has no memory for ${what}: it has reached its ${SETTING}`
+      return new MillraceError(code, message, { details: { limit: SETTING, node } })
+    }
+    return undefined
+  }
+
+  /** Peers report only their level, so this node's own account bounds the overdraft. It can do so only if it is full too. */
+  #allowsOverdraft({ bytes, mayOverdraw }: MemoryRequest): boolean {
+    const fits = this.#usedBytes() + bytes <= this.bytesMax * (1 + OVERDRAFT_PER_LIMIT)
+    return fits && this.level !== 'free' && mayOverdraw?.() === true
   }
 
   get #reserveEnd(): number {

@@ -15,6 +15,7 @@ import { flowKey } from './flow-names.ts'
 import { JobIndex } from './job-index.ts'
 import { type EndedJobs, JOBS_CODEC, type JobsOfFlow, noEndedJobs, withAdded } from './jobs-of-flow.ts'
 import { OffsetRanges } from './offset-ranges.ts'
+import { RESULT_LIMITS } from './result-limits.ts'
 import { type Row, RowTable } from './row-table.ts'
 import { SettledRanges } from './settled-ranges.ts'
 
@@ -51,6 +52,16 @@ export class FlowJobs {
   /** In memory, without the counts of consumer groups. */
   get bytes(): number {
     return this.#flowBytes + this.#index.size * MEMORY_SIZES.jobRange
+  }
+
+  /** Whether as many flows as one transfer may bring have jobs here that no group has ended. */
+  get hasBacklog(): boolean {
+    let open = 0
+    for (const { jobs, groups } of this.table.all.values()) {
+      const isEnded = (group: EndedJobs): boolean => group.jobs.size === jobs.size && group.delivering === undefined
+      if (jobs.size > 0 && ![...groups.values()].some(isEnded) && ++open >= RESULT_LIMITS.transferFlows) return true
+    }
+    return false
   }
 
   /** The memory that a batch adds, with the counts of one group. @param names as for {@link appended} */

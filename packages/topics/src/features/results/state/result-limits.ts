@@ -14,6 +14,8 @@ export const RESULT_LIMITS = {
   entryBytes: 1_048_576,
   /** Small items are merged into transfers of this size. */
   transferBytes: 262_144,
+  /** Flows to which one transfer adds jobs. Each may cost the target far more memory than its records have bytes. */
+  transferFlows: 128,
   /** Acknowledgements with results that a replica remembers, for members that send them again. */
   countedJobs: 16_384,
   /** Callers of `appendAll` that a partition remembers. Replicated. */
