@@ -2,7 +2,8 @@
 import { hash, randomBytes } from 'node:crypto'
 import { type StartBrokerOptions, startBroker } from '@millrace/broker'
 import { connect, text } from '@millrace/client'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { MemoryAccount } from '../../packages/topics/src/base/memory-account.ts'
 
 const FLOW = { topic: 'reports', id: 'import' }
 const SOON = { timeout: 20_000 }
@@ -146,6 +147,114 @@ test('the jobs of a deleted topic’s flow neither count for the next one nor ar
   await expect.poll(() => client.flows.get(FLOW), SOON).toMatchObject({ after: [{ appended: 1 }] })
   await client.flows.cancel(FLOW, { jobs: true })
   expect(await work()).toEqual(['a', 'b'])
+})
+
+test('the job of a deleted topic’s flow is no repeat in the next flow of that name', async () => {
+  const { broker, client, topic, schedule, work } = await start()
+  const append = (id: string) => topic('rows').append({ id, value: id, partition: 0, partOf: FLOW })
+  await append('a')
+  await work()
+  await client.topics.delete('reports')
+  await client.topics.create('reports')
+  await schedule(1)
+  await expect(append('a')).rejects.toThrow('outside its flow')
+  await append('b')
+  await work()
+  await broker.idle('rows', 'rows')
+  expect(await append('b')).toMatchObject({ duplicate: true })
+})
+
+test.for(['expired', 'deleted'])(
+  'an inner flow does not belong to the successor of an outer flow that is %s',
+  async end => {
+    const { broker, client, topic, schedule, work } = await start()
+    const inner = (id: string) =>
+      topic('files').schedule({ id, value: '', after: { group: 'rows', jobs: 1 }, partOf: FLOW })
+    await schedule(1, 'files')
+    const old = await inner('old')
+    if (end === 'expired') await client.flows.finish(FLOW).then(() => broker.advanceTime(DAY_MS))
+    else await client.topics.delete('reports').then(() => client.topics.create('reports'))
+    await schedule(1, 'files')
+    await inner('new')
+    await work('files')
+    expect(await client.flows.cancel(FLOW, { jobs: true })).toMatchObject({ after: [{ needed: 1 }] })
+    expect((await client.flows.get(old))?.state).toBe('waiting')
+  },
+)
+
+test('a flow with jobs cannot be a part of itself', async () => {
+  const { topic } = await start()
+  const flow = { id: FLOW.id, value: '', after: { group: 'rows', jobs: 1 }, partOf: FLOW }
+  await expect(topic('reports').schedule(flow)).rejects.toThrow('would wait for itself')
+})
+
+test('a cancel leaves the records to other groups while the group of the flow has not started', async () => {
+  const { client, schedule, append, work } = await start()
+  await client.groups.ensure('rows', 'rows')
+  await schedule(2, 'import')
+  await append(['a', 'b'])
+  await expect.poll(() => client.flows.get(FLOW), SOON).toMatchObject({ after: [{ appended: 2 }] })
+  await client.flows.cancel(FLOW, { jobs: true })
+  expect(await work()).toEqual(['a', 'b'])
+})
+
+test('a cancel passes down to an inner flow outside the topic of its condition', async () => {
+  const { client, topic } = await start()
+  const after = { topic: 'rows', group: 'rows', jobs: 1 }
+  await topic('reports').schedule({ id: FLOW.id, value: '', after })
+  const inner = await topic('files').schedule({ id: 'a', value: '', after, partOf: FLOW })
+  await client.flows.cancel(FLOW, { jobs: true })
+  expect((await client.flows.get(inner))?.state).toBe('cancelled')
+})
+
+test('a group that starts behind a job does not end it for another group', async () => {
+  const { broker, client, topic, schedule, append, work } = await start()
+  await client.groups.ensure('files', 'files')
+  await topic('files').append({ value: 'page', partOf: FLOW })
+  await append(['list'])
+  await topic('files')
+    .consume({ group: 'debug', start: 'latest' })
+    .run(() => undefined).ready
+  await broker.idle('files', 'debug')
+  await schedule(1)
+  await work()
+  expect((await client.flows.get(FLOW))?.state).toBe('waiting')
+  await work('files')
+  expect(await client.flows.get(FLOW)).toMatchObject({ state: 'finished', after: [{ done: 2 }] })
+})
+
+test('a backlog of chains drains after its first step has used up the reserve of memory', {
+  tags: ['slow'],
+}, async () => {
+  const refusals = vi.spyOn(MemoryAccount.prototype, 'refusal')
+  onTestFinished(() => refusals.mockRestore())
+  const { client, topic } = await start({ settings: { 'limits.stateBytesMax': '16MiB' } })
+  const steps = ['rows', 'files', 'mails']
+  await client.topics.create('mails', { partitions: 1 })
+  for (const name of steps) await client.groups.ensure(name, 'work')
+  for (let first = 0; first < 4_000; first += 100) {
+    const flows = Array.from({ length: 100 }, (_, i) => ({
+      id: `${first + i}`,
+      value: '',
+      after: { group: 'work', jobs: 1 },
+    }))
+    const scheduled = await Promise.all(flows.map(flow => topic('reports').schedule(flow)))
+    await topic('rows').appendMany(scheduled.map(partOf => ({ value: partOf.id, partOf })))
+  }
+  let finished = 0
+  topic('reports')
+    .consume({ group: 'last' })
+    .run(() => void finished++)
+  for (const [at, name] of steps.entries()) {
+    const next = steps.slice(at + 1, at + 2).map(topic)
+    topic(name)
+      .consume({ group: 'work', concurrency: 16 })
+      .run(({ value }, delivery) =>
+        delivery.ack({ append: next.map(one => one.record({ value, partOf: { ...FLOW, id: value } })) }),
+      )
+    if (at === 0) await expect.poll(() => refusals.mock.calls.length, SOON).toBeGreaterThan(0)
+  }
+  await expect.poll(() => finished, { timeout: 60_000 }).toBe(4_000)
 })
 
 test('a second key for an id is refused, also when the flow is over', async () => {

@@ -237,3 +237,12 @@ test('a caller that poses as a node which passes a call on neither cancels nor s
   const ended = flows.endFlow({ ...FLOW, cancels: [{ topic: 'rows', group: 'g' }] }, poser)
   expect(await ended.catch(fromConnectError)).toMatchObject({ code: 'PERMISSION_DENIED' })
 })
+
+test('an inner flow is confirmed only when its outer flow knows of it', async () => {
+  const { nodes, schedule, flow } = await start(1)
+  const reports = vi.spyOn(nodes[0]!.context.topics.peers, 'reportJobs').mockRejectedValue(DOWN)
+  await expect(schedule(1n, 'inner', setOf(1, FLOW))).rejects.toMatchObject({ outcome: 'unknown' })
+  reports.mockRestore()
+  await schedule(1n, 'inner', setOf(1, FLOW))
+  expect(await flow()).toBeDefined()
+})

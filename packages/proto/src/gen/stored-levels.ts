@@ -266,6 +266,9 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     delete_index: 1,
     added: 3,
   },
+  'millrace.v1alpha1.DeletedTopicRow': {
+    end_offset: 16,
+  },
   'millrace.v1alpha1.Delivered': {
     topic_id: 12,
     partition: 12,

@@ -9,7 +9,7 @@ import {
   FlowState,
   Permission,
 } from '@millrace/proto'
-import { checkRecordId, MillraceError, validateGroupName } from '@millrace/record'
+import { checkRecordId, MillraceError, recordSetFlows, validateGroupName } from '@millrace/record'
 import { compareIds, type TopicInfo } from '@millrace/topics'
 import type { CallRights } from '../../access/call-rights.ts'
 import { alsoRequire } from '../../access/named-topics.ts'
@@ -32,6 +32,9 @@ export const startFlow: PartitionMethod<Calls['startFlow']> = {
       throw new MillraceError('INVALID_ARGUMENT', 'a flow has exactly one last record')
     if (request.after.length === 0)
       throw new MillraceError('INVALID_ARGUMENT', 'after: a flow has to wait for something')
+    const [outer] = recordSetFlows(request.recordSet) ?? []
+    if (outer?.topic === request.topic && outer.id === request.id && request.after.some(({ awaitsAll }) => awaitsAll))
+      throw new MillraceError('INVALID_ARGUMENT', `partOf: flow ${request.id} would wait for itself`)
     for (const condition of request.after) await checkCondition(context, condition)
     const split = await toHome(context, { ...request, after: request.after.map(known) }, request.topicId)
     // An older leader would ignore these fields.

@@ -24,6 +24,8 @@ type FlowsByOffset = Map<number, string | undefined>
 interface Options {
   /** The flow of a job, while the partition tracks that flow. */
   readonly trackedFlowOf: (offset: number) => FlowName | undefined
+  /** Whether the topic of a job's flow was deleted after the job was appended. */
+  readonly isOrphan: (offset: number, flow: FlowName) => boolean
   readonly frameAt: (offset: number) => Promise<Frame>
   /** As `IdentifiedAppends.inFlight`. */
   readonly inFlight: (id: string) => Promise<void> | undefined
@@ -100,8 +102,10 @@ export class DuplicateJobs {
     for (const offset of offsets.toSorted((a, b) => a - b)) {
       const frame = offset < start + inFrame.length ? undefined : await this.#readableFrameAt(offset)
       if (frame !== undefined) {
-        const names = recordSetFlows(framePayload(frame))
         start = frame.header.baseOffset
+        const names = recordSetFlows(framePayload(frame))?.map(name =>
+          name && this.#options.isOrphan(start, name) ? undefined : name,
+        )
         inFrame = Array.from({ length: frame.header.recordCount }, (_, i) => flowText(names?.[i]))
       }
       flows.set(offset, inFrame[offset - start])

@@ -344,7 +344,7 @@ export type ClosedFlow = Message<"millrace.v1alpha1.ClosedFlow"> & {
   id: string;
 
   /**
-   * The open jobs are cancelled for these consumer groups. The other fields count only if there are some.
+   * The open jobs are cancelled for these consumer groups.
    *
    * @generated from field: repeated string cancel_groups = 2;
    */

@@ -1,6 +1,6 @@
 /** Decides which partitions and consumer groups the cancel of a flow's jobs reaches. Pure. */
 import { create } from '@bufbuild/protobuf'
-import { type FlowRow, type JobSource, JobSourceSchema } from '@millrace/proto'
+import { type FlowCondition, type FlowRow, type JobSource, JobSourceSchema } from '@millrace/proto'
 import { grantedNames, matchesName } from '../../../base/identity-info.ts'
 import type { CatalogueState } from '../../../catalogue/catalogue-state.ts'
 import { FlowTotals } from './flow-totals.ts'
@@ -10,10 +10,21 @@ export type Cancel = Pick<FlowRow, 'cancels' | 'rights'>
 /** The groups for which a partition cancels the jobs. They need not exist yet. */
 export function cancelledGroups({ cancels, rights }: Cancel, source: JobSource, catalogue: CatalogueState): string[] {
   const groups = cancels.filter(({ topic }) => topic === '' || topic === source.topic).map(({ group }) => group)
-  if (new FlowTotals(cancels, [], catalogue).awaitsAnyGroup(source))
+  // A group that does not exist anywhere yet may be meant for this topic, whose other groups must then keep their records.
+  const exists = ({ group }: FlowCondition): boolean =>
+    [...catalogue.consumers.list()].some(({ name }) => name === group)
+  if (
+    new FlowTotals(cancels, [], catalogue).awaitsAnyGroup(source) &&
+    cancels.every(one => one.topic !== '' || exists(one))
+  )
     groups.push(...catalogue.consumers.ofTopic(Number(source.topicId)).map(({ name }) => name))
   // Without rights, the node that took the call has checked each topic and group of `cancels`.
   return [...new Set(groups)].filter(group => rights.length === 0 || mayConsume(rights, source.topic, group))
+}
+
+/** Whether the cancel passes down to the inner flows that wait in a topic. */
+export function reachesInnerFlows({ rights }: Cancel, topic: string): boolean {
+  return rights.some(right => matchesName(grantedNames(right).topic, topic))
 }
 
 /** All partitions of the topics that have jobs of the flow, or that may have some which are not reported yet. */

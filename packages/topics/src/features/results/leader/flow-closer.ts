@@ -14,7 +14,7 @@ import { MillraceError } from '@millrace/record'
 import { expiryMs } from '../state/flow-table.ts'
 import { targetKey } from '../state/outbox.ts'
 import { RESULT_LIMITS } from '../state/result-limits.ts'
-import { cancelledGroups } from './cancel-scope.ts'
+import { cancelledGroups, reachesInnerFlows } from './cancel-scope.ts'
 import { wasDeleted } from './flow-home.ts'
 import { Lanes } from './lanes.ts'
 import type { ResultsTerm } from './results-term.ts'
@@ -117,11 +117,12 @@ export class FlowCloser {
       if (source === undefined) continue
       const flow = tables.flows.stored(id)!
       const cancelGroups = cancelledGroups(flow, source, options.machine.state)
+      const isCancel = cancelGroups.length > 0 || reachesInnerFlows(flow, source.topic)
       const untilTime = BigInt(Math.max(expiryMs(flow), Math.ceil(options.timeMs()) + REFUSAL_MIN_MS))
       taken.push(
         create(ClosedFlowSchema, {
           id,
-          ...(cancelGroups.length > 0 && { cancelGroups, rights: flow.rights, untilTime }),
+          ...(isCancel && { cancelGroups, rights: flow.rights, untilTime }),
         }),
       )
       names += cancelGroups.length + flow.rights.length

@@ -15,10 +15,12 @@ import {
 import { MillraceError } from '@millrace/record'
 import { flowKey } from '../state/flow-names.ts'
 import { compareIds, flowBytes, hasOtherKey } from '../state/flow-table.ts'
+import { outerFlowOf } from '../state/last-record.ts'
 import { RESULT_LIMITS } from '../state/result-limits.ts'
 import { lastGrowthMs, reportsOfAddedPartitions } from './added-partitions.ts'
 import { FlowCloser } from './flow-closer.ts'
 import { FlowEnder } from './flow-ender.ts'
+import type { JobReporter } from './job-reporter.ts'
 import { ReportReceiver } from './report-receiver.ts'
 import type { ResultsTerm } from './results-term.ts'
 
@@ -33,10 +35,12 @@ export class FlowLeader {
   readonly closer: FlowCloser
   readonly ender: FlowEnder
   readonly #term: ResultsTerm
+  readonly #reporter: JobReporter
   /** The last addition of partitions that {@link closeInAddedPartitions} has followed. */
   #growthMs = 0
 
-  constructor(term: ResultsTerm) {
+  constructor(term: ResultsTerm, reporter: JobReporter) {
+    this.#reporter = reporter
     this.#term = term
     this.reports = new ReportReceiver(term)
     this.closer = new FlowCloser(term)
@@ -65,7 +69,8 @@ export class FlowLeader {
     const { id, after, recordSet } = flow
     this.#assertKey(id, recordSet)
     const known = this.#row(id)
-    if (known !== undefined && known.state !== FlowState.WAITING) return this.#describe(id)!
+    if (known !== undefined && known.state !== FlowState.WAITING) return await this.#confirmStart(id, recordSet)
+    if (outerFlowOf(recordSet) !== undefined) term.assertKnowsCatalogue()
     const refusal = term.replica.machine.results.cancelRefusal(recordSet, term.options.timeMs())
     if (refusal !== undefined) throw refusal
     const { flows, outbox } = term.tables
@@ -86,7 +91,21 @@ export class FlowLeader {
     this.ender.check([id])
     // A call with another key may have been in flight.
     this.#assertKey(id, recordSet)
-    return this.#describe(id) ?? create(FlowSchema, { topic: term.replica.topic, id, state: FlowState.WAITING })
+    return await this.#confirmStart(id, recordSet)
+  }
+
+  /** A job may schedule an inner flow and then end. The outer flow has to know of the inner one before it hears of that end. */
+  async #confirmStart(id: string, recordSet: Uint8Array): Promise<Flow> {
+    const { replica, storesCounts } = this.#term
+    const flow = this.#describe(id) ?? create(FlowSchema, { topic: replica.topic, id, state: FlowState.WAITING })
+    const outer = storesCounts ? outerFlowOf(recordSet) : undefined
+    if (outer === undefined) return flow
+    await this.#reporter.reportNow(outer).catch((cause: unknown) => {
+      if (!(cause instanceof MillraceError)) throw cause
+      const message = `flow ${id} is scheduled, but its outer flow may not know of it yet: ${cause.message}`
+      throw new MillraceError('LEADERSHIP_LOST', message, { cause })
+    })
+    return flow
   }
 
   /** @returns undefined: nothing is known of it */

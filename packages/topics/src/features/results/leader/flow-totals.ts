@@ -13,6 +13,7 @@ import {
   FlowConditionSchema,
   type FlowProgress,
   FlowProgressSchema,
+  type GroupJobs,
   type JobCounts,
   JobCountsSchema,
   type JobSource,
@@ -101,9 +102,10 @@ export class FlowTotals {
       if (!isNamed && (topic !== '' || (awaitsAll && !this.awaitsAnyGroup(source)))) return []
       const { groups, appended, cancelledFlows, waitingFlows } = source.report
       const isCounted = isNamed || countsOthers
-      const candidates = groups
-        .filter(jobs => (isNamed ? jobs.group === group : isCounted))
-        .map(jobs => jobs.counts ?? NO_JOBS)
+      const others = isNamed || !countsOthers ? [] : this.#groupsWithAllJobs(source)
+      const candidates = (isNamed ? groups.filter(jobs => jobs.group === group) : others).map(
+        jobs => jobs.counts ?? NO_JOBS,
+      )
       const furthest = candidates.sort((a, b) => Number(endedFor(condition, b) - endedFor(condition, a)))[0] ?? NO_JOBS
       const inner = isCounted ? cancelledFlows : 0n
       const counts = {
@@ -116,6 +118,15 @@ export class FlowTotals {
         counts: wasDeleted(this.#catalogue, source.topicId) ? afterDeletion(condition, source, counts) : counts,
       }
     })
+  }
+
+  /** Leaves out the groups that have begun behind jobs which another group still gets. They count those as removed. */
+  #groupsWithAllJobs({ topicId, report: { groups } }: Reported): readonly GroupJobs[] {
+    const removed = new Map(groups.map(({ group, counts }) => [group, Number(counts?.removed ?? 0)]))
+    const least = Math.min(
+      ...this.#catalogue.consumers.ofTopic(Number(topicId)).map(({ name }) => removed.get(name) ?? 0),
+    )
+    return groups.filter(({ group }) => removed.get(group)! <= least)
   }
 
   /** Whether a condition names the topic of a partition, or a group of it. */

@@ -5,7 +5,6 @@
  * and settles the others in the background, so that they do not count as a backlog.
  */
 import type { ClosedFlows } from '@millrace/proto'
-import { MillraceError } from '@millrace/record'
 import { flowKey } from '../state/flow-names.ts'
 import { cancelBegunJobs, cancelJobs } from './cancel-jobs.ts'
 import { bindTopic } from './flow-topics.ts'
@@ -32,8 +31,7 @@ export class JobCloser {
     const term = this.#term
     const { tables, replica, options } = term
     const { topic, topicId } = closed
-    if (!replica.knowsCatalogue)
-      throw new MillraceError('LEADER_STARTING', `the leader of ${term.name} is catching up with the catalogue`)
+    term.assertKnowsCatalogue()
     await bindTopic(term, topic, topicId)
     const { index } = replica.machine.applied
     const isStored = ({ id }: { readonly id: string }): boolean =>

@@ -6,6 +6,7 @@ import {
   type AddressedRecords,
   type AnnouncedJobs,
   type ClosedFlows,
+  DeletedTopicRowSchema,
   type FlowEnds,
   type FlowTopic,
   type ForgottenJobs,
@@ -95,7 +96,7 @@ export function forgetJobs({ jobs }: ResultTables, { flows }: ForgottenJobs): vo
 }
 
 export function closeJobs(
-  { jobs, cancelled, flowTopics }: ResultTables,
+  { jobs, cancelled, flowTopics, flows: waiting }: ResultTables,
   { topic, topicId, flows }: ClosedFlows,
   groups: Pick<PartitionConsumers, 'get'>,
   timeMs: number,
@@ -104,7 +105,8 @@ export function closeJobs(
   if (flowTopics.get(topic)?.topicId !== topicId) return
   for (const closed of flows) {
     const key = flowKey({ topic, id: closed.id })
-    if (closed.cancelGroups.length > 0) cancelled.flows.set(key, closed)
+    if (closed.untilTime > 0n) cancelled.flows.set(key, closed)
+    if (closed.rights.length === 0) waiting.detachInnerFlows(key)
     const flow = jobs.table.get(key)
     if (flow === undefined) continue
     for (const group of closed.cancelGroups) {
@@ -116,9 +118,15 @@ export function closeJobs(
 }
 
 /** The jobs of a deleted topic's flows become ordinary records. Those that were cancelled stay so. */
-export function forgetTopic({ jobs, cancelled, flowTopics }: ResultTables, { topic, topicId }: FlowTopic): void {
+export function forgetTopic(tables: ResultTables, { topic, topicId }: FlowTopic, { baseOffset }: FrameHeader): void {
+  const { jobs, flows, cancelled, flowTopics, deletedTopics } = tables
   if (flowTopics.get(topic)?.topicId !== topicId) return
   flowTopics.delete(topic)
-  for (const flow of jobs.table.all.values()) if (flow.topic === topic) jobs.forget(flow)
+  deletedTopics.set(topic, create(DeletedTopicRowSchema, { endOffset: BigInt(baseOffset) }))
+  for (const flow of jobs.table.all.values()) {
+    if (flow.topic !== topic) continue
+    jobs.forget(flow)
+    flows.detachInnerFlows(flow.key)
+  }
   for (const key of cancelled.flows.all.keys()) if (flowOfKey(key).topic === topic) cancelled.flows.delete(key)
 }

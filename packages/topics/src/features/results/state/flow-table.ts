@@ -12,7 +12,7 @@ import type { FrameHeader } from '@millrace/record'
 import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
 import { FlowCounts } from './flow-counts.ts'
 import { flowKey } from './flow-names.ts'
-import { keyHashOf, outerFlowOf } from './last-record.ts'
+import { keyHashOf, outerFlowOf, withoutOuterFlow } from './last-record.ts'
 import { JOB_ENDS_LEVEL } from './result-levels.ts'
 import { RESULT_LIMITS } from './result-limits.ts'
 import { messageCodec, type Row, type RowChanges, type RowCodec, RowTable } from './row-table.ts'
@@ -103,6 +103,14 @@ export class FlowTable {
   /** @param outer a {@link flowKey} */
   innerFlowsOf(outer: string): ReadonlySet<string> | undefined {
     return this.#inner.get(outer)
+  }
+
+  /** The outer flow is over, so its waiting inner flows must not belong to a later one with its name. */
+  detachInnerFlows(outer: string): void {
+    for (const id of [...(this.#inner.get(outer) ?? [])]) {
+      const flow = this.#waiting.get(id)!
+      this.#put(id, { ...flow, recordSet: withoutOuterFlow(flow.recordSet) })
+    }
   }
 
   /** Replaces a flow that waits with the same key. One that is over stays so. @returns whether the entry counts */

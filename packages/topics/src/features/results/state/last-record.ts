@@ -8,6 +8,12 @@ export function outerFlowOf(recordSet: Uint8Array): FlowName | undefined {
   return flowsIn(recordSet)[0]
 }
 
+export function withoutOuterFlow(recordSet: Uint8Array): Uint8Array {
+  const encode = (): Uint8Array => encodeRecordSet([{ ...recordInputs(recordSet)[0]!, partOf: undefined }]).bytes
+  // A view would keep the encoder's buffer.
+  return new Uint8Array(unlessInvalid(encode, recordSet))
+}
+
 /** 0 for a record without a key. */
 export function keyHashOf(recordSet: Uint8Array): number {
   const key = unlessInvalid(() => recordSetIndex(recordSet).key(0), null)

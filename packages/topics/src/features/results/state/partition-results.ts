@@ -145,7 +145,7 @@ export class PartitionResults {
         if (!tables.flowTopics.all.has(command.value.topic)) tables.flowTopics.set(command.value.topic, command.value)
         break
       case 'forgetTopic':
-        forgetTopic(tables, command.value)
+        forgetTopic(tables, command.value, header)
         break
       case 'restate':
         this.#restate(command.value, header)
@@ -205,7 +205,9 @@ export class PartitionResults {
   /** Retention has removed the records in [from, to). */
   removed(from: number, to: number, timeMs: number): void {
     this.#countSettled(from, to, 'removed', timeMs)
-    this.tables.cancelled.removeBelow(to)
+    const { cancelled, deletedTopics } = this.tables
+    cancelled.removeBelow(to)
+    for (const [topic, { endOffset }] of deletedTopics.all) if (endOffset <= to) deletedTopics.delete(topic)
   }
 
   /**

@@ -3,6 +3,8 @@ import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
 import {
   type AnnouncedJobs,
   type Decision,
+  type DeletedTopicRow,
+  DeletedTopicRowSchema,
   type FlowTopic,
   FlowTopicSchema,
   type LastTransfer,
@@ -29,6 +31,8 @@ export class ResultTables {
   readonly cancelled: CancelledJobs
   /** The topics whose flows `jobs` and `cancelled` mean, by name. */
   readonly flowTopics: RowTable<FlowTopic>
+  /** The deleted topics whose flows had jobs in the log, by name. */
+  readonly deletedTopics: RowTable<DeletedTopicRow>
   /** Replicas may have different rows, until the leader has restated its own. */
   isRestoring: boolean
   /** The decision of the last entry, which counts only with the next one. */
@@ -52,6 +56,7 @@ export class ResultTables {
     this.jobs = new FlowJobs(rows)
     this.cancelled = new CancelledJobs(rows)
     this.flowTopics = new RowTable('b', messageCodec(FlowTopicSchema), rows)
+    this.deletedTopics = new RowTable('e', messageCodec(DeletedTopicRowSchema), rows)
   }
 
   /** None until something is used, since older versions could not read them. */
@@ -86,7 +91,7 @@ export class ResultTables {
   }
 
   #tables(): readonly Pick<RowTable<unknown>, 'rows' | 'takeChanges'>[] {
-    const { outbox, sources, callers, flows, jobs, cancelled, flowTopics } = this
+    const { outbox, sources, callers, flows, jobs, cancelled, flowTopics, deletedTopics } = this
     return [
       outbox.items,
       outbox.delivered,
@@ -98,6 +103,7 @@ export class ResultTables {
       cancelled.flows,
       cancelled.byGroup,
       flowTopics,
+      deletedTopics,
     ]
   }
 
