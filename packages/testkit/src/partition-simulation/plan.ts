@@ -164,6 +164,11 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
     const faults = [...MEMBER_FAULTS, 'blocked member', 'seek', 'seek'] as const
     // A parked record loses its place in the order.
     const failures = ['failed', 'returned', ...(isOrderly ? [] : (['parked'] as const))] as const
+    // With many keys, a partition often hears that another one has nothing left before it asks for a parked record's key.
+    const parking =
+      !isOrderly &&
+      keys.length > 6 &&
+      ({ faults: ['short block'], failures: ['parked'], releasesBusyKeys: true } as const)
     return {
       partitions: random.between(1, 2),
       growths: growths(random, random.between(1, 3)),
@@ -175,7 +180,15 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
       faultPauseMs: 3_000,
       workloads: cluster => [
         new KeyedRecords(cluster, records),
-        new Workers(cluster, { members: 2, faults, faultPauseMs: 1_000, failures, hasSlowHandlers: false, isOrderly }),
+        new Workers(cluster, {
+          members: 2,
+          faults,
+          faultPauseMs: 1_000,
+          failures,
+          hasSlowHandlers: false,
+          isOrderly,
+          ...parking,
+        }),
       ],
     }
   },

@@ -4,12 +4,12 @@
  */
 import type { HandledAs } from '@millrace/client/member'
 import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
-import { GroupChecks } from '../checks/group-checks.ts'
+import { changeOf, GroupChecks } from '../checks/group-checks.ts'
 import { KeyLimitChecks } from '../checks/key-limit-checks.ts'
 import { MovedKeyChecks } from '../checks/moved-key-checks.ts'
 import type { SimCluster } from '../cluster/sim-cluster.ts'
 import { ignoreRefusal } from '../cluster/sim-network.ts'
-import type { SimPartition } from '../cluster/sim-partition.ts'
+import type { Committed, SimPartition } from '../cluster/sim-partition.ts'
 import type { SimReplica } from '../cluster/sim-replica.ts'
 import type { Acknowledgements, MemberResults } from './acknowledgements.ts'
 import { Member } from './member.ts'
@@ -45,6 +45,8 @@ export interface WorkersPlan {
   readonly results?: Acknowledgements
   /** Between two visits of the operator, at most. */
   readonly operatorMs?: number
+  /** Whether, while there are faults, a parked record is released only when another partition hands out its key. */
+  readonly releasesBusyKeys?: boolean
 }
 
 const SETTINGS = { attemptsMax: 1_000, backoffMinMs: 20, backoffMaxMs: 200, deathsMax: 3, isPaused: false }
@@ -72,6 +74,7 @@ export class Workers implements Workload {
     else new MovedKeyChecks(cluster, this.#group.id, plan.isOrderly)
     cluster.onPartition.push(partition => this.#begin(partition))
     cluster.onCommitted.push(committed => this.#checks[committed.partition.number]!.committed(committed))
+    if (plan.releasesBusyKeys) cluster.onCommitted.push(committed => this.#releaseBusyKeys(committed))
     world.repeat(plan.faultPauseMs, () => world.hasFaults && this.#injectFault(world.random.pick(plan.faults)))
   }
 
@@ -103,16 +106,24 @@ export class Workers implements Workload {
 
   /** Releases parked records. Where handlers are fast, waiting for a member that is gone would be most of the run. */
   #tidyUp(partition: SimPartition, { state, members }: GroupChecks): void {
-    if (state === undefined) return
+    if (state === undefined || (this.#plan.releasesBusyKeys && this.#cluster.world.hasFaults)) return
     this.#releaseParked(partition, false)
     if (this.#cluster.world.hasFaults || this.#plan.hasSlowHandlers) return
     const gone = [...state.handOuts.values()].find(({ member }) => !members.get(member)!.isUp)
     if (gone !== undefined) this.#takeBack(partition, gone.member)
   }
 
-  #releaseParked(partition: SimPartition, drop: boolean): void {
+  #releaseBusyKeys(committed: Committed): void {
+    const started = changeOf(committed, this.#group.id)?.effect.started ?? []
+    const locks = started.flatMap(({ records }) => Array.from(records.values(), ({ lock }) => lock))
+    for (const other of this.#cluster.partitions)
+      if (other !== committed.partition) this.#releaseParked(other, false, locks)
+  }
+
+  /** @param locks of the keys whose records are released; absent: all */
+  #releaseParked(partition: SimPartition, drop: boolean, locks?: readonly number[]): void {
     const parked = [...(this.#checks[partition.number]!.state?.listed ?? [])].filter(
-      ([, { dueMs }]) => dueMs === undefined,
+      ([offset, { dueMs }]) => dueMs === undefined && (locks?.includes(partition.records[offset]!.lock) ?? true),
     )
     const offsets = parked.map(([offset]) => offset).sort((a, b) => a - b)
     if (offsets.length > 0) this.#operate(partition, to => to.consumers.release(this.#group, { offsets, drop }))
