@@ -6,6 +6,7 @@ import { BIRTH_INDEX } from '@millrace/raft-node'
 import type { Frame } from '@millrace/record'
 import { MemoryStateStore, PartitionMachine, type StateEntry, type StoredState } from '@millrace/topics/partitions'
 import { invariant, Violation } from '../../simulation/invariants/violation.ts'
+import { checkFlowMemory } from './flow-memory.ts'
 import type { World } from './world.ts'
 
 type MachineOptions = ConstructorParameters<typeof PartitionMachine>[0]
@@ -36,6 +37,7 @@ export function assertEqual(one: PartitionMachine, other: PartitionMachine, name
     const different = [...ones.symmetricDifference(others)].sort().slice(0, 4)
     return `Raft group ${one.group} at entry ${one.applied.index}: ${different.join(', ')}`
   })
+  checkFlowMemory(one, other)
 }
 
 function textOf({ key, value }: StateEntry): string {
