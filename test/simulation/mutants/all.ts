@@ -3,6 +3,7 @@ import { APPENDS } from './appends.ts'
 import { CHANGES } from './changes.ts'
 import { CONSUMERS } from './consumers.ts'
 import { ELECTION } from './election.ts'
+import { FLOW_IDS } from './flow-ids.ts'
 import { FLOWS } from './flows.ts'
 import { HOST } from './host.ts'
 import { JOB_ENDS } from './job-ends.ts'
@@ -17,6 +18,7 @@ import { PARTITIONS } from './partitions.ts'
 import { RAFT_NODE } from './raft-node.ts'
 import { REPEATS } from './repeats.ts'
 import { REPLICATION } from './replication.ts'
+import { RESULT_SIZES } from './result-sizes.ts'
 import { RESULTS } from './results.ts'
 import { SCHEDULES } from './schedules.ts'
 import { STREAMS } from './streams.ts'
@@ -40,6 +42,8 @@ export const MUTANTS: readonly Mutant[] = [
   ...RESULTS,
   ...JOB_ENDS,
   ...FLOWS,
+  ...FLOW_IDS,
+  ...RESULT_SIZES,
   ...CHANGES,
   ...MANY_ELECTIONS,
 ]

@@ -7,7 +7,7 @@ import { KeyLog } from './checks/key-log.ts'
 import { ResultLog } from './checks/result-log.ts'
 import type { FaultName } from './cluster/faults.ts'
 import type { ClusterSettings, SimCluster } from './cluster/sim-cluster.ts'
-import { flowsPlan, resultsPlan } from './result-plans.ts'
+import { flowIdsPlan, flowsPlan, resultCopiesPlan, resultsPlan } from './result-plans.ts'
 import { Acknowledgements } from './workloads/acknowledgements.ts'
 import { Appends } from './workloads/appends.ts'
 import { Counters } from './workloads/counters.ts'
@@ -32,7 +32,9 @@ export const FOCUSES = [
   'keys',
   'streams',
   'results',
+  'result-copies',
   'flows',
+  'flow-ids',
   'mixed',
 ] as const
 
@@ -293,7 +295,11 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
 
   results: resultsPlan,
 
+  'result-copies': resultCopiesPlan,
+
   flows: flowsPlan,
+
+  'flow-ids': flowIdsPlan,
 
   mixed(random) {
     const others = some(random, ['stall', 'throttle', 'lost range', 'removed records', 'wrong clock'])

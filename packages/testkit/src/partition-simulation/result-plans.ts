@@ -1,7 +1,8 @@
-/** The plans of the focuses `results` and `flows`. */
+/** The plans of the focuses on results and flows. */
 import { FEATURE_LEVEL } from '@millrace/record'
 import { RESULT_LIMITS, RESULTS_LEVEL } from '@millrace/topics/partitions'
 import type { RandomStream } from '../simulation/base/random-stream.ts'
+import { CopyRetention } from './checks/copy-retention.ts'
 import { ResultLog } from './checks/result-log.ts'
 import type { FaultName } from './cluster/faults.ts'
 import type { FocusPlan } from './plan.ts'
@@ -11,8 +12,16 @@ import { Flows } from './workloads/flows.ts'
 import { KafkaPositions } from './workloads/kafka-positions.ts'
 import { KeyedRecords } from './workloads/keyed-records.ts'
 import { Outputs } from './workloads/outputs.ts'
+import { ReusedFlowId } from './workloads/reused-flow-id.ts'
 import { Workers, type WorkersFault, type WorkersPlan } from './workloads/workers.ts'
 
+const LEADER_FAULTS: readonly FaultName[] = [
+  'deposed leader',
+  'deposed busy leader',
+  'deposed sender',
+  'crash',
+  'snapshot',
+]
 const FAULTS_END_MS = 3_000
 /** So long after the start, no request about a flow is on its way any more. */
 const FORGETTING_MS = 8_000
@@ -85,8 +94,41 @@ export function flowsPlan(random: RandomStream): FocusPlan {
   }
 }
 
+export function resultCopiesPlan(random: RandomStream): FocusPlan {
+  return {
+    partitions: 1,
+    otherPartitions: 2,
+    level: FEATURE_LEVEL,
+    // More than all jobs take.
+    retentionBytes: 2_500,
+    faults: [...LEADER_FAULTS, 'stall', 'full disk'],
+    faultsEndMs: FAULTS_END_MS,
+    faultPauseMs: 1_000,
+    workloads: cluster => {
+      const log = new ResultLog(cluster)
+      const results = new Acknowledgements(cluster, log, new Outputs(cluster, 2, 0), 0.9)
+      const jobs = new KeyedRecords(cluster, { records: 15, keys: [['a', 'b', null]], pauseMs: 100, isInTime: true })
+      const workers = new Workers(cluster, { ...workersPlan(random, []), results })
+      return [jobs, workers, log, new CopyRetention(cluster, workers.group.id)]
+    },
+  }
+}
+
+export function flowIdsPlan(random: RandomStream): FocusPlan {
+  return {
+    partitions: random.between(1, 2),
+    otherPartitions: 1,
+    level: FEATURE_LEVEL,
+    commitMs: random.pick([10, 80]),
+    limits: [[RESULT_LIMITS, { endedFlowMs: FORGETTING_MS }]],
+    faults: [...LEADER_FAULTS, 'stall', 'throttle'],
+    faultsEndMs: 3 * FORGETTING_MS,
+    faultPauseMs: 1_500,
+    workloads: cluster => [new ReusedFlowId(cluster)],
+  }
+}
+
 function clusterPlan(random: RandomStream): Omit<FocusPlan, 'workloads'> {
-  const always: readonly FaultName[] = ['deposed leader', 'deposed busy leader', 'deposed sender', 'crash', 'snapshot']
   const others: readonly FaultName[] = ['stall', 'throttle', 'full disk', 'removed old records']
   return {
     partitions: random.between(1, 2),
@@ -96,7 +138,7 @@ function clusterPlan(random: RandomStream): Omit<FocusPlan, 'workloads'> {
     deposedMs: random.pick([400, 2_000]),
     lostAnswersShare: random.pick([0.02, 0.1]),
     faults: [
-      ...always,
+      ...LEADER_FAULTS,
       ...others.filter(() => random.chance(0.4)),
       ...(random.chance(0.25) ? (['lost range', 'lost range'] as const) : []),
     ],

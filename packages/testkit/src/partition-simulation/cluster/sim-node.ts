@@ -7,7 +7,8 @@ import { type Peers, SimProcess } from './sim-process.ts'
 import { SimReplica } from './sim-replica.ts'
 import type { World } from './world.ts'
 
-const SEGMENT_BYTES_MAX = 1_000
+/** A log begins a new segment at this size. */
+export const SEGMENT_BYTES_MAX = 1_000
 
 export class SimNode {
   readonly id: number

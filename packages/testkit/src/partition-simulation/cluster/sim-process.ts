@@ -61,10 +61,10 @@ export function appendTo(
 const SLOW_TRANSFERS_SHARE = 0.1
 const SLOW_TRANSFER_MS = 600
 
-/** A broker refuses a transfer that is for another topic of the same name. */
-async function receiveAt(to: SimReplica, request: TransferRequest): ReturnType<ResultsHost['receive']> {
+/** A broker refuses a request that is for another topic of the same name. */
+function resultsAt(to: SimReplica, request: Pick<TransferRequest, 'topicId'>): ResultsHost {
   if (to.partition.topicId !== Number(request.topicId)) throw new MillraceError('TOPIC_REPLACED', 'another topic')
-  return await to.results.receive(request)
+  return to.results
 }
 
 export class SimProcess {
@@ -173,12 +173,16 @@ export class SimProcess {
         if (world.hasFaults && world.random.chance(SLOW_TRANSFERS_SHARE))
           await world.sleep(world.random.int(SLOW_TRANSFER_MS))
         if (world.nowMs < this.cutOffUntilMs) await world.sleep(this.cutOffUntilMs - world.nowMs)
-        return peers.callUnreliably(request.topic, request.partition, to => receiveAt(to, request))
+        return peers.callUnreliably(
+          request.topic,
+          request.partition,
+          async to => await resultsAt(to, request).receive(request),
+        )
       },
       reportJobs: request =>
         peers.callUnreliably(request.topic, request.partition, async to => ({
           $typeName: 'millrace.v1alpha1.ReportJobsResponse',
-          flows: await to.results.flows.report(request),
+          flows: await resultsAt(to, request).flows.report(request),
         })),
       closeJobs: request =>
         peers.callUnreliably(request.topic, request.partition, to => to.results.closeJobs(request.closed!)),
