@@ -38,7 +38,7 @@ export function flowLines(flow: Flow, known: GroupsByTopic): readonly string[] {
     [head],
     groups.length === 0 ? [] : tableLines([...left('group', 'ended'), ...right(...COUNTS)], groups),
     open.length === 0 ? [] : tableLines([...left('group'), ...right('partition', 'not ended', 'parked')], open),
-    after.flatMap(ruleLines),
+    flow.state === 'waiting' ? after.flatMap(ruleLines) : [],
     missingLines(flow, known),
   ]
   return parts.filter(lines => lines.length > 0).flatMap((lines, at) => (at === 0 ? lines : ['', ...lines]))
