@@ -27,7 +27,22 @@ export const FLOW_IDS: readonly Mutant[] = [
     name: 'jobs-outlive-the-topic-of-their-flow',
     description: "the jobs of a deleted topic's flow count in the next topic of that name",
     simulation: 'flow-ids',
-    edits: [{ file: CHANGES, from: 'if (flow.topic === topic) jobs.forget(flow)', to: 'void flow' }],
+    edits: [{ file: CHANGES, from: 'if (flow.topic !== topic) continue', to: 'continue' }],
+  },
+  {
+    name: 'new-jobs-are-forgotten-with-a-deleted-topic',
+    description: 'a partition takes jobs before it has forgotten the earlier topic of their flow',
+    simulation: 'flow-ids',
+    edits: [
+      { file: 'topics/features/results/leader/flow-topics.ts', from: ' && deletedTopicsOf(term).length === 0', to: '' },
+    ],
+  },
+  {
+    name: 'late-call-closes-the-next-flow',
+    description: 'an id becomes free while a call that closes its flow is in flight',
+    simulation: 'flow-ids',
+    seeds: 1_000,
+    edits: [{ file: 'topics/features/results/leader/flow-closer.ts', from: 'this.#expiresSoon(id)', to: 'false' }],
   },
   {
     name: 'cancel-outlives-its-topic',

@@ -152,8 +152,9 @@ test('a cancel that a partition does not answer has an unknown outcome, goes on,
   expect((await schedule(3n)).flow?.state).toBe(FlowState.CANCELLED)
   closes.mockRestore()
   await expect.poll(() => cursorOf(nodes[0]!, 'rows'), SOON).toBe(3)
+  // The id stays taken for five more seconds, in which late calls may arrive.
   await expect
-    .poll(async () => (await schedule(3n)).flow, SOON)
+    .poll(async () => (await schedule(3n)).flow)
     .toMatchObject({ state: FlowState.WAITING, after: [{ counts: { appended: 0n } }] })
 })
 

@@ -1,5 +1,8 @@
 /** A replica together with the hosts that do the leader's work for consumer groups, schedules and results. */
+
 import type { GroupHandle } from '@millrace/raft-node'
+import type { MillraceError } from '@millrace/record'
+import type { AppendBatch } from '../partition/partition.ts'
 import type { Partition } from './full-partition.ts'
 import type { ConsumerGroups } from './groups/leader/consumer-groups.ts'
 import type { PartitionGroups } from './groups/leader/partition-groups.ts'
@@ -32,5 +35,9 @@ export class HostedReplica extends PartitionReplica implements Partition {
     this.groups = options.consumers.open(this)
     this.schedules = options.schedules.open(this, this.groups)
     this.results = options.results.open(this, this.groups)
+  }
+
+  protected override catalogueRefusal(batch: AppendBatch): MillraceError | undefined {
+    return super.catalogueRefusal(batch) ?? (batch.hasFlows === true ? this.results.staleTopicsRefusal() : undefined)
   }
 }

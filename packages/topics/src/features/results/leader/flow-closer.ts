@@ -24,6 +24,8 @@ const RETRY_MS = 250
 const PENDING_MS = 50
 /** A partition that hears of a cancel late still needs some time to pass it down. */
 const REFUSAL_MIN_MS = 5_000
+/** An id stays taken so long after a confirmation. An earlier call that arrives late would close the next flow with that id. */
+const LATE_CALL_MS = 5_000
 /** Names of groups and rights in one call. */
 const NAMES_AT_ONCE = 2_048
 const ALL_REPORTS = BigInt(Number.MAX_SAFE_INTEGER)
@@ -87,6 +89,7 @@ export class FlowCloser {
     try {
       const { index, pending } = await this.#tell({ topic, topicId, partition }, flows)
       const ids = flows.map(({ id }) => id).filter(id => !pending.includes(id))
+      if (ids.some(id => this.#expiresSoon(id))) await term.sleep(LATE_CALL_MS)
       term.assertCurrent()
       if (ids.length > 0)
         await term.propose({
@@ -104,6 +107,11 @@ export class FlowCloser {
       this.#closing.get(id)?.resolve()
       this.#closing.delete(id)
     }
+  }
+
+  #expiresSoon(id: string): boolean {
+    const flow = this.#term.tables.flows.stored(id)
+    return flow !== undefined && expiryMs(flow) < this.#term.options.timeMs() + LATE_CALL_MS
   }
 
   #take(key: string, due: Set<string>): ClosedFlow[] {

@@ -20,6 +20,7 @@ import { RESULT_LIMITS } from '../state/result-limits.ts'
 import { lastGrowthMs, reportsOfAddedPartitions } from './added-partitions.ts'
 import { FlowCloser } from './flow-closer.ts'
 import { FlowEnder } from './flow-ender.ts'
+import { staleTopicsRefusal } from './flow-topics.ts'
 import type { JobReporter } from './job-reporter.ts'
 import { ReportReceiver } from './report-receiver.ts'
 import type { ResultsTerm } from './results-term.ts'
@@ -70,8 +71,8 @@ export class FlowLeader {
     this.#assertKey(id, recordSet)
     const known = this.#row(id)
     if (known !== undefined && known.state !== FlowState.WAITING) return await this.#confirmStart(id, recordSet)
-    if (outerFlowOf(recordSet) !== undefined) term.assertKnowsCatalogue()
-    const refusal = term.replica.machine.results.cancelRefusal(recordSet, term.options.timeMs())
+    const stale = outerFlowOf(recordSet) && staleTopicsRefusal(term)
+    const refusal = stale ?? term.replica.machine.results.cancelRefusal(recordSet, term.options.timeMs())
     if (refusal !== undefined) throw refusal
     const { flows, outbox } = term.tables
     // Last records go into the outbox also when it is full, and keep their room here while they wait there.

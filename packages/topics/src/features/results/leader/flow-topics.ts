@@ -2,30 +2,43 @@
  * Binds the topic names in `partOf` to topics, on the leader of the jobs' partition. So the jobs of a deleted topic's flows never
  * count for a new topic with its name.
  */
+import type { FlowTopic } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
 import { wasDeleted } from './flow-home.ts'
 import type { ResultsTerm } from './results-term.ts'
 
-/**
- * Proposes the entries before its first wait, so they precede the jobs that are appended afterwards.
- *
- * @throws MillraceError as a proposal does
- */
-export async function forgetDeletedTopics(term: ResultsTerm): Promise<void> {
-  const { state } = term.options.machine
-  const stale = [...term.tables.flowTopics.all.values()].filter(({ topic, topicId }) =>
+function deletedTopicsOf({ tables, options, replica }: ResultsTerm): FlowTopic[] {
+  const { state } = options.machine
+  return [...tables.flowTopics.all.values()].filter(({ topic, topicId }) =>
     // After a restore, a partition may know a topic that the catalogue has never had.
-    term.replica.knowsCatalogue ? state.topic(topic)?.info.id !== Number(topicId) : wasDeleted(state, topicId),
+    replica.knowsCatalogue ? state.topic(topic)?.info.id !== Number(topicId) : wasDeleted(state, topicId),
   )
-  await Promise.all(stale.map(value => term.propose({ case: 'forgetTopic', value })))
+}
+
+/** Proposes the entries at once. If they fail, the next job or recount repeats them. */
+export function forgetDeletedTopics(term: ResultsTerm): void {
+  for (const value of deletedTopicsOf(term))
+    term
+      .propose({ case: 'forgetTopic', value })
+      .catch((error: unknown) => term.warn('jobs of deleted flows cannot be forgotten', error))
+}
+
+/** Refuses new jobs while a name may be bound to a deleted topic. The partition would forget them together with the old ones. */
+export function staleTopicsRefusal(term: ResultsTerm): MillraceError | undefined {
+  if (term.tables.flowTopics.all.size === 0) return undefined
+  if (term.replica.knowsCatalogue && deletedTopicsOf(term).length === 0) return undefined
+  forgetDeletedTopics(term)
+  return term.catalogueRefusal
 }
 
 /** @throws MillraceError NO_LEADER unless this node's catalogue has the topic; and as a proposal does */
 export async function bindTopic(term: ResultsTerm, topic: string, topicId: bigint): Promise<void> {
   const isBound = (): boolean => term.tables.flowTopics.get(topic)?.topicId === topicId
   if (isBound()) return
-  if (term.replica.knowsCatalogue && term.options.machine.state.topic(topic)?.info.id === Number(topicId))
-    await Promise.all([forgetDeletedTopics(term), term.propose({ case: 'bindTopic', value: { topic, topicId } })])
+  if (term.replica.knowsCatalogue && term.options.machine.state.topic(topic)?.info.id === Number(topicId)) {
+    forgetDeletedTopics(term)
+    await term.propose({ case: 'bindTopic', value: { topic, topicId } })
+  }
   term.assertCurrent()
   if (!isBound())
     throw new MillraceError('NO_LEADER', `the leader of ${term.name} does not know topic ${topic} with id ${topicId}`)

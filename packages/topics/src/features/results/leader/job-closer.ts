@@ -31,7 +31,7 @@ export class JobCloser {
     const term = this.#term
     const { tables, replica, options } = term
     const { topic, topicId } = closed
-    term.assertKnowsCatalogue()
+    if (!replica.knowsCatalogue) throw term.catalogueRefusal
     await bindTopic(term, topic, topicId)
     const { index } = replica.machine.applied
     const isStored = ({ id }: { readonly id: string }): boolean =>
