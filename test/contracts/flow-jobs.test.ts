@@ -62,6 +62,18 @@ test.for(['done', 'deleted'])(
   },
 )
 
+test('added jobs do not hide that jobs of the caller are missing', async () => {
+  const { broker, client, topic, schedule, append } = await start()
+  await schedule(2)
+  await append(['list'])
+  const page = topic('rows').record({ value: 'page', partOf: FLOW })
+  topic('rows')
+    .consume({ group: 'rows' })
+    .run(({ value }, delivery) => delivery.ack({ append: value === 'list' ? [page] : [] }))
+  await broker.idle('rows', 'rows', { timeoutMs: SOON.timeout })
+  expect(await client.flows.get(FLOW)).toMatchObject({ state: 'waiting', after: [{ needed: 3, ended: 2 }] })
+})
+
 test('an inner flow is open while it waits, and until its last record is handled', async () => {
   const { broker, client, topic, schedule, append, work } = await start()
   await append(

@@ -89,7 +89,10 @@ export function plainFlow(flow: WireFlow): Omit<Flow, 'state'> & { readonly stat
     after: flow.after.map(({ condition, counts, open }) => ({
       topic: condition?.topic || undefined,
       group: condition?.group ?? '',
-      needed: Math.max(Number(condition?.done ?? 0), condition?.awaitsAll ? Number(counts?.appended ?? 0) : 0),
+      needed: Math.max(
+        Number(condition?.done ?? 0),
+        condition?.awaitsAll && counts ? Number(counts.appended + counts.missing) : 0,
+      ),
       ...countsOf(counts, condition),
       kind: condition?.awaitsAll ? 'jobs' : 'done',
       onParked: condition?.countsParked ? 'count' : 'wait',

@@ -44,7 +44,7 @@ export function jobsOf({ condition, counts }: Pick<Progress, 'condition' | 'coun
 /** The number that the last record waits for. Without one: the jobs that there are. */
 export function goalOf({ condition, counts }: Progress): number {
   const [given, appended] = [Number(condition?.done ?? 0), Number(counts?.appended ?? 0)]
-  return condition?.awaitsAll ? Math.max(given, appended) : given || appended
+  return condition?.awaitsAll ? Math.max(given, appended + Number(counts?.missing ?? 0)) : given || appended
 }
 
 /** `31,204 of 50,000, 3 parked` */

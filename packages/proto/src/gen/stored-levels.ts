@@ -451,6 +451,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     cancelled: 12,
     removed: 12,
     parked: 12,
+    missing: 16,
   },
   'millrace.v1alpha1.JobReports': {
     source: 16,
@@ -671,6 +672,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     bind_topic: 16,
     forget_topic: 16,
     announce: 16,
+    raise_sent: 16,
   },
   'millrace.v1alpha1.ResultsRow': {
     last_number: 12,
@@ -713,6 +715,10 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     last_id_number: 6,
     leaving: 6,
     is_restoring: 6,
+  },
+  'millrace.v1alpha1.SentJobs': {
+    target_key: 16,
+    flows: 16,
   },
   'millrace.v1alpha1.StartTimelineCommand': {
     timeline: 15,

@@ -39,6 +39,7 @@ const RESULTS: Readonly<Record<NonNullable<ResultsCommand['command']['case']>, E
   closeJobs: 'control',
   bindTopic: 'control',
   forgetTopic: 'control',
+  raiseSent: 'control',
   announce: 'data',
 }
 

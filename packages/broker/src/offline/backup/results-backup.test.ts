@@ -129,6 +129,24 @@ test('a flow is reported if jobs that it has added are lost, and not if they are
   ])
 })
 
+test('a flow waits for a job in transit although its partition has one from after the copy of the sender', async () => {
+  const { node, backUp } = await original('lists', 'pages', 'reports')
+  const flow = { topic: 'reports', id: 'import' }
+  await node.call('POST', '/lists/records?partOf=reports/import', 'list')
+  await node.call('POST', '/reports/records?id=import&after=work:jobs=1', 'imported')
+  beforeCopy.set(2, () => node.doJob('lists', 'pages', flow).then(() => node.delivered()))
+  const after = await backUp()
+  expect(after.mismatches).toEqual([{ kind: 'repeated', from: 'lists/0', to: 'pages/0' }])
+  const described = () => after.node.call('GET', '/reports/flows/import')
+  await after.node.doJob('pages')
+  const release = after.node.holdTransfers()
+  await after.node.doJob('lists', 'pages', flow)
+  await expect.poll(described).toMatchObject({ after: [{ needed: 3, appended: 2, ended: 1 }] })
+  release()
+  await after.node.doJob('pages')
+  await expect.poll(described).toMatchObject({ state: 'finished', after: [{ done: 3 }] })
+})
+
 test('a flow goes on after a restore, and one that ended between two copies is reported', async () => {
   const { node, backUp } = await original('reports', 'rows', 'pages')
   for (const _ of [1, 2]) await node.call('POST', '/rows/records?partOf=reports/import', 'row')

@@ -20,7 +20,7 @@ import {
   type JobsReport,
 } from '@millrace/proto'
 import type { CatalogueState } from '../../../catalogue/catalogue-state.ts'
-import { endedOf } from '../state/flow-counts.ts'
+import { endedOf, excess } from '../state/flow-counts.ts'
 import { compareIds } from '../state/flow-table.ts'
 import { targetKey } from '../state/outbox.ts'
 import { wasDeleted } from './flow-home.ts'
@@ -57,6 +57,7 @@ export class FlowTotals {
       const shares = this.#sharesOf(condition)
       const total = create(JobCountsSchema)
       for (const { counts } of shares) for (const name of COUNTS) total[name] += counts[name]
+      if (condition.awaitsAll) total.missing = excess(condition.done, sum(shares, callersJobs)) + this.#unreceived()
       const open = shares
         .filter(({ counts }) => endedFor(condition, counts) < counts.appended)
         .map(({ source: { topic, partition }, counts }) => ({ topic, partition, counts }))
@@ -76,20 +77,19 @@ export class FlowTotals {
     if (!condition.awaitsAll) return sum(shares, ({ counts }) => endedFor(condition, counts)) >= condition.done
     if (shares.some(({ counts }) => endedFor(condition, counts) < counts.appended)) return false
     const named = shares.filter(({ source }) => this.#names(condition, source))
-    return sum(named, callersJobs) >= condition.done && this.#hasReceivedAll()
+    return sum(named, callersJobs) >= condition.done && this.#unreceived() === 0n
   }
 
-  #hasReceivedAll(): boolean {
+  /** The added jobs that their partitions have not reported yet. */
+  #unreceived(): bigint {
     const received = new Map<string, bigint>()
     for (const source of this.#sources)
       for (const { key, jobs } of source.report.received) received.set(`${key} ${targetKey(source)}`, jobs)
     const isDeleted = (key: string): boolean => wasDeleted(this.#catalogue, Number.parseInt(key, 10))
-    return this.#sources.every(source => {
+    return sum(this.#sources, source => {
       const from = targetKey(source)
-      return (
-        isDeleted(from) ||
-        source.report.sent.every(({ key, jobs }) => (received.get(`${from} ${key}`) ?? 0n) >= jobs || isDeleted(key))
-      )
+      const sent = isDeleted(from) ? [] : source.report.sent.filter(({ key }) => !isDeleted(key))
+      return sum(sent, ({ key, jobs }) => excess(jobs, received.get(`${from} ${key}`) ?? 0n))
     })
   }
 

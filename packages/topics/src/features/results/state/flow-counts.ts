@@ -18,6 +18,11 @@ export function endedOf(counts: JobCounts | undefined): bigint {
   return counts === undefined ? 0n : counts.done + counts.dropped + counts.cancelled + counts.removed
 }
 
+/** By how much `count` is above `bound`; 0 if it is not. */
+export function excess(count: bigint, bound: bigint): bigint {
+  return count > bound ? count - bound : 0n
+}
+
 export class FlowCounts {
   readonly table: RowTable<CountsRow>
   /** In memory. */
@@ -93,8 +98,7 @@ function merged(known: JobsReport | undefined, report: JobsReport): JobsReport {
 
 /** The jobs that have ended since `earlier` may be its parked ones, which must not count twice. */
 function stillParked(earlier: JobCounts, later: JobCounts): bigint {
-  const parked = earlier.parked + endedOf(earlier) - endedOf(later)
-  return parked > 0n ? parked : 0n
+  return excess(earlier.parked, endedOf(later) - endedOf(earlier))
 }
 
 function bytesOf(sources: readonly JobSource[]): number {

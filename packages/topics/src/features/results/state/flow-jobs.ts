@@ -5,13 +5,13 @@
  * Invariant: a job is counted once for each name of a group: by the first entry after which it is settled there, or, if it has
  * results, by the entry that records their arrival. So totals only rise, also after a seek or the deletion of a group.
  */
-import type { AddedJobs, OutcomeName } from '@millrace/proto'
+import type { AddedJobs, OutcomeName, SentJobs } from '@millrace/proto'
 import type { FlowName } from '@millrace/record'
 import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
 import type { AcknowledgedJob } from '../../groups/state/consumer-change.ts'
 import type { ConsumerGroupState } from '../../groups/state/consumer-group-state.ts'
 import type { AppliedChange } from '../../groups/state/partition-consumers.ts'
-import { flowKey } from './flow-names.ts'
+import { flowKey, flowOfKey } from './flow-names.ts'
 import { JobIndex } from './job-index.ts'
 import { type EndedJobs, JOBS_CODEC, type JobsOfFlow, noEndedJobs, withAdded } from './jobs-of-flow.ts'
 import { OffsetRanges } from './offset-ranges.ts'
@@ -99,6 +99,15 @@ export class FlowJobs {
   added(flow: JobsOfFlow, direction: 'sent' | 'received', added: AddedJobs, timeMs: number): void {
     flow[direction] = withAdded(flow[direction], added)
     this.#changed(flow, timeMs)
+  }
+
+  /** A target that has more jobs than were sent would hide the next ones while they are in transit. */
+  raiseSent({ targetKey, flows }: SentJobs, timeMs: number): void {
+    for (const received of flows) {
+      const flow = this.#open(flowOfKey(received.key), timeMs)
+      const jobs = received.jobs - (flow.sent.find(({ key }) => key === targetKey)?.jobs ?? 0n)
+      if (jobs > 0n) this.added(flow, 'sent', { ...received, key: targetKey, jobs }, timeMs)
+    }
   }
 
   /** An inner flow of `outer` has begun or ceased to wait here. @param end absent: it has not ended */

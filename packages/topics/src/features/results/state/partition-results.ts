@@ -135,6 +135,9 @@ export class PartitionResults {
       case 'announce':
         tables.announced = command.value
         break
+      case 'raiseSent':
+        tables.jobs.raiseSent(command.value, header.timestamp)
+        break
       case 'forgetJobs':
         forgetJobs(tables, command.value)
         break
