@@ -37,7 +37,7 @@ export class MemberStream {
   readonly #group: ConsumerGroupInfo
   readonly #client: StreamClient
   readonly #channel: MemberChannel
-  /** What the member has called done, by fence and offset. */
+  /** The open records that the member has called done, by fence and offset. */
   readonly #done = new Set<string>()
   readonly #end = (): void => {
     this.#shut()
@@ -76,8 +76,10 @@ export class MemberStream {
       const { consumers } = this.#to
       const { member, credit } = this.#channel
       const { id } = this.#group
-      for (const { fence, offsets, outcome } of settlements)
-        if (outcome === 'done') for (const offset of offsets) this.#done.add(`${fence}/${offset}`)
+      // The answer about a record that is settled already stays true if a seek overtakes it.
+      const state = this.#to.partition.state.consumers.get(id)
+      for (const { fence, offsets } of settlements.filter(({ outcome }) => outcome === 'done'))
+        for (const offset of offsets) if (!state?.isSettled(offset)) this.#done.add(`${fence}/${offset}`)
       consumers.noteActivity(id, member)
       credit.left = room
       for (const { fence, offset } of begun) consumers.begun(id, member, fence, [offset])
