@@ -4,7 +4,7 @@ import { type BenchClient, type Handle, type Join, untilAnswered } from './clien
 import { AHEAD, GROUP, sequenceIn, TurnSizes } from './group-workloads.ts'
 import { Meter } from './meter.ts'
 import type { ChainOrder, Measured, Metered } from './orders.ts'
-import { appendFor, unlessSilent, wayOf } from './workloads.ts'
+import { appendFor, unlessSilent, type Window, wayOf } from './workloads.ts'
 
 export class ChainWorkload {
   readonly #client: BenchClient
@@ -15,12 +15,13 @@ export class ChainWorkload {
     this.#client = client
   }
 
-  async run(order: ChainOrder, metered: Metered): Promise<Measured> {
+  async run(order: ChainOrder, metered: Metered, window?: Window): Promise<Measured> {
     const turn = (count: number): Promise<Measured> => this.#turn(order, count, metered)
-    return await turn(await this.#sizes.of(`${order.way} ${order.backlog}`, order, turn))
+    const count = await this.#sizes.of(`${order.way} ${order.backlog}`, order, turn)
+    return await this.#turn(order, count, metered, window)
   }
 
-  async #turn(order: ChainOrder, count: number, metered: Metered): Promise<Measured> {
+  async #turn(order: ChainOrder, count: number, metered: Metered, window?: Window): Promise<Measured> {
     const { recordBytes, keys, members, concurrency, backlog } = order
     const client = this.#client
     this.#serial++
@@ -52,6 +53,7 @@ export class ChainWorkload {
       )
 
     if (backlog) await add()
+    await window?.('begin', await client.leader(topics[0]))
     const joined = await joinAll(chains.joinSecond, topics[1], second)
     joined.push(...(await joinAll(chains.joinFirst, topics[0], first)))
     if (!backlog) {
@@ -65,6 +67,7 @@ export class ChainWorkload {
       )
     if (meter === undefined) throw new Error('not one chain was begun')
     const figures = meter.figures()
+    await window?.('end', await client.leader(topics[0]))
 
     await Promise.all(joined.map(member => member.leave()))
     await chains.appender.close()

@@ -60,7 +60,7 @@ async function carryOut(order: AnyOrder): Promise<Measured> {
     case 'work':
       return await groupWorkloads.work(order, order.metered, onWindow)
     case 'chain':
-      return await chainWorkload.run(order, order.metered)
+      return await chainWorkload.run(order, order.metered, onWindow)
     case 'join':
       return await groupWorkloads.join(order, order.metered)
     case 'later':

@@ -174,7 +174,7 @@ export class HotPath implements AsyncDisposable {
 
 function lengthened(order: Order, durationMs: number): Order {
   if (order.type === 'append') return { ...order, durationMs, recordsMax: Math.floor(BYTES_MAX / order.recordBytes) }
-  if (order.type === 'read' || order.type === 'work') return { ...order, durationMs }
+  if (order.type === 'read' || order.type === 'work' || order.type === 'chain') return { ...order, durationMs }
   if (order.type === 'pace') {
     const { ratePerSecond } = order.pace
     return { ...order, pace: { ratePerSecond, records: (ratePerSecond * durationMs) / 1_000 } }
