@@ -12,8 +12,11 @@ import type { EndedMessage, JobResults } from './job-results.ts'
 
 type Job = Pick<JobResults, 'fence' | 'offset'>
 
-/** How long an answer waits for the target before the further records of its key are taken back. */
-export const STREAM_WAIT_MS = 250
+/**
+ * How long an answer waits for the target before the further records of its key are taken back. It must be longer than two
+ * transfers under full load, or handing the records out again would add to that load.
+ */
+export const STREAM_WAIT_MS = 1_000
 /** Longer, because a caller without a stream is not told that it has lost records, and handles them in vain. */
 const CALL_WAIT_MS = 2_000
 

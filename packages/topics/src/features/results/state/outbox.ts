@@ -8,14 +8,13 @@ import { create } from '@bufbuild/protobuf'
 import {
   type AddedJobs,
   type AddressedRecords,
-  AddressedRecordsSchema,
   type LastTransfer,
   LastTransferSchema,
   OutboxRowSchema,
 } from '@millrace/proto'
 import { Fifo, MillraceError, recordSetIndex } from '@millrace/record'
 import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
-import { type AcknowledgedJob, jobKey } from '../../groups/state/consumer-change.ts'
+import type { AcknowledgedJob } from '../../groups/state/consumer-change.ts'
 import { JobsInTransit } from '../../groups/state/jobs-in-transit.ts'
 import { messageCodec, type Row, type RowCodec, RowTable } from './row-table.ts'
 
@@ -95,8 +94,8 @@ export class Outbox {
   lastNumber: number
   bytes = 0
   readonly #queues = new Map<string, TargetQueue>()
-  /** The number of items of each job, by {@link jobKey}. */
-  readonly #itemsOfJob = new Map<string, number>()
+  /** For the offset of each job, the fence of each of its items. */
+  readonly #fencesOfJob = new Map<number, number[]>()
 
   constructor(rows: readonly Row[], lastNumber: number) {
     this.items = new RowTable('o', ITEM_CODEC, rows)
@@ -118,18 +117,18 @@ export class Outbox {
 
   /** Whether results of the job are still here. */
   hasJob(job: Pick<AcknowledgedJob, 'fence' | 'offset'>): boolean {
-    return this.#itemsOfJob.has(jobKey(job.fence, job.offset))
+    return this.#fencesOfJob.get(job.offset)?.includes(job.fence) === true
   }
 
   /** @param timeMs of the entry */
   add(
-    { topic, topicId, partition, recordSet }: AddressedRecords,
+    { $typeName, topic, topicId, partition, recordSet }: AddressedRecords,
     timeMs: number,
     { of, job, added }: ItemOrigin = {},
   ): void {
     this.lastNumber = Math.max(this.lastNumber + 1, NUMBERS_PER_MS * timeMs)
     // A view would keep the whole entry.
-    const records = create(AddressedRecordsSchema, { topic, topicId, partition, recordSet: new Uint8Array(recordSet) })
+    const records = { $typeName, topic, topicId, partition, recordSet: new Uint8Array(recordSet) }
     const item = { number: this.lastNumber, records, count: countOf(records), of, job, added }
     this.items.set(String(item.number), item)
     this.#enqueue(item)
@@ -165,7 +164,7 @@ export class Outbox {
       queue.records -= item.count
       queue.bytes -= bytesOf(item.records)
       this.bytes -= bytesOf(item.records)
-      this.#countForJob(item, -1)
+      if (item.job !== undefined) this.#forgetItemOf(item.job)
       removed.push(item)
     }
     if (queue?.items.length === 0) this.#queues.delete(key)
@@ -179,19 +178,19 @@ export class Outbox {
     const queue = this.#queues.get(key) ?? { items: new Fifo<OutboxItem>(), records: 0, bytes: 0, arrived: 0 }
     this.#queues.set(key, queue)
     queue.items.push(item)
-    if (item.job !== undefined) this.inTransit.add(item.job, bytesOf(item.records))
     queue.records += item.count
     queue.bytes += bytesOf(item.records)
     this.bytes += bytesOf(item.records)
-    this.#countForJob(item, 1)
+    if (item.job === undefined) return
+    const { fence, offset } = item.job
+    this.inTransit.add(item.job, bytesOf(item.records))
+    this.#fencesOfJob.set(offset, this.#fencesOfJob.get(offset)?.concat(fence) ?? [fence])
   }
 
-  #countForJob({ job }: OutboxItem, step: 1 | -1): void {
-    if (job === undefined) return
-    const key = jobKey(job.fence, job.offset)
-    const items = (this.#itemsOfJob.get(key) ?? 0) + step
-    if (items === 0) this.#itemsOfJob.delete(key)
-    else this.#itemsOfJob.set(key, items)
+  #forgetItemOf({ fence, offset }: AcknowledgedJob): void {
+    const fences = this.#fencesOfJob.get(offset)!
+    if (fences.length === 1) this.#fencesOfJob.delete(offset)
+    else fences.splice(fences.indexOf(fence), 1)
   }
 }
 
