@@ -1,5 +1,4 @@
 /** A replica together with the hosts that do the leader's work for consumer groups, schedules and results. */
-
 import type { GroupHandle } from '@millrace/raft-node'
 import type { MillraceError } from '@millrace/record'
 import type { AppendBatch } from '../partition/partition.ts'

@@ -10,16 +10,16 @@ export type Cancel = Pick<FlowRow, 'cancels' | 'rights'>
 /** The groups for which a partition cancels the jobs. They need not exist yet. */
 export function cancelledGroups({ cancels, rights }: Cancel, source: JobSource, catalogue: CatalogueState): string[] {
   const groups = cancels.filter(({ topic }) => topic === '' || topic === source.topic).map(({ group }) => group)
-  // A group that does not exist anywhere yet may be meant for this topic, whose other groups must then keep their records.
-  const exists = ({ group }: FlowCondition): boolean =>
-    [...catalogue.consumers.list()].some(({ name }) => name === group)
-  if (
-    new FlowTotals(cancels, [], catalogue).awaitsAnyGroup(source) &&
-    cancels.every(one => one.topic !== '' || exists(one))
-  )
+  if (new FlowTotals(cancels, [], catalogue).awaitsAnyGroup(source) && !lacksGroup(cancels, catalogue))
     groups.push(...catalogue.consumers.ofTopic(Number(source.topicId)).map(({ name }) => name))
   // Without rights, the node that took the call has checked each topic and group of `cancels`.
   return [...new Set(groups)].filter(group => rights.length === 0 || mayConsume(rights, source.topic, group))
+}
+
+/** A group that exists nowhere yet may be meant for any topic, whose other groups must then keep their records. */
+function lacksGroup(conditions: readonly FlowCondition[], catalogue: CatalogueState): boolean {
+  const existing = new Set(Array.from(catalogue.consumers.list(), ({ name }) => name))
+  return conditions.some(({ topic, group }) => topic === '' && !existing.has(group))
 }
 
 /** Whether the cancel passes down to the inner flows that wait in a topic. */
