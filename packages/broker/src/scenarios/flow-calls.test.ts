@@ -247,3 +247,10 @@ test('an inner flow is confirmed only when its outer flow knows of it', async ()
   await schedule(1n, 'inner', setOf(1, FLOW))
   expect(await flow()).toBeDefined()
 })
+
+test('a report whose group has no counts is refused before it is stored', async () => {
+  const { call, flow } = await start(1)
+  const report = { topic: FLOW.topic, fromTopic: 'rows', flows: [{ id: FLOW.id, groups: [{ group: 'g' }] }] }
+  await expect(call(FlowService.method.reportJobs, report)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
+  expect(await flow()).toBeUndefined()
+})

@@ -44,7 +44,11 @@ export const transfer: PartitionMethod<typeof ResultService.method.transfer> = {
 
 export const reportJobs: PartitionMethod<typeof FlowService.method.reportJobs> = {
   isBackground: true,
-  split: (context, request) => toPartition(context, request, request.topicId),
+  split: async (context, request) => {
+    if (request.flows.some(({ groups }) => groups.some(({ counts }) => counts === undefined)))
+      throw new MillraceError('INVALID_ARGUMENT', 'flows.groups.counts: is missing')
+    return await toPartition(context, request, request.topicId)
+  },
   handle: async (_context, partition, request, call) => ({
     flows: await inTime(partition.results.flows.report(request), cutoffsOf(call)),
   }),
