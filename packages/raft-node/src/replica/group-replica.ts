@@ -114,6 +114,12 @@ export class GroupReplica {
     this.failover = new Failover(this)
     this.repair.start()
     this.state.start()
+    const lostEnd = log.recovered.uncertainUntil?.index
+    if (lostEnd !== undefined)
+      this.report(
+        'error',
+        `the log has lost its end, up to entry ${lostEnd}; this replica does not vote until a leader has sent it again`,
+      )
   }
 
   /** Why the replica takes no part any more; undefined while it does. */

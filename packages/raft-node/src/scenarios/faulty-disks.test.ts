@@ -216,6 +216,11 @@ test('a replica whose log has lost its end neither votes nor campaigns until a l
   })
   await c.startNode(damaged)
   expect(c.handle(damaged).log.recovered.uncertainUntil).toMatchObject({ index: lastIndex })
+  expect(c.up.get(damaged)!.events).toContainEqual({
+    level: 'error',
+    group: 7,
+    message: expect.stringContaining(`the log has lost its end, up to entry ${lastIndex};`),
+  })
   const ask = (term: number): void => {
     const places = { from: replicaOn(c.nodeIds.find(id => id !== damaged)!), to: replicaOn(damaged) }
     const message = { type: 'vote', ...places, term, lastIndex: 900, lastTerm: term - 1, transfer: true } as const
