@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { MillraceError } from '@millrace/client'
 import type { NodeProcess } from '../../end-to-end/testkit.ts'
 import type { ClusterEvent } from '../base/parts.ts'
-import { readNames, WAIT_MS } from '../base/records.ts'
+import { readRecords, WAIT_MS } from '../base/records.ts'
 import { type Stage, until } from '../base/stage.ts'
 
 /** Changes the file of a node's settings, for its next start. */
@@ -34,8 +34,12 @@ export const diskAtReserve: ClusterEvent = async (stage, programs) => {
  * it. In the end it is trimmed away, since the checks read each topic from its start.
  */
 export const damagedRange: ClusterEvent = async (stage, programs) => {
+  // The first record of a read may be the last one of a quiet partition. Damage there costs each replica its vote.
   const oldestOf = (topic: string) =>
-    until(`a record in ${topic}`, async () => (await readNames(stage.client, topic))[0])
+    until(`a record in ${topic}`, async () => {
+      const records = await readRecords(stage.client, topic)
+      return records.sort((a, b) => a.timestamp - b.timestamp)[0]?.name
+    })
   const names = await Promise.all((await stage.client.topics.list()).map(({ name }) => oldestOf(name)))
   await programs.progress(1)
   const toMs = Date.now()
