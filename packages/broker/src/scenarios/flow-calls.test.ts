@@ -254,3 +254,17 @@ test('a report whose group has no counts is refused before it is stored', async 
   await expect(call(FlowService.method.reportJobs, report)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
   expect(await flow()).toBeUndefined()
 })
+
+test('an inner flow is not confirmed while the home of its outer flow has no memory for the report', async () => {
+  const { nodes, call, create, flow } = await start(1)
+  await create('files')
+  const inner = { topic: 'files', id: 'inner', after: [{ group: 'g', done: 1n }], recordSet: setOf(1, FLOW) }
+  const home = nodes[0]!.cluster.replica(1, FLOW.topic, 0)!
+  const memory = vi.spyOn(home, 'takeMemory').mockImplementation(() => {
+    throw new MillraceError('SCHEDULE_FULL', 'full')
+  })
+  await expect(call(startFlow, inner)).rejects.toMatchObject({ outcome: 'unknown' })
+  memory.mockRestore()
+  await call(startFlow, inner)
+  expect(await flow()).toBeDefined()
+})
