@@ -268,3 +268,21 @@ test('an inner flow is not confirmed while the home of its outer flow has no mem
   await call(startFlow, inner)
   expect(await flow()).toBeDefined()
 })
+
+test('abandoned jobs that their partition has forgotten do not hold the next flow with the id', async () => {
+  const { unscheduledFlowMs } = RESULT_LIMITS
+  const { nodes, call, create, append, flow, work } = await start(1)
+  await create('rows')
+  await append('rows', 3)
+  await expect.poll(() => flow(), SOON).toBeDefined()
+  limit({ unscheduledFlowMs: -1 })
+  nodes[0]!.topics.partition('rows', 0)!.results.reportAll()
+  await expect.poll(() => nodes[0]!.topics.partition('rows', 0)!.results.receivers(), SOON).toEqual([])
+  Object.assign(RESULT_LIMITS, { unscheduledFlowMs })
+  await call(startFlow, { ...FLOW, after: [{ group: 'g', done: 1n, awaitsAll: true }], recordSet: setOf(1) })
+  await append('rows', 1)
+  await work('rows')
+  await expect
+    .poll(() => flow(), SOON)
+    .toMatchObject({ state: FlowState.FINISHED, after: [{ counts: { appended: 1n } }] })
+})

@@ -49,12 +49,18 @@ export class ReportReceiver {
     const { fromTopic: topic, fromTopicId: topicId, fromPartition: partition, fromIndex: index, flows } = request
     const source = create(JobSourceSchema, { topic, topicId, partition, index })
     if (!this.#term.storesCounts) return flows.map(report => this.#keep(source, report))
-    const known = flows.filter(
+    const { abandoned = [], active = [] } = Object.groupBy(flows, report =>
+      this.#isOld(report) && this.#stateOf(report.id) === FlowState.UNSPECIFIED ? 'abandoned' : 'active',
+    )
+    const known = active.filter(
       ({ id }) => this.#stateOf(id) !== FlowState.UNSPECIFIED || this.#term.tables.flows.counts.has(id),
     )
-    const stored = new Set(this.#hasMemoryFor(flows.length - known.length) ? flows : known)
+    const stored = new Set(this.#hasMemoryFor(active.length - known.length) ? active : known)
     if (stored.size > 0) await this.#term.propose({ case: 'countJobs', value: { source, flows: [...stored] } })
     for (const { id } of stored) this.dropUnstored(id)
+    // The partition forgets these jobs when it gets the answer. Their totals would hold the next flow with the id indefinitely.
+    const ids = abandoned.map(({ id }) => id)
+    if (ids.length > 0) await this.#term.propose({ case: 'forgetCounts', value: { sources: [{ source, ids }] } })
     return flows.map(report =>
       create(JobsAnswerSchema, stored.has(report) ? { state: this.#stateOf(report.id), isStored: true } : {}),
     )
@@ -67,10 +73,9 @@ export class ReportReceiver {
 
   /** Forgets the reports about flows that nobody has scheduled in time. @throws MillraceError as a proposal does */
   async forgetAbandoned(): Promise<void> {
-    const { tables, options } = this.#term
+    const { tables } = this.#term
     const isUnscheduled = (id: string): boolean => this.#stateOf(id) === FlowState.UNSPECIFIED
-    const isOld = ({ report }: JobSource): boolean =>
-      Number(report?.time) + RESULT_LIMITS.unscheduledFlowMs < options.timeMs()
+    const isOld = ({ report }: JobSource): boolean => this.#isOld(report)
     const ids = this.ids().filter(id => this.sourcesOf(id).some(isOld) && isUnscheduled(id))
     for (const id of ids) this.#unstored.remove(id, isOld)
     const old = ids.flatMap(id =>
@@ -111,6 +116,10 @@ export class ReportReceiver {
       if (error instanceof MillraceError) return false
       throw error
     }
+  }
+
+  #isOld(report: JobsReport | undefined): boolean {
+    return Number(report?.time) + RESULT_LIMITS.unscheduledFlowMs < this.#term.options.timeMs()
   }
 
   #stateOf(id: string): FlowState {
