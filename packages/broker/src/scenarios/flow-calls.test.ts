@@ -286,3 +286,15 @@ test('abandoned jobs that their partition has forgotten do not hold the next flo
     .poll(() => flow(), SOON)
     .toMatchObject({ state: FlowState.FINISHED, after: [{ counts: { appended: 1n } }] })
 })
+
+test('a leader checks its waiting flows over several turns', async () => {
+  limit({ flowsAtOnce: 2 })
+  const { nodes, schedule } = await start(1)
+  const ids = ['a', 'b', 'c']
+  for (const id of ids) await schedule(1n, id)
+  const { ender } = nodes[0]!.topics.partition(FLOW.topic, 0)!.results.flows
+  ender.check(ids)
+  for (let microtasks = 0; microtasks < 100; microtasks++) await Promise.resolve()
+  expect(ender.isIdle).toBe(false)
+  await expect.poll(() => ender.isIdle, SOON).toBe(true)
+})

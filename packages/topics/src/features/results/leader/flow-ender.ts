@@ -74,8 +74,9 @@ export class FlowEnder {
     const ends: FlowEnd[] = []
     try {
       let items = 0
+      let checked = 0
       for (const id of this.#due) {
-        if (ends.length >= RESULT_LIMITS.flowsAtOnce || items >= ITEMS_AT_ONCE) break
+        if (++checked > RESULT_LIMITS.flowsAtOnce || items >= ITEMS_AT_ONCE) break
         const end = this.#dueEnd(id)
         this.#due.delete(id)
         if (end === undefined) continue
@@ -83,6 +84,8 @@ export class FlowEnder {
         items += end.counts.length + end.rights.length + end.notified.length
       }
       if (ends.length > 0 || hasExpired) await this.#propose(ends)
+      // Otherwise the next round would run in this turn too.
+      else if (this.#due.size > 0) await this.#term.sleep(0)
     } catch (error) {
       for (const { id } of ends) this.#due.add(id)
       this.#term.warn('flows cannot be ended', error)
