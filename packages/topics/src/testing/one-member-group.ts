@@ -71,7 +71,7 @@ export class OneMemberGroup {
       while (this.canRead && keyQueues?.unknownAt !== undefined) keyQueues.learned(keys[keyQueues.unknownAt]!)
       while (dispatcher.needsRecords(leader.room + 1) && dispatcher.scannedTo < keys.length) {
         const some = keys.slice(dispatcher.scannedTo, dispatcher.scannedTo + 256)
-        dispatcher.scanned(this.settings.order === 'key' ? some : some.map(() => NO_LOCK), undefined, some)
+        dispatcher.scanned(this.settings.order === 'none' ? some.map(() => NO_LOCK) : some, undefined, some)
       }
       const change = leader.nextChange()
       if (change === undefined) return taken.sort((a, b) => a - b)

@@ -12,15 +12,13 @@
  */
 import { Fifo } from '@millrace/record'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
+import type { FailureShare } from './failure-share.ts'
 import type { KeyRates } from './key-rates.ts'
 import type { Ready } from './locks.ts'
 import { PendingOffsets } from './pending-offsets.ts'
 
 /** In the place of the hash of a key: the record has none, and no limit. */
 export const NO_KEY = 0
-
-/** Once half of a group's open records have failed, a key with failures may have this part of the capacity that is left. */
-const FAILED_SHARE = 1 / 16
 
 interface KeyQueue {
   /** Records that were not tried yet. */
@@ -34,8 +32,9 @@ interface KeyQueue {
 }
 
 export interface KeyQueuesOptions {
-  readonly state: Pick<ConsumerGroupState, 'listed' | 'listedOfKey'>
+  readonly state: Pick<ConsumerGroupState, 'listed'>
   readonly rates: KeyRates
+  readonly share: FailureShare
   /** Of the dispatcher. Gets the records without a key, and the turns of records that did not have to wait. */
   readonly ready: Fifo<Ready>
   /** The records that members hold now. */
@@ -49,6 +48,7 @@ export interface KeyQueuesOptions {
 export class KeyQueues {
   readonly #state: KeyQueuesOptions['state']
   readonly #rates: KeyRates
+  readonly #share: FailureShare
   readonly #ready: Fifo<Ready>
   readonly #isOpen: (offset: number) => boolean
   readonly #queues = new Map<number, KeyQueue>()
@@ -68,15 +68,12 @@ export class KeyQueues {
   /** Records that were offered without their keys. */
   readonly #unknown = new PendingOffsets()
   #concurrency = Number.POSITIVE_INFINITY
-  /** Keys that get no fresh records, because too many of theirs have failed. */
-  #overShare = new Set<number>()
-  /** How many open records a key with failures may have. */
-  #share = Number.POSITIVE_INFINITY
 
   /** Takes over what is in `ready`. */
-  constructor({ state, rates, ready, held, puttingOff, isOpen }: KeyQueuesOptions) {
+  constructor({ state, rates, share, ready, held, puttingOff, isOpen }: KeyQueuesOptions) {
     this.#state = state
     this.#rates = rates
+    this.#share = share
     this.#ready = ready
     this.#isOpen = isOpen
     this.#puttingOff = new Set(puttingOff)
@@ -116,17 +113,6 @@ export class KeyQueues {
     const before = this.#concurrency
     this.#concurrency = concurrency === 0 ? Number.POSITIVE_INFINITY : concurrency
     if (hasNewRate || this.#concurrency > before) this.#resumeAll()
-  }
-
-  /** Follows the number of failed records, so that those of a few keys never reach `openMax` and stop all others. */
-  shareOpenRecords(openMax: number): void {
-    const left = openMax - this.#state.listed.size
-    const before = this.#share
-    this.#share = 2 * left > openMax ? Number.POSITIVE_INFINITY : left * FAILED_SHARE
-    if (this.#share === before) return
-    const keys = this.#overShare
-    this.#overShare = new Set()
-    for (const key of keys) this.resume(key)
   }
 
   /** The key of a record that a member holds; undefined: it is not known yet. */
@@ -305,10 +291,7 @@ export class KeyQueues {
   /** How many records of the key wait only for its concurrency and rate. */
   #eligible(key: number, queue: KeyQueue): number {
     if (queue.puttingOff > 0) return 0
-    const failed = this.#state.listedOfKey(key)
-    if (failed === 0 || failed + queue.held < this.#share) return lengthOf(queue)
-    this.#overShare.add(key)
-    return queue.again?.length ?? 0
+    return this.#share.allows(key, queue.held) ? lengthOf(queue) : (queue.again?.length ?? 0)
   }
 
   #firstOpen({ again, fresh }: KeyQueue): number | undefined {

@@ -1,5 +1,7 @@
 /** The records of a group that wait for another attempt or are parked, by offset, with a count for each key. */
-export class ListedRecords<R extends { readonly key?: number | undefined }> {
+import { NO_LOCK } from './consumer-limits.ts'
+
+export class ListedRecords<R extends { readonly lock: number; readonly key?: number | undefined }> {
   readonly #records = new Map<number, R>()
   readonly #countOfKey = new Map<number, number>()
 
@@ -29,9 +31,10 @@ export class ListedRecords<R extends { readonly key?: number | undefined }> {
   }
 
   #count(record: R | undefined, step: 1 | -1): void {
-    if (record?.key === undefined) return
-    const count = this.countOf(record.key) + step
-    if (count === 0) this.#countOfKey.delete(record.key)
-    else this.#countOfKey.set(record.key, count)
+    const key = record?.key ?? record?.lock ?? NO_LOCK
+    if (key === NO_LOCK) return
+    const count = this.countOf(key) + step
+    if (count === 0) this.#countOfKey.delete(key)
+    else this.#countOfKey.set(key, count)
   }
 }
