@@ -5,6 +5,7 @@ import { createConnectTransport } from '@connectrpc/connect-node'
 import { hashToken, newToken } from '@millrace/credentials'
 import {
   AccessService,
+  type CloseJobsRequest,
   FlowService,
   FlowState,
   GroupService,
@@ -297,4 +298,66 @@ test('a leader checks its waiting flows over several turns', async () => {
   for (let microtasks = 0; microtasks < 100; microtasks++) await Promise.resolve()
   expect(ender.isIdle).toBe(false)
   await expect.poll(() => ender.isIdle, SOON).toBe(true)
+})
+
+test('a cancel passes down to few inner flows at a time, and reaches all', async () => {
+  limit({ unconfirmedCancels: 1, flowsAtOnce: 1 })
+  const { nodes, call, create, schedule, flow } = await start(1)
+  await create('rows', 4)
+  await schedule(9n)
+  const ids = ['a', 'b', 'c']
+  for (const id of ids) await schedule(1n, id, setOf(1, FLOW))
+  const { peers } = nodes[0]!.topics
+  const closeJobs = peers.closeJobs.bind(peers)
+  const isInner = ({ closed }: CloseJobsRequest) => closed!.flows.some(({ id }) => ids.includes(id))
+  const closes = vi
+    .spyOn(peers, 'closeJobs')
+    .mockImplementation(request => (isInner(request) ? Promise.reject(DOWN) : closeJobs(request)))
+  const cancel = call(endFlow, { ...FLOW, cancelJobs: true })
+  const states = () => Promise.all(ids.map(async id => (await flow(id))?.state))
+  // Each of the five partitions was asked twice.
+  await expect.poll(() => closes.mock.calls.filter(([request]) => isInner(request)).length, SOON).toBeGreaterThan(10)
+  expect(await states()).toEqual([FlowState.CANCELLED, FlowState.WAITING, FlowState.WAITING])
+  closes.mockRestore()
+  await cancel
+  expect(await states()).toEqual(ids.map(() => FlowState.CANCELLED))
+})
+
+test('a partition forgets its oldest cancels beyond their share of memory, and the home cancels later jobs', async () => {
+  const { nodes, call, create, append, schedule } = await start(1)
+  await create('rows')
+  nodes[0]!.topics.memory.exceedsShare = kind => kind === 'cancelledFlows'
+  for (let i = 0; i < 12; i++) {
+    await schedule(1n, `f${i}`)
+    await call(endFlow, { ...FLOW, id: `f${i}`, cancelJobs: true })
+  }
+  const { cancelled } = nodes[0]!.cluster.replica(1, 'rows', 0)!.machine.results.tables
+  expect(cancelled.flows.all.size).toBe(8)
+  await expect(append('rows', 1, { ...FLOW, id: 'f11' })).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
+  await append('rows', 1, { ...FLOW, id: 'f0' })
+  await expect.poll(() => cancelled.byGroup.get('g')?.has(0), SOON).toBe(true)
+})
+
+test('an open flow keeps the counts of only so many deleted groups, and they count as memory', async () => {
+  limit({ groupsOfFlow: 3 })
+  const { nodes, call, create, append, flow } = await start(1)
+  await create('rows')
+  await append('rows', 1)
+  const groups = createClient(GroupService, transportTo(nodes[0]!.url))
+  const { jobs } = nodes[0]!.cluster.replica(1, 'rows', 0)!.machine.results.tables
+  const bytes: number[] = []
+  for (let i = 0; i < 6; i++) {
+    const group = { topic: 'rows', group: `tail-${i}` }
+    await fetch(`${nodes[0]!.url}/v1/topics/rows/groups`, {
+      method: 'POST',
+      body: JSON.stringify({ name: group.group, start: 'latest' }),
+    })
+    await groups.takeRecords({ ...group, recordsMax: 1 })
+    await expect.poll(() => jobs.groupCounts, SOON).toBe(Math.min(i + 1, 4))
+    await call(GroupService.method.deleteGroup, group)
+    await expect.poll(() => jobs.groupCounts, SOON).toBe(Math.min(i + 1, 3))
+    bytes.push(nodes[0]!.topics.memory.measure().get('flowJobs')!)
+  }
+  expect(bytes[2]).toBeGreaterThan(bytes[0]!)
+  await expect.poll(async () => (await flow())!.after.length, SOON).toBeLessThanOrEqual(4)
 })

@@ -172,6 +172,7 @@ function smallLimits(random: RandomStream): Partial<Record<keyof typeof RESULT_L
     countedJobs: 2,
     flowsAtOnce: 1,
     restatedBytes: 30,
+    unconfirmedCancels: 1,
   }
   return Object.fromEntries(Object.entries(small).filter(() => random.chance(0.4)))
 }

@@ -49,6 +49,7 @@ test('a kind is over its share only while the account is full', () => {
   const kinds = { ids: 0, members: 100, readers: 600 }
   const { account } = start(kinds)
   expect(account.isOverShare('readers')).toBe(false)
+  expect([account.exceedsShare('readers'), account.exceedsShare('members')]).toEqual([true, false])
   kinds.ids = 100
   account.measure()
   expect([account.isOverShare('readers'), account.isOverShare('members')]).toEqual([true, false])

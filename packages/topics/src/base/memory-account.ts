@@ -116,7 +116,12 @@ export class MemoryAccount {
 
   /** Whether the account is full, and this kind takes so much of it that it must not grow. */
   isOverShare(kind: string): boolean {
-    return this.level !== 'free' && this.#byKind.get(kind)! > this.bytesMax * SHARE_PER_LIMIT
+    return this.level !== 'free' && this.exceedsShare(kind)
+  }
+
+  /** As {@link isOverShare}, but also while the account is not full. For data that may be dropped. */
+  exceedsShare(kind: string): boolean {
+    return this.#usedBytes() > 0 && this.#byKind.get(kind)! > this.bytesMax * SHARE_PER_LIMIT
   }
 
   /** Whether the account is full, and other kinds than this one have filled it. */

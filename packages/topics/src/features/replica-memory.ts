@@ -11,7 +11,8 @@ export const REPLICA_MEMORY: Readonly<Record<string, Measure>> = {
     schedules.waiting.ruleRows.size * MEMORY_SIZES.scheduleRules,
   recordIds: replica => replica.rememberedIds * MEMORY_SIZES.recordId,
   waitingFlows: ({ machine }) => machine.results.tables.flows.bytes,
-  endedFlows: ({ machine }) => machine.results.tables.flows.endedBytes + machine.results.tables.cancelled.bytes,
+  endedFlows: ({ machine }) => machine.results.tables.flows.endedBytes,
+  cancelledFlows: ({ machine }) => machine.results.tables.cancelled.bytes,
   outboxes: ({ machine }) => machine.results.tables.outbox.bytes,
   callers: ({ machine }) => machine.results.tables.callers.bytes,
   // Groups count before they have begun to read the partition: only their creation can be refused.
@@ -31,9 +32,9 @@ export function flowJobBytes(replicas: readonly HostedReplica[]): number {
   const bytes = { jobs: 0, expectedReports: 0, storedReports: 0 }
   for (const { machine, groups } of replicas) {
     const { jobs, flows } = machine.results.tables
-    const groupCount = Math.max(1, groups.size)
-    bytes.jobs += jobs.bytes + jobs.size * groupCount * jobsOfGroup
-    bytes.expectedReports += jobs.size * (jobSource + groupCount * groupOfSource)
+    const groupCounts = Math.max(jobs.groupCounts, jobs.size * Math.max(1, groups.size))
+    bytes.jobs += jobs.bytes + groupCounts * jobsOfGroup
+    bytes.expectedReports += jobs.size * jobSource + groupCounts * groupOfSource
     bytes.storedReports += flows.counts.bytes
   }
   return bytes.jobs + Math.max(bytes.expectedReports, bytes.storedReports)

@@ -23,5 +23,11 @@ export function checkFlowMemory(one: PartitionMachine, other: PartitionMachine):
 
 function sumsOf({ results }: PartitionMachine): string {
   const { flows, jobs } = results.tables
-  return JSON.stringify({ waiting: flows.bytes, ended: flows.endedBytes, counts: flows.counts.bytes, jobs: jobs.bytes })
+  return JSON.stringify({
+    waiting: flows.bytes,
+    ended: flows.endedBytes,
+    counts: flows.counts.bytes,
+    jobs: jobs.bytes,
+    groups: jobs.groupCounts,
+  })
 }

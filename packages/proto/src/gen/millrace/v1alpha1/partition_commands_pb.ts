@@ -329,7 +329,7 @@ export type ResultsCommand = Message<"millrace.v1alpha1.ResultsCommand"> & {
     case: "delivered";
   } | {
     /**
-     * Keys of rows about partitions of deleted topics.
+     * Keys of rows about partitions of deleted topics, or about cancelled flows.
      *
      * @generated from field: millrace.v1alpha1.RowKeys forget = 3;
      */

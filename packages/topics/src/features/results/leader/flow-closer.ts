@@ -69,6 +69,20 @@ export class FlowCloser {
     return new Set(Array.from(this.#closing.keys(), id => table.get(id)?.cancelledBy))
   }
 
+  /**
+   * Whether further inner flows have to wait for their cancel, which adds a source for each partition of their jobs. One source of
+   * each flow does not count: it takes no more memory than the waiting flow did, and so a dead partition stops no cancel.
+   */
+  get isBusy(): boolean {
+    const { table } = this.#term.tables.flows.counts
+    let unconfirmed = 0
+    for (const id of this.#closing.keys()) {
+      const row = table.get(id)
+      if (row !== undefined && row.cancelledBy !== '') unconfirmed += row.sources.length - 1
+    }
+    return unconfirmed >= RESULT_LIMITS.unconfirmedCancels
+  }
+
   /** The leadership has ended. */
   end(): void {
     for (const waiter of this.#closing.values()) waiter?.reject(this.#lost())

@@ -30,6 +30,8 @@ export class FlowEnder {
   readonly #closer: FlowCloser
   /** Flows that may have to end now. */
   readonly #due = new Set<string>()
+  /** Waiting flows whose outer flow is cancelled. */
+  readonly #toCancel = new Set<string>()
   #isEnding = false
 
   constructor(term: ResultsTerm, reports: ReportReceiver, closer: FlowCloser) {
@@ -39,11 +41,11 @@ export class FlowEnder {
   }
 
   get isIdle(): boolean {
-    return !this.#isEnding && this.#due.size === 0
+    return !this.#isEnding && this.#due.size + this.#toCancel.size === 0
   }
 
   check(ids: Iterable<string>): void {
-    for (const id of ids) this.#due.add(id)
+    for (const id of ids) if (!this.#toCancel.has(id)) this.#due.add(id)
     this.#term.wake()
   }
 
@@ -52,7 +54,7 @@ export class FlowEnder {
     const { tables, options } = this.#term
     const { firstExpiryMs } = tables.flows
     const hasExpired = firstExpiryMs + FORGET_DELAY_MS <= options.timeMs()
-    if (!this.#isEnding && (this.#due.size > 0 || hasExpired)) void this.#endDue(hasExpired)
+    if (!this.#isEnding && (this.#due.size > 0 || hasExpired || this.#mayCancel)) void this.#endDue(hasExpired)
     return Number.isFinite(firstExpiryMs) ? FORGET_DELAY_MS : Number.POSITIVE_INFINITY
   }
 
@@ -74,14 +76,10 @@ export class FlowEnder {
     const ends: FlowEnd[] = []
     try {
       let items = 0
-      let checked = 0
-      for (const id of this.#due) {
-        if (++checked > RESULT_LIMITS.flowsAtOnce || items >= ITEMS_AT_ONCE) break
-        const end = this.#dueEnd(id)
-        this.#due.delete(id)
-        if (end === undefined) continue
+      for (const end of this.#dueEnds()) {
         ends.push(end)
         items += end.counts.length + end.rights.length + end.notified.length
+        if (ends.length >= RESULT_LIMITS.flowsAtOnce || items >= ITEMS_AT_ONCE) break
       }
       if (ends.length > 0 || hasExpired) await this.#propose(ends)
       // Otherwise the next round would run in this turn too.
@@ -92,18 +90,38 @@ export class FlowEnder {
       await this.#term.sleep(RETRY_MS)
     }
     this.#isEnding = false
-    if (this.#due.size > 0) this.#term.wake()
+    if (!this.isIdle) this.#term.wake()
   }
 
-  #dueEnd(id: string): FlowEnd | undefined {
+  get #mayCancel(): boolean {
+    return this.#toCancel.size > 0 && !this.#closer.isBusy
+  }
+
+  *#dueEnds(): Generator<FlowEnd> {
+    const { waiting } = this.#term.tables.flows
+    for (const id of takeFrom(this.#due)) {
+      const flow = waiting.get(id)
+      if (flow === undefined) continue
+      if (this.#outerCancelOf(flow) !== undefined) this.#toCancel.add(id)
+      else if (this.totalsOf(id, flow).isFulfilled) yield this.#endOf(id, flow, true)
+    }
+    if (!this.#mayCancel) return
+    for (const id of takeFrom(this.#toCancel)) {
+      const flow = waiting.get(id)
+      const cancel = flow && this.#outerCancelOf(flow)
+      // The flow may have been replaced or detached meanwhile.
+      if (flow === undefined || cancel === undefined) this.#due.add(id)
+      else
+        yield { ...this.#endOf(id, flow, false), ...this.#cancelOf(id, flow, cancel.rights), cancelledBy: cancel.key }
+    }
+  }
+
+  /** @returns undefined unless the flow is part of a flow whose cancel passes down to it */
+  #outerCancelOf({ recordSet }: FlowRow): { readonly key: string; readonly rights: string[] } | undefined {
     const { tables, options } = this.#term
-    const flow = tables.flows.waiting.get(id)
-    if (flow === undefined) return undefined
-    const outer = outerFlowOf(flow.recordSet)
+    const outer = outerFlowOf(recordSet)
     const { rights = [] } = tables.cancelled.get(outer, options.timeMs()) ?? {}
-    if (rights.length > 0)
-      return { ...this.#endOf(id, flow, false), ...this.#cancelOf(id, flow, rights), cancelledBy: flowKey(outer!) }
-    return this.totalsOf(id, flow).isFulfilled ? this.#endOf(id, flow, true) : undefined
+    return rights.length === 0 ? undefined : { key: flowKey(outer!), rights }
   }
 
   async #propose(ends: FlowEnd[]): Promise<void> {
@@ -134,6 +152,16 @@ export class FlowEnder {
       target: { topic: replica.topic, topicId, partition },
       summary: storesCounts ? summaryOf(id, progress) : '',
     })
+  }
+}
+
+/** Yields as many ids as one turn should check. Each is removed when the caller asks for the next, so an error loses none. */
+function* takeFrom(ids: Set<string>): Generator<string> {
+  let left = RESULT_LIMITS.flowsAtOnce
+  for (const id of ids) {
+    if (left-- === 0) return
+    yield id
+    ids.delete(id)
   }
 }
 

@@ -11,6 +11,8 @@ import { bindTopic } from './flow-topics.ts'
 import type { ResultsTerm } from './results-term.ts'
 
 const RETRY_MS = 500
+/** A partition keeps its latest cancels even if other partitions have used up the node's share. */
+const CANCELS_MIN = 8
 
 export class JobCloser {
   readonly #term: ResultsTerm
@@ -43,6 +45,7 @@ export class JobCloser {
       const jobs = tables.cancelled.byGroup.get(group)
       if (jobs !== undefined) await cancelBegunJobs(term, jobs, group)
     }
+    if (options.hasTooManyCancels()) await this.#forgetOldest(closed)
     term.assertCurrent()
     return index
   }
@@ -68,6 +71,22 @@ export class JobCloser {
   /** The leadership has ended. */
   end(): void {
     this.#term.tables.cancelled.onAdded = undefined
+  }
+
+  /**
+   * Each partition of a flow's jobs stores its cancel, so the node's memory bounds how many it keeps. The cancelled jobs stay so.
+   * A new job of a forgotten flow is reported to the home, which closes the flow again.
+   */
+  async #forgetOldest({ topic, flows }: ClosedFlows): Promise<void> {
+    const { cancelled, flows: waiting } = this.#term.tables
+    const added = new Set(flows.filter(({ untilTime }) => untilTime > 0n).map(({ id }) => flowKey({ topic, id })))
+    const keysMax = Math.min(2 * added.size, cancelled.flows.all.size - CANCELS_MIN)
+    const keys: string[] = []
+    for (const key of cancelled.flows.all.keys()) {
+      if (keys.length >= keysMax) break
+      if (!added.has(key) && waiting.innerFlowsOf(key) === undefined) keys.push(cancelled.flows.letter + key)
+    }
+    if (keys.length > 0) await this.#term.propose({ case: 'forget', value: { keys } })
   }
 
   async #settle(): Promise<void> {

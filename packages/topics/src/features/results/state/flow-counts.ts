@@ -12,6 +12,7 @@ import {
   type JobsReport,
 } from '@millrace/proto'
 import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
+import { RESULT_LIMITS } from './result-limits.ts'
 import { messageCodec, type Row, RowTable } from './row-table.ts'
 
 export function endedOf(counts: JobCounts | undefined): bigint {
@@ -87,6 +88,9 @@ function isSame(a: JobSource, b: JobSource): boolean {
 function merged(known: JobsReport | undefined, report: JobsReport): JobsReport {
   const groups = new Map(report.groups.map(jobs => [jobs.group, jobs]))
   for (const before of known?.groups ?? []) {
+    const hasWorked = endedOf(before.counts) + before.counts!.parked > before.counts!.removed
+    // Groups that come and go at the end of the topic would otherwise fill the row.
+    if (!groups.has(before.group) && !hasWorked && groups.size >= RESULT_LIMITS.groupsOfFlow) continue
     const now = groups.get(before.group) ?? { ...before, isDeleted: true }
     const counts = (endedOf(before.counts) > endedOf(now.counts) ? before : now).counts!
     const parked = stillParked((now.isDeleted ? before : now).counts!, counts)

@@ -37,12 +37,16 @@ export class FlowJobs {
   /** The cursor of each group after its last change. Only saves work: what is settled below it has been counted. */
   readonly #cursors = new Map<number, number>()
   #flowBytes = 0
+  #groupCounts = 0
 
   constructor(rows: readonly Row[]) {
     this.table = new RowTable('j', JOBS_CODEC, rows)
     const boundsOf = ({ jobs }: JobsOfFlow): readonly number[] => jobs.bounds
     this.#index = new JobIndex(this.table.all.values(), boundsOf, flow => this.has(flow))
-    for (const key of this.table.all.keys()) this.#flowBytes += bytesOf(key)
+    for (const { key, groups } of this.table.all.values()) {
+      this.#flowBytes += bytesOf(key)
+      this.#groupCounts += groups.size
+    }
   }
 
   get size(): number {
@@ -52,6 +56,11 @@ export class FlowJobs {
   /** In memory, without the counts of consumer groups. */
   get bytes(): number {
     return this.#flowBytes + this.#index.size * MEMORY_SIZES.jobRange
+  }
+
+  /** The number of pairs of a flow and a consumer group that have counts, including deleted groups. */
+  get groupCounts(): number {
+    return this.#groupCounts
   }
 
   /** Whether as many flows as one transfer may bring have jobs here that no group has ended. */
@@ -175,12 +184,14 @@ export class FlowJobs {
     }
   }
 
-  /** Counts with a name stay. Those without one cannot be reported any more. */
+  /** Counts with a name stay, up to a limit; the home has stored them too. Those without one cannot be reported any more. */
   groupClosed(id: number): void {
     this.#cursors.delete(id)
     for (const flow of this.table.all.values()) {
-      if (flow.groups.get(id)?.name === '') {
+      const name = flow.groups.get(id)?.name
+      if (name === '' || (name !== undefined && flow.groups.size > RESULT_LIMITS.groupsOfFlow)) {
         flow.groups.delete(id)
+        this.#groupCounts--
         this.table.set(flow.key, flow)
       }
       this.onChange?.(flow)
@@ -190,6 +201,7 @@ export class FlowJobs {
   forget(flow: JobsOfFlow): void {
     this.table.delete(flow.key)
     this.#flowBytes -= bytesOf(flow.key)
+    this.#groupCounts -= flow.groups.size
     this.#index.removed(flow.jobs.bounds.length / 2)
     // Without flows, changes of groups are not followed.
     if (this.size === 0) this.#cursors.clear()
@@ -244,6 +256,7 @@ export class FlowJobs {
 
   #settled({ id, name, timeMs }: GroupAt, flow: JobsOfFlow, ended: EndedJobs): void {
     ended.name ||= name ?? ''
+    if (!flow.groups.has(id)) this.#groupCounts++
     flow.groups.set(id, ended)
     this.#changed(flow, timeMs)
   }

@@ -33,6 +33,10 @@ export const RESULT_LIMITS = {
   recountMs: 3_600_000,
   /** Ranges of cancelled jobs that a partition keeps for a consumer group that has passed them. Replicated. */
   cancelledRanges: 65_536,
+  /** A home cancels further inner flows only while it awaits fewer confirmations of such cancels from partitions. */
+  unconfirmedCancels: 4_096,
+  /** A flow that has counts of more consumer groups loses those of deleted ones. Replicated. */
+  groupsOfFlow: 64,
   /** Flows in one report or entry. */
   flowsAtOnce: 1_000,
   /** Rows that share an entry when the leader restates them. */

@@ -85,9 +85,10 @@ export class ResultTables {
     this.announced = undefined
   }
 
-  /** @param key of a row about another partition */
+  /** @param key of a row about another partition, or about a cancelled flow */
   forget(key: string): void {
-    for (const table of [this.sources, this.outbox.delivered]) if (key[0] === table.letter) table.delete(key.slice(1))
+    for (const table of [this.sources, this.outbox.delivered, this.cancelled.flows])
+      if (key[0] === table.letter) table.delete(key.slice(1))
   }
 
   #tables(): readonly Pick<RowTable<unknown>, 'rows' | 'takeChanges'>[] {
