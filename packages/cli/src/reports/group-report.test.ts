@@ -2,7 +2,7 @@ import { PassThrough } from 'node:stream'
 import type { GroupDescription, GroupMember, GroupPartition } from '@millrace/client'
 import { expect, test } from 'vitest'
 import { streamTerminal } from '../terminal/terminal.ts'
-import { printGroup } from './group-report.ts'
+import { printFoundRecord, printGroup } from './group-report.ts'
 
 const NOW = 10_000_000
 const MEMBER: GroupMember = {
@@ -79,4 +79,15 @@ test('Kafka consumers are shown with their partitions, also one that has none', 
   }
   printGroup(streamTerminal(out as unknown as NodeJS.WriteStream, out), group, NOW)
   expect(String(out.read())).toMatch(/\nreader .* Kafka, partitions 0 1\nspare .* Kafka, no partition\n/)
+})
+
+test('a job whose results are in transit is not shown as held by a member', () => {
+  const out = new PassThrough()
+  const job = { partition: 0, offset: 5, attempts: 0, deaths: 0, dueTime: undefined, error: '', since: NOW }
+  printFoundRecord(
+    streamTerminal(out as unknown as NodeJS.WriteStream, out),
+    { ...job, state: 'handedOut', member: undefined },
+    NOW,
+  )
+  expect(String(out.read())).toContain('acknowledged, but its results have not arrived')
 })

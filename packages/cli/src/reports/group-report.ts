@@ -200,7 +200,9 @@ export function printFoundRecord(terminal: Terminal, found: FoundRecord, nowMs: 
     const others =
       found.before === 0 ? 'it is the next one' : `${formatCount(found.before)} records of its partition come first`
     terminal.print(`not handed out yet: ${others}`)
-  } else if ('offset' in found) terminal.print(recordLine(found, nowMs))
+  } else if (found.state === 'handedOut' && found.member === undefined)
+    terminal.print('acknowledged, but its results have not arrived: see the outbox in millrace topics describe')
+  else if ('offset' in found) terminal.print(recordLine(found, nowMs))
   else terminal.print(found.outcome ?? PLACES[found.state])
 }
 
