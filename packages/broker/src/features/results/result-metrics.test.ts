@@ -52,3 +52,15 @@ test('the flow without progress for the longest time is named, after a minute', 
     'millrace_flow_stalled_seconds{topic="reports",flow="f61000"} 61',
   ])
 })
+
+test('a flow is not stalled while one of its inner flows waits', async () => {
+  await using served = (await startMemoryNodes(1))[0]!
+  const node = new JobNode(served)
+  const stalled = () => served.topics.results.progress().flatMap(({ stalled }) => stalled?.id ?? [])
+  await node.createTopics('parts', 'reports')
+  await node.call('POST', '/reports/records?id=outer&after=work:jobs=1', 'report')
+  await node.call('POST', '/parts/records?id=inner&after=work:jobs=1&partOf=reports/outer', 'part')
+  await expect.poll(stalled).toEqual(['inner'])
+  await node.call('DELETE', '/parts')
+  await expect.poll(stalled).toEqual(['outer'])
+})

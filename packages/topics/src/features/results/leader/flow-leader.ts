@@ -20,6 +20,7 @@ import { RESULT_LIMITS } from '../state/result-limits.ts'
 import { lastGrowthMs, reportsOfAddedPartitions } from './added-partitions.ts'
 import { FlowCloser } from './flow-closer.ts'
 import { FlowEnder } from './flow-ender.ts'
+import { wasDeleted } from './flow-home.ts'
 import { staleTopicsRefusal } from './flow-topics.ts'
 import type { JobReporter } from './job-reporter.ts'
 import { ReportReceiver } from './report-receiver.ts'
@@ -52,12 +53,13 @@ export class FlowLeader {
     return this.ender.isIdle && this.closer.isIdle
   }
 
-  /** The waiting flow that has made no progress for the longest time. */
+  /** The waiting flow that has made no progress for the longest time. Inner flows that wait stand for their outer one. */
   get mostStalled(): StalledFlow | undefined {
     let found: StalledFlow | undefined
     for (const [id, { startTime }] of this.#term.tables.flows.waiting) {
       let sinceMs = Number(startTime)
       if (found !== undefined && sinceMs >= found.sinceMs) continue
+      if (this.#awaitsInnerFlow(id)) continue
       for (const { report } of this.reports.sourcesOf(id)) sinceMs = Math.max(sinceMs, Number(report?.time ?? 0))
       if (found === undefined || sinceMs < found.sinceMs) found = { id, sinceMs }
     }
@@ -195,6 +197,11 @@ export class FlowLeader {
       if (inner !== undefined) this.ender.check(inner)
       return inner !== undefined || cancelling.has(key)
     })
+  }
+
+  #awaitsInnerFlow(id: string): boolean {
+    const { state } = this.#term.options.machine
+    return this.reports.sourcesOf(id).some(({ topicId, report }) => report?.waitingFlows && !wasDeleted(state, topicId))
   }
 
   #assertKey(id: string, recordSet: Uint8Array): void {
