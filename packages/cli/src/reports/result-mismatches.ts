@@ -6,10 +6,19 @@ import { formatCounted } from '../terminal/quantities.ts'
 const LINES_MAX = 20
 
 export function mismatchLines(mismatches: readonly ResultMismatch[]): string[] {
-  return [...Map.groupBy(mismatches, ({ kind }) => kind).values()].flatMap(some => [
-    ...some.slice(0, LINES_MAX).map(lineOf),
-    ...(some.length > LINES_MAX ? [`and ${some.length - LINES_MAX} more like these; --json lists all`] : []),
+  const kinds = Array.from(Map.groupBy(mismatches, ({ kind }) => kind).values(), some => some.map(lineOf))
+  return [...kinds, mismatches.flatMap(lostJobLines)].flatMap(lines => [
+    ...lines.slice(0, LINES_MAX),
+    ...(lines.length > LINES_MAX ? [`and ${lines.length - LINES_MAX} more like these; --json lists all`] : []),
   ])
+}
+
+function lostJobLines(mismatch: ResultMismatch): string[] {
+  if (mismatch.kind !== 'lost') return []
+  return (mismatch.flows ?? []).map(
+    ({ topic, id }) =>
+      `flow ${JSON.stringify(id)} of ${topic} has lost jobs that were added in ${mismatch.to}: make them again, and finish it if it still waits then`,
+  )
 }
 
 function lineOf(mismatch: ResultMismatch): string {
@@ -26,8 +35,6 @@ function lineOf(mismatch: ResultMismatch): string {
         : 'its last record is missing'
       return `flow ${JSON.stringify(mismatch.id)} of ${mismatch.topic} ended after the last entry that its own partition has; ${advice}`
     }
-    case 'flowLostJobs':
-      return `flow ${JSON.stringify(mismatch.id)} of ${mismatch.topic} has lost jobs that were added in ${mismatch.to}: make them again, and finish it if it still waits then`
     case 'flowWithoutJobs':
       return `flow ${JSON.stringify(mismatch.id)} of ${mismatch.topic} waits for jobs of ${mismatch.jobs}, which is not in the backup: finish or cancel it`
   }

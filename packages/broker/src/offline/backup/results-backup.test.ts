@@ -124,8 +124,7 @@ test('a flow is reported if jobs that it has added are lost, and not if they are
     await addJob('in-transit')
   })
   expect((await backUp()).mismatches).toEqual([
-    { kind: 'lost', from: 'lists/0', to: 'pages/0', offset: 0 },
-    { kind: 'flowLostJobs', topic: 'reports', id: 'lost', to: 'pages/0' },
+    { kind: 'lost', from: 'lists/0', to: 'pages/0', offset: 0, flows: [{ topic: 'reports', id: 'lost' }] },
   ])
 })
 
