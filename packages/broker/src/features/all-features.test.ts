@@ -1,4 +1,4 @@
-import { GroupService, LogService, ResultService } from '@millrace/proto'
+import { FlowService, GroupService, LogService, ResultService } from '@millrace/proto'
 import { encodeRecordSet } from '@millrace/record'
 import { reconcileGroups, reconcileResults, reconcileSchedules } from '@millrace/topics/offline'
 import { expect, test } from 'vitest'
@@ -60,6 +60,8 @@ test('every measure is zero on an empty node, and grows when its feature is used
   await node.call('POST', '', { name: 'chats', partitions: 1, keys: true })
   await context.features.streams.create(await context.features.streams.find('chats', 'a'), {})
   await node.call('POST', '/reports/records?id=empty&after=orders/work:0', 'report')
+  await node.call('POST', '/reports/records?id=cancelled&after=orders/work:1', 'report')
+  await context.call(FlowService.method.endFlow, { topic: 'reports', id: 'cancelled', cancelJobs: true })
   await node.call('POST', '/orders/records?id=once', 'job')
   await node.doJob('orders')
   const recordSet = encodeRecordSet([{ value: 'x', createTime: 1 }]).bytes
