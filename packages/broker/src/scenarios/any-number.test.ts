@@ -257,7 +257,8 @@ const NEEDED: Readonly<Record<string, () => Json>> = {
   StartFlow: () => ({ id: `f${made++}`, after: [{ group: 'g', done: 1 }], recordSet }),
   EndFlow: () => ({ id: `f${made++}`, cancels: [{ group: 'g' }] }),
   CloseJobs: () => ({ closed: { topic: 'demo', flows: [{ id: 'f' }] } }),
-  ReportJobs: () => ({ fromTopic: 'demo', flows: [{ id: 'f', groups: [{ group: 'g', counts: {} }] }] }),
+  // The home does not store an old report.
+  ReportJobs: () => ({ fromTopic: 'demo', flows: [{ id: 'f', time: 2 ** 52, groups: [{ group: 'g', counts: {} }] }] }),
   AppendToStream: () => ({
     topic: 'keyed',
     stream: 's',
