@@ -54,7 +54,7 @@ export interface OpenRecord extends FailedRecord {
   readonly state: 'handedOut' | 'waiting' | 'parked'
   /** When it was handed out, failed or was parked, milliseconds since 1970; undefined where that was not kept. */
   readonly since: number | undefined
-  /** Who has it. Undefined with `handedOut`: it was acknowledged, and its results have not arrived. */
+  /** The member that holds the record. Undefined with `handedOut`: the record was acknowledged, and its results have not arrived. */
   readonly member: GroupMember | undefined
   /** Of the handler that has it now. */
   readonly report?: RecordReport
