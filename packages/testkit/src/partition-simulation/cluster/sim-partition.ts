@@ -4,7 +4,7 @@
  * Invariant: only entries of the present leader are committed, and an election keeps some of those that were under way.
  */
 import { type Frame, FrameKind } from '@millrace/record'
-import type { PartitionMachine } from '@millrace/topics/partitions'
+import type { AppliedChange, PartitionMachine } from '@millrace/topics/partitions'
 import { BIRTH, emptyBody, positionAfter, recordsIn, type StoredRecord, sealAfter } from './frames.ts'
 import type { SimReplica } from './sim-replica.ts'
 import { assertEqual, type LostRange, Witness } from './witness.ts'
@@ -43,6 +43,8 @@ export class SimPartition {
   readonly replicas: Map<number, SimReplica> = new Map()
   /** By offset, with those that retention has removed. */
   readonly records: StoredRecord[] = []
+  /** The acknowledgements that are committed, as `fence/offset`. A seek does not remove them. */
+  readonly acknowledged: Set<string> = new Set()
   readonly lostRanges: LostRange[] = []
   /** Until then nothing is committed. */
   stalledUntilMs = 0
@@ -169,6 +171,11 @@ export class SimPartition {
     })
   }
 
+  #noteAcknowledgements(changes: readonly AppliedChange[] = []): void {
+    for (const { fence, offsets, outcome } of changes.flatMap(({ effect }) => effect.ended))
+      if (outcome === 'done') for (const offset of offsets) this.acknowledged.add(`${fence}/${offset}`)
+  }
+
   #append(frame: Frame, result: unknown): void {
     const { index, kind, timestamp } = frame.header
     const records = kind === FrameKind.records ? recordsIn(frame, this.number) : []
@@ -177,6 +184,7 @@ export class SimPartition {
     const isLost = index <= (lost?.last.index ?? 0)
     this.#frames.push(frame)
     this.records.push(...records)
+    if (kind === FrameKind.cursor) this.#noteAcknowledgements(result as readonly AppliedChange[] | undefined)
     this.#world.count('entries')
     this.#world.trace?.(
       `${this.name}: ${isVoid ? 'void ' : ''}entry ${index} at ${timestamp}, ${KIND_NAMES.get(kind)} ${records.map(({ offset, value }) => `${offset}=${value}`).join(' ')}`,

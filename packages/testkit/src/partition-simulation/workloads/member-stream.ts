@@ -115,7 +115,9 @@ export class MemberStream {
     const { partition } = this.#to
     if (partition.leader !== this.#to) return
     const state = partition.state.consumers.get(this.#group.id)
-    const open = offsets.find(offset => this.#done.has(`${fence}/${offset}`) && !state?.isSettled(offset))
+    // The leader withholds answers from a member that has just come back, so a seek may overtake a true one.
+    const isUncommitted = (job: string): boolean => this.#done.has(job) && !partition.acknowledged.has(job)
+    const open = offsets.find(offset => isUncommitted(`${fence}/${offset}`) && !state?.isSettled(offset))
     if (open !== undefined) this.#world.fail(new Violation('what a member is told is settled is so', `record ${open}`))
   }
 }
