@@ -37,7 +37,7 @@ const ACCOUNTS = 20
 const ROUND = { orders: 100, deposits: 5 }
 const FEED_MS = 20
 const READY_SHARE_MIN = 0.8
-/** How long a step may take that only waits for leaders, or for the rest of the work. */
+/** How long a step may take that only waits for leaders, or for the next job to end. */
 const PATIENCE_MS = 120_000
 /** Several times what the progress of a flow takes to arrive. Only if a record comes in this time is something wrong. */
 const QUIET_MS = 3_000
@@ -77,16 +77,19 @@ function readAll<T>(topic: Topic<T>) {
   })
 }
 
+/** Fails if the jobs stall. The size of the backlog depends on the machine, so the whole wait has no limit. */
 async function untilUnsettled(client: Client, topic: string, countMax: number): Promise<void> {
   let lastSeen: unknown
-  await persist(`the jobs of ${topic}`, async () => {
-    const { partitions } = await client.groups.describe(topic, GROUP)
-    lastSeen = partitions
-    const unsettled = partitions.reduce((sum, partition) => sum + partition.unsettled, 0)
-    return partitions.every(({ leaderNode }) => leaderNode !== 0) && unsettled <= countMax
-  }).catch(cause => {
-    throw new Error(`jobs of ${topic} are left: ${JSON.stringify(lastSeen)}`, { cause })
-  })
+  for (let left = Number.POSITIVE_INFINITY; left > countMax; await sleep(100)) {
+    left = await persist(`a job of ${topic} to end`, async () => {
+      const { partitions } = await client.groups.describe(topic, GROUP)
+      lastSeen = partitions
+      const unsettled = partitions.reduce((sum, partition) => sum + partition.unsettled, 0)
+      return partitions.every(({ leaderNode }) => leaderNode !== 0) && unsettled < left && unsettled
+    }).catch(cause => {
+      throw new Error(`jobs of ${topic} are left: ${JSON.stringify(lastSeen)}`, { cause })
+    })
+  }
 }
 
 /**
