@@ -52,28 +52,36 @@ test('a new leader stores no id until it knows where keys have moved; other reco
   expect(third.topics.partition('orders', 0)!.highWatermark).toBe(1)
 })
 
-test('a new leader takes no job of a flow until it knows whether the topic of the flow was replaced', async () => {
-  const flow = { topic: 'reports', id: 'import' }
-  const create = () =>
-    first.context.call(TopicService.method.createTopic, { name: flow.topic, config: { partitions: 1 } })
-  const appendJob = () => post(third, 'records?partOf=reports/import')
-  const reported = () => first.context.call(FlowService.method.describeFlow, flow)
-  const oneJob = { flow: { after: [{ counts: { appended: 1n } }] } }
-  await create()
-  await expect.poll(appendJob).toMatchObject({ offset: 0 })
-  await expect.poll(reported).toMatchObject(oneJob)
-  await first.cluster.lead('orders', 0, 1)
-  const heal = silence(0)
-  await first.cluster.lead('orders', 0, 3)
-  await first.context.call(TopicService.method.deleteTopic, { name: flow.topic })
-  const created = create()
-  await expect.poll(() => first.topics.list().length).toBe(2)
-  expect(await appendJob()).toMatchObject({ error: { code: 'LEADER_STARTING', outcome: 'not_stored' } })
-  heal()
-  await created
-  await expect.poll(appendJob).toMatchObject({ offset: 1 })
-  await expect.poll(reported).toMatchObject(oneJob)
-})
+test.for([
+  ['a new leader', 1],
+  ['an established leader', 3],
+] as const)(
+  '%s takes no job of a flow until it knows whether the topic of the flow was replaced',
+  async ([, leader]) => {
+    const flow = { topic: 'reports', id: 'import' }
+    const create = () =>
+      first.context.call(TopicService.method.createTopic, { name: flow.topic, config: { partitions: 1 } })
+    const appendJob = () => post(third, 'records?partOf=reports/import')
+    const reported = () => first.context.call(FlowService.method.describeFlow, flow)
+    const oneJob = { flow: { after: [{ counts: { appended: 1n } }] } }
+    await create()
+    await expect.poll(appendJob).toMatchObject({ offset: 0 })
+    await expect.poll(reported).toMatchObject(oneJob)
+    await first.cluster.lead('orders', 0, leader)
+    await third.topics.waitCatalogue()
+    await third.topics.waitCatalogue()
+    const heal = silence(0)
+    await first.cluster.lead('orders', 0, 3)
+    await first.context.call(TopicService.method.deleteTopic, { name: flow.topic })
+    const created = create()
+    await expect.poll(() => first.topics.list().length).toBe(2)
+    expect(await appendJob()).toMatchObject({ error: { code: 'LEADER_STARTING', outcome: 'not_stored' } })
+    heal()
+    await created
+    await expect.poll(appendJob).toMatchObject({ offset: 1 })
+    await expect.poll(reported).toMatchObject(oneJob)
+  },
+)
 
 test('a leader that has caught up in its term stores ids while the catalogue is out of reach', async () => {
   await first.cluster.lead('orders', 0, 3)

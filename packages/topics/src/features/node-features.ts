@@ -37,6 +37,8 @@ export interface NodeFeaturesOptions {
   readonly machine: Pick<CatalogueMachine, 'state'>
   /** As `CatalogueCatchUp.whenCurrent`. Default: `machine` is always current. */
   readonly whenCatalogueCurrent?: (done: () => void) => void
+  /** As `Topics.waitCatalogue`, with the same default. */
+  readonly waitCatalogue?: () => Promise<void>
   readonly proposals: CatalogueProposals
   readonly level: ClusterLevel
   readonly keys: KeyStore
@@ -134,6 +136,7 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
       nodes: () => this.#topicOf(replica)?.partitions[partition]?.replicas.map(({ node }) => node) ?? [],
       timelines: () => timelinesOf(this.#topicOf(replica) ?? {}, partition),
       whenCatalogueCurrent: this.#options.whenCatalogueCurrent,
+      waitCatalogue: this.#options.waitCatalogue,
       others: {
         placesOf: topic => schedules.placesOfIds(topic),
         ask: (topic, question) => peers.findIds(topic, question),

@@ -70,10 +70,13 @@ export class FlowLeader {
   async start(flow: Pick<WaitingFlow, 'id' | 'after' | 'recordSet'>): Promise<Flow> {
     const term = this.#term
     const { id, after, recordSet } = flow
+    const outer = outerFlowOf(recordSet)
+    if (outer !== undefined) await term.replica.catalogueGate?.confirm()
+    term.assertCurrent()
     this.#assertKey(id, recordSet)
     const known = this.#row(id)
     if (known !== undefined && known.state !== FlowState.WAITING) return await this.#confirmStart(id, recordSet)
-    const stale = outerFlowOf(recordSet) && staleTopicsRefusal(term)
+    const stale = outer && staleTopicsRefusal(term)
     const refusal = stale ?? term.replica.machine.results.cancelRefusal(recordSet, term.options.timeMs())
     if (refusal !== undefined) throw refusal
     const { flows, outbox } = term.tables
