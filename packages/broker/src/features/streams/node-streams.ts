@@ -27,6 +27,7 @@ import { type FoundChunks, findChunks, pageOf, siblingOf } from './stream-pages.
 import { offsetIn } from './stream-timelines.ts'
 import type {
   AppendedToStream,
+  CreatedStream,
   FollowOptions,
   NewStream,
   StreamAppend,
@@ -38,6 +39,8 @@ import type {
 } from './streams.ts'
 
 const DEFAULT_TYPE = 'application/octet-stream'
+
+type CreatedView = StreamView & Pick<CreatedStream, 'sourceId'>
 
 export class NodeStreams implements Streams {
   readonly #context: BrokerContext
@@ -68,7 +71,7 @@ export class NodeStreams implements Streams {
     return { topic, name, partition: partitionOfStream(topic, name) }
   }
 
-  async create(stream: StreamRef, request: NewStream): Promise<{ info: StreamInfo; isCreated: boolean }> {
+  async create(stream: StreamRef, request: NewStream): Promise<CreatedStream> {
     checkKeepsRecords(stream.topic)
     const id = randomInt(1, STREAM_ID_MAX + 1)
     const { contentType = DEFAULT_TYPE, ttlSeconds, expireTimeMs, isClosed = false, body = NO_BYTES, fork } = request
@@ -76,12 +79,12 @@ export class NodeStreams implements Streams {
     const step = { type: 'create', id, contentType, ttlSeconds, expireTimeMs, isClosed, body } as const
     checkStep(stream.name, { ...step, origin: origin && { ...origin, parts: [] } })
     try {
-      const view = await (origin === undefined
+      const view: CreatedView = await (origin === undefined
         ? this.#run(stream, { ...step, origin }).then(answer => answer.stream!)
         : this.#fork(stream, id, request, origin))
       const isCreated = view.state.id === id
       const difference = isCreated ? undefined : differenceOf(stream, view, request, origin)
-      if (difference === undefined) return { info: infoOf(stream, view), isCreated }
+      if (difference === undefined) return { info: infoOf(stream, view), isCreated, sourceId: view.sourceId }
       throw new MillraceError('STREAM_CONFLICT', `stream ${stream.name} exists, ${difference}`)
     } catch (cause) {
       if (deletedIdIn(cause) === undefined) throw cause
@@ -95,7 +98,7 @@ export class NodeStreams implements Streams {
     id: number,
     request: NewStream,
     asked: Omit<StreamOrigin, 'parts'>,
-  ): Promise<StreamView> {
+  ): Promise<CreatedView> {
     // A repeated request must not depend on what has become of the source.
     const existing = await this.#run(stream, { type: 'describe' }).catch((error: unknown) => {
       if (!(error instanceof MillraceError && error.code === 'UNKNOWN_STREAM')) throw error
@@ -106,14 +109,14 @@ export class NodeStreams implements Streams {
     const step: CreateStep = { ...plan.step, id }
     checkStep(stream.name, step)
     await this.#run(source, { type: 'fork', id: plan.sourceId, fork: { name: stream.name, id } })
-    return (await this.#run(stream, step)).stream!
+    return { ...(await this.#run(stream, step)).stream!, sourceId: plan.sourceId }
   }
 
   async append(stream: StreamRef, request: StreamAppend): Promise<AppendedToStream> {
-    const { body, closes = false, producer, order } = request
+    const { body, closes = false, producer, order, streamId } = request
     // Without a body it is not checked, so it must not travel to another node.
     const contentType = body.length === 0 ? '' : (request.contentType ?? '')
-    const answer = await this.#run(stream, { type: 'append', contentType, body, closes, producer, order })
+    const answer = await this.#run(stream, { type: 'append', contentType, body, closes, producer, order, streamId })
     const { state } = answer.stream!
     return {
       offset: offsetIn(stream, state, state.end),
@@ -123,12 +126,12 @@ export class NodeStreams implements Streams {
     }
   }
 
-  async delete(stream: StreamRef): Promise<void> {
-    await this.#run(stream, { type: 'delete' })
+  async delete(stream: StreamRef, streamId?: number): Promise<void> {
+    await this.#run(stream, { type: 'delete', streamId })
   }
 
-  async describe(stream: StreamRef): Promise<StreamInfo> {
-    return infoOf(stream, (await this.#run(stream, { type: 'describe' })).stream!)
+  async describe(stream: StreamRef, streamId?: number): Promise<StreamInfo> {
+    return infoOf(stream, (await this.#run(stream, { type: 'describe', streamId })).stream!)
   }
 
   async read(stream: StreamRef, from: string, bytesMax: number): Promise<StreamPage> {

@@ -6,7 +6,7 @@ import type { StepAnswer, StreamStep } from '@millrace/topics'
 import { fromErrorDetail, toMillraceError } from '../../base/support/connect-error.ts'
 import type { PeerClients } from '../../core/cluster/node-directory.ts'
 import { Outbox } from './outbox.ts'
-import { answerOf, type StepInit, stepMessage } from './step-messages.ts'
+import { answerOf, type StepInit, stepFields } from './step-messages.ts'
 import type { StreamRef } from './streams.ts'
 
 /** What a part of a fork takes in a message beside its name, at most. */
@@ -86,7 +86,7 @@ export class StepLink {
     const passed = this.#unanswered.get(number)
     if (passed === undefined) return undefined
     const { topic, name } = passed.stream
-    return { number, topic: topic.name, topicId: BigInt(topic.id), stream: name, step: stepMessage(passed.step) }
+    return { number, topic: topic.name, topicId: BigInt(topic.id), stream: name, ...stepFields(passed.step) }
   }
 
   #lost(cause?: MillraceError): MillraceError {

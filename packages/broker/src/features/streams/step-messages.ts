@@ -29,7 +29,11 @@ import {
 export type StepInit = MessageInitShape<typeof StreamStepSchema>
 export type AnswerInit = MessageInitShape<typeof StepAnswerSchema>
 
-export function stepMessage(step: StreamStep): NonNullable<StepInit['step']> {
+export function stepFields(step: StreamStep): { step: NonNullable<StepInit['step']>; streamId: bigint } {
+  return { step: stepMessage(step), streamId: BigInt('streamId' in step ? (step.streamId ?? 0) : 0) }
+}
+
+function stepMessage(step: StreamStep): NonNullable<StepInit['step']> {
   switch (step.type) {
     case 'create': {
       const { id, contentType, ttlSeconds, expireTimeMs, isClosed, body, origin } = step
@@ -58,7 +62,9 @@ export function stepMessage(step: StreamStep): NonNullable<StepInit['step']> {
 }
 
 /** @throws MillraceError INVALID_ARGUMENT */
-export function stepOf({ step }: StepMessage): StreamStep {
+export function stepOf(message: StepMessage): StreamStep {
+  const { step } = message
+  const streamId = Number(message.streamId) || undefined
   switch (step.case) {
     case 'create': {
       const { id, contentType, ttlSeconds, expireTime, isClosed, body, origin } = step.value
@@ -75,7 +81,7 @@ export function stepOf({ step }: StepMessage): StreamStep {
     }
     case 'append': {
       const { contentType, body, closes, producer, order } = step.value
-      return { type: 'append', contentType, body, closes, producer: producer && producerOf(producer), order }
+      return { type: 'append', contentType, body, closes, producer: producer && producerOf(producer), order, streamId }
     }
     case 'read':
       return { type: 'read', from: parseStreamOffset(step.value.from), bytesMax: step.value.bytesMax }
@@ -93,6 +99,7 @@ export function stepOf({ step }: StepMessage): StreamStep {
       return { type: 'release', from: Number(step.value.from), to: optionalNumber(step.value.to) }
     case 'delete':
     case 'describe':
+      return { type: step.case, streamId }
     case 'forks':
       return { type: step.case }
     case undefined:

@@ -10,6 +10,7 @@ import {
   jsonMessages,
   mediaTypeOf,
   parseStreamOffset,
+  replacedStream,
   type StoredChunk,
   type StreamFork,
   type StreamOrigin,
@@ -42,6 +43,7 @@ export async function planFork(
   // Fails where the beginning is gone.
   const { view } = await findChunks(router, source, 'beginning', 1)
   const { state } = view
+  if ((request.fork?.sourceId ?? state.id) !== state.id) throw replacedStream(source.name)
   const { contentType = state.contentType, body = NO_BYTES, isClosed = false } = request
   if (mediaTypeOf(contentType) !== mediaTypeOf(state.contentType)) {
     const message = `a fork of stream ${source.name} has its content type, ${state.contentType}, not ${contentType}`

@@ -25,15 +25,24 @@ export const createStream: Handler<Methods['createStream']> = async (context, re
   access?.count(body.length)
   const { streams } = context.features
   const stream = await streams.find(topic, request.stream)
-  const { info, isCreated } = await streams.create(stream, {
+  const {
+    info,
+    isCreated,
+    sourceId = 0,
+  } = await streams.create(stream, {
     contentType: request.contentType || undefined,
     ttlSeconds: numberOf(request.ttlSeconds),
     expireTimeMs: numberOf(request.expireTime),
     isClosed: request.isClosed,
     body: body.length > 0 ? body : undefined,
-    fork: fork && { source: fork.source, offset: fork.offset || undefined, subOffset: fork.subOffset || undefined },
+    fork: fork && {
+      source: fork.source,
+      sourceId: Number(fork.sourceId) || undefined,
+      offset: fork.offset || undefined,
+      subOffset: fork.subOffset || undefined,
+    },
   })
-  return { info: streamInfoMessage(stream, info), isCreated }
+  return { info: streamInfoMessage(stream, info), isCreated, sourceId: BigInt(sourceId) }
 }
 
 export const appendToStream: Handler<Methods['appendToStream']> = async (context, request, { access }) => {
@@ -44,13 +53,14 @@ export const appendToStream: Handler<Methods['appendToStream']> = async (context
   const { streams } = context.features
   const stream = await streams.find(request.topic, request.stream)
   const append: StreamAppend = {
+    streamId: Number(request.streamId) || undefined,
     contentType: request.contentType || undefined,
     body,
     closes,
     producer: id === '' ? undefined : { id, epoch: Number(producerEpoch), sequence: Number(producerSequence) },
   }
   const { offset, isClosed, isDuplicate } = await appendOrDescribe(streams, stream, append).catch(async error => {
-    if (!request.creates || !hasCode(error, 'UNKNOWN_STREAM')) throw error
+    if (!request.creates || append.streamId !== undefined || !hasCode(error, 'UNKNOWN_STREAM')) throw error
     await ensureStream(streams, stream, append.contentType)
     return appendOrDescribe(streams, stream, append)
   })
@@ -63,7 +73,7 @@ async function appendOrDescribe(
   append: StreamAppend,
 ): Promise<Omit<AppendedToStream, 'producerSequence'>> {
   if (append.body.length > 0 || append.closes) return await streams.append(stream, append)
-  const { offset, isClosed } = await streams.describe(stream)
+  const { offset, isClosed } = await streams.describe(stream, append.streamId)
   return { offset, isClosed, isDuplicate: false }
 }
 
@@ -78,7 +88,7 @@ async function ensureStream(streams: Streams, stream: StreamRef, contentType: st
 
 export const deleteStream: Handler<Methods['deleteStream']> = async (context, request) => {
   const { streams } = context.features
-  await streams.delete(await streams.find(request.topic, request.stream))
+  await streams.delete(await streams.find(request.topic, request.stream), Number(request.streamId) || undefined)
   return {}
 }
 
@@ -110,7 +120,12 @@ export async function* serveStreamRead(
     for (let isFirst = true; !signal.aborted; isFirst = false) {
       const page = await follower.next()
       if (page === undefined) break
-      const opening = isFirst && { contentType: page.contentType, idleMs, ...leadership(context, stream, access) }
+      const opening = isFirst && {
+        contentType: page.contentType,
+        streamId: BigInt(page.id),
+        idleMs,
+        ...leadership(context, stream, access),
+      }
       yield create(ReadStreamResponseSchema, { ...pageFields(page), ...opening })
       if (page.isClosed || (page.isUpToDate && !request.live)) return
     }

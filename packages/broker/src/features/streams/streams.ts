@@ -35,6 +35,8 @@ export interface StreamInfo {
 export interface ForkPoint {
   /** A stream of the same topic. */
   readonly source: string
+  /** As `streamId` of {@link StreamAppend}. */
+  readonly sourceId?: number | undefined
   /** Default: its end. */
   readonly offset?: string | undefined
   /** So many more messages of the append behind `offset`, or bytes where the stream is not JSON. */
@@ -53,7 +55,16 @@ export interface NewStream {
   readonly fork?: ForkPoint | undefined
 }
 
+export interface CreatedStream {
+  readonly info: StreamInfo
+  readonly isCreated: boolean
+  /** The id of the source, if this call has made a fork of it. */
+  readonly sourceId?: number | undefined
+}
+
 export interface StreamAppend {
+  /** The call fails with UNKNOWN_STREAM if another stream has the name now. Default: any stream of that name. */
+  readonly streamId?: number | undefined
   /** Needed unless the body is empty. */
   readonly contentType?: string | undefined
   /** In a JSON stream: one message, or an array of messages. Empty only with `closes`. */
@@ -127,7 +138,7 @@ export interface Streams {
    * @throws MillraceError STREAM_CONFLICT (also for a deleted source, or one of another content type); UNKNOWN_STREAM for a
    *   source; STREAM_GONE if retention has removed its beginning; INVALID_ARGUMENT; RECORD_TOO_LARGE
    */
-  create(stream: StreamRef, request: NewStream): Promise<{ readonly info: StreamInfo; readonly isCreated: boolean }>
+  create(stream: StreamRef, request: NewStream): Promise<CreatedStream>
 
   /**
    * @throws MillraceError UNKNOWN_STREAM, STREAM_GONE; STREAM_CLOSED with the detail `offset`; STREAM_CONFLICT; PRODUCER_FENCED
@@ -137,10 +148,10 @@ export interface Streams {
   append(stream: StreamRef, request: StreamAppend): Promise<AppendedToStream>
 
   /** @throws MillraceError UNKNOWN_STREAM, STREAM_GONE */
-  delete(stream: StreamRef): Promise<void>
+  delete(stream: StreamRef, streamId?: number): Promise<void>
 
   /** Does not count as a use. @throws MillraceError UNKNOWN_STREAM, STREAM_GONE */
-  describe(stream: StreamRef): Promise<StreamInfo>
+  describe(stream: StreamRef, streamId?: number): Promise<StreamInfo>
 
   /**
    * One page. It has a chunk unless it is up to date.

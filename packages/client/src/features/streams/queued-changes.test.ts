@@ -3,7 +3,7 @@ import { type StreamChange, sharedCount } from './queued-changes.ts'
 import type { Framing } from './stream-values.ts'
 
 function append(framing: Framing, { closes = false, isEmpty = false, contentType = 'a/b', bytes = 1 } = {}) {
-  const handle = { framing, contentType, hasExisted: false }
+  const handle = { framing, contentType, streamId: undefined }
   const change: StreamChange = { type: 'append', handle, data: isEmpty ? undefined : Uint8Array.of(1), closes }
   return { change, bytes }
 }

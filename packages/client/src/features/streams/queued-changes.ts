@@ -4,8 +4,8 @@ import type { StreamFormat } from './stream-values.ts'
 
 /** What the writer needs of a handle. */
 export interface StreamHandle extends StreamFormat {
-  /** The handle has seen its stream, so a missing one was deleted, and its appends must not create it. */
-  hasExisted: boolean
+  /** The stream that the handle changes. Undefined: it has not seen one, and may create it. 0: an earlier node has not named it. */
+  streamId: bigint | undefined
 }
 
 export interface AppendChange {
@@ -47,7 +47,8 @@ export function sharedCount(queue: Iterable<{ readonly change: StreamChange; rea
 
 function mayFollow(previous: StreamChange, next: StreamChange): boolean {
   if (previous.type !== 'append' || next.type !== 'append' || previous.closes) return false
-  const { framing, contentType } = previous.handle
+  const { framing, contentType, streamId } = previous.handle
+  if (streamId !== next.handle.streamId) return false
   if (framing !== next.handle.framing || contentType !== next.handle.contentType) return false
   return framing !== 'whole' || next.data === undefined
 }

@@ -36,6 +36,11 @@ export function placeOf(offset: string): StreamPlace {
   return before === undefined ? { offset, subOffset: 0 } : { offset: before, subOffset: Number(count) }
 }
 
+/** The id of the stream that ends at this offset. It follows the four digits of the generation. */
+export function streamIdOf(end: { readonly offset: string }): bigint {
+  return BigInt(end.offset.slice(4, end.offset.indexOf('_')))
+}
+
 export class StreamItems<T> {
   /** Behind the last chunk that was taken, as nodes understand it. */
   offset: string

@@ -49,7 +49,8 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
   #isLeft = false
   /** A node has said whether the stream exists. */
   #wasAnswered = false
-  #hasExisted = false
+  /** As in {@link StreamHandle}. A read goes by name, and then stays with the stream that it has found. */
+  #streamId: bigint | undefined
   /** Says more than the end of an attempt that had only the rest of `connectTimeoutMs`. */
   #lastError: MillraceError | undefined
   /** Calls in a row that brought no message. */
@@ -158,21 +159,29 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
     }
   }
 
-  #opened(route: StreamRoute, { isLeader }: ReadStreamResponse): void {
+  #opened(route: StreamRoute, { isLeader, streamId }: ReadStreamResponse): void {
+    // Another fork of the same source accepts inherited offsets.
+    if (this.#streamId && streamId && streamId !== this.#streamId) throw this.#replaced()
     this.#wasAnswered = true
-    this.#hasExisted = true
-    this.#source.handle.hasExisted = true
+    this.#streamId ||= streamId
+    this.#source.handle.streamId ??= streamId
     this.#failures = 0
     this.#silences = 0
     this.#source.calls.answered(route, isLeader)
     this.#source.reader.status.clear(this)
   }
 
+  #replaced(cause?: MillraceError): MillraceError {
+    const { name } = this.#source
+    const message = `${described(name)} was deleted while it was read and another one has its name, or a restore has lost what was read last`
+    return new MillraceError('UNKNOWN_STREAM', message, { cause, details: { ...name } })
+  }
+
   /** @throws where another try does not help */
   #recover(reason: unknown, route: StreamRoute, elapsedMs: number): void {
     const { reader, calls, name } = this.#source
     const error = streamError(reason, route)
-    if (error.code === 'UNKNOWN_STREAM' && !this.#hasExisted && elapsedMs < this.#plan.waitMs) {
+    if (error.code === 'UNKNOWN_STREAM' && this.#streamId === undefined && elapsedMs < this.#plan.waitMs) {
       this.#wasAnswered = true
       // All that it will have is newer than this read.
       if (this.#items.offset === END) this.#items.offset = BEGINNING
@@ -180,10 +189,8 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
       return
     }
     // The offset came from a node, so it is refused as one of another stream.
-    if (error.code === 'INVALID_ARGUMENT' && this.#hasExisted && isFromBroker(reason)) {
-      const message = `${described(name)} was deleted while it was read and another one has its name, or a restore has lost what was read last`
-      throw new MillraceError('UNKNOWN_STREAM', message, { cause: error, details: { ...name } })
-    }
+    if (error.code === 'INVALID_ARGUMENT' && this.#streamId !== undefined && isFromBroker(reason))
+      throw this.#replaced(error)
     if (!isTransient(error) || this.#repairs.isOver(error, reader)) throw error
     if (!this.#wasAnswered && elapsedMs >= reader.connectTimeoutMs)
       throw unansweredError(reader, this.#lastError ?? error)

@@ -6,7 +6,8 @@
  * therefore recognised as a duplicate, and one that was given up and arrives late is fenced by any later call. No call depends on
  * whether the one before was stored, so nothing has to be remembered between calls, and a refusal leaves no gap in the numbers.
  *
- * No holes: when an append or a creation fails, all appends that wait behind it fail too.
+ * No holes: when an append or a creation fails, all appends that wait behind it fail too. The exception is a handle whose stream
+ * is gone: it does not fail the writers of a new stream with that name.
  */
 
 import { MillraceError } from '@millrace/record'
@@ -19,6 +20,8 @@ import type { AppendBuffer } from '../../producer/append-buffer.ts'
 import { rpcError } from '../../transport/rpc-error.ts'
 import { type AppendChange, type StreamChange, sharedCount } from './queued-changes.ts'
 import { described, type StreamCall, type StreamCalls, type StreamName } from './stream-calls.ts'
+import { streamIdOf } from './stream-items.ts'
+import type { StreamEnd } from './stream-options.ts'
 import { bodyOf } from './stream-values.ts'
 
 /** Of all writers of a client. */
@@ -115,9 +118,8 @@ export class StreamWriter {
       )
       this.#sent = []
       for (const waiter of sent) this.#finish(waiter, result)
-      const { type } = sent[0]!.change
-      if ('error' in result && (type === 'append' || type === 'create'))
-        this.#failWaiting(behind(result.error), ({ change }) => change.type === 'append')
+      if ('error' in result)
+        this.#failWaiting(behind(result.error), ({ change }) => failsWith(change, sent[0]!.change, result.error))
     }
     this.#onIdle()
   }
@@ -135,7 +137,7 @@ export class StreamWriter {
         return new MillraceError('APPEND_TIMEOUT', cause ? `${message}: ${cause.message}` : message, { cause })
       },
     })
-    for (const { handle } of appends) handle.hasExisted = true
+    for (const { handle } of appends) handle.streamId ||= streamIdOf(answer as StreamEnd)
     return answer
   }
 
@@ -151,7 +153,11 @@ export class StreamWriter {
       ),
       closes: appends.at(-1)!.closes,
     }
-    return (streams, limits) => streams.appendToStream({ ...request, creates: !handle.hasExisted }, limits)
+    return (streams, limits) =>
+      streams.appendToStream(
+        { ...request, creates: handle.streamId === undefined, streamId: handle.streamId ?? 0n },
+        limits,
+      )
   }
 
   #failWaiting(error: MillraceError, isMeant: (waiter: Waiter) => boolean): void {
@@ -168,6 +174,12 @@ export class StreamWriter {
       resolve()
     }
   }
+}
+
+function failsWith(waiting: StreamChange, failed: StreamChange, { code }: MillraceError): boolean {
+  if (waiting.type !== 'append') return false
+  if (failed.type !== 'append') return failed.type === 'create'
+  return code !== 'UNKNOWN_STREAM' || waiting.handle.streamId === failed.handle.streamId
 }
 
 /** The error of appends that wait behind a change that has failed. */

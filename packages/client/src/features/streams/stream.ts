@@ -10,7 +10,7 @@ import type { ReaderContext } from '../../reader/reader-context.ts'
 import { rpcError } from '../../transport/rpc-error.ts'
 import type { OtherChange, StreamHandle } from './queued-changes.ts'
 import { type StreamCalls, type StreamName, unansweredError } from './stream-calls.ts'
-import type { StreamItem } from './stream-items.ts'
+import { type StreamItem, streamIdOf } from './stream-items.ts'
 import {
   type CreateStreamOptions,
   checkedPlace,
@@ -45,6 +45,9 @@ export interface StreamContext {
  * - With any other codec, each value is stored by a call of its own and read as one item. Readers over HTTP get the bytes without
  *   boundaries.
  *
+ * A handle is bound to the first stream that one of its calls finds. Once that stream is deleted, `append`, `close`, `fork` and
+ * `delete` fail with UNKNOWN_STREAM, even if a new stream has the name. `create` binds the handle again. `describe` and new reads go by name.
+ *
  * `create`, `append`, `close`, `fork` and `delete` take effect in the order of their calls, across all handles that a client has
  * for the stream; `fork` is a call of the source. Each is tried for `appendTimeoutMs`. All calls may fail with UNKNOWN_TOPIC, and
  * with UNSUPPORTED where the topic has no `keys` or a node is too old.
@@ -65,7 +68,7 @@ export class Stream<T> {
     this.#context = context
     this.#name = name
     this.#codec = codec
-    this.#handle = { ...formatOf(codec), hasExisted: false }
+    this.#handle = { ...formatOf(codec), streamId: undefined }
   }
 
   /**
@@ -79,7 +82,7 @@ export class Stream<T> {
     const request = { ...this.#name, contentType: this.#handle.contentType, ...wireExpiry(options) }
     const send: OtherChange['send'] = async (streams, limits) => {
       const answer = await streams.createStream(request, limits)
-      this.#handle.hasExisted = true
+      this.#handle.streamId = streamIdOf(descriptionOf(answer))
       return answer
     }
     return descriptionOf(await this.#change<CreateStreamResponse>({ type: 'create', send }, options))
@@ -90,9 +93,8 @@ export class Stream<T> {
    * majority. Calls may overlap: they keep their order, and travel together. If one that was accepted fails, all that wait behind
    * it fail too, with the outcome `not_stored`, so the stream has no hole.
    *
-   * Creates a stream that does not exist, unless any call of this handle has found the stream before: then it fails with
-   * UNKNOWN_STREAM. A new handle knows nothing, so keep one handle for a stream that others may delete. A deletion also forgets
-   * which values were stored: one whose answer is lost just then may be stored again, in a new stream of the same name.
+   * Creates the stream unless the handle is bound, so keep one handle for a stream that others may delete. If the first answer to
+   * an unbound handle is lost during a deletion, the value may be stored again in a new stream; `create()` first prevents that.
    *
    * @example
    * for await (const text of answer) await chat.append({ text })
@@ -131,11 +133,13 @@ export class Stream<T> {
   async delete(options: CallOptions = {}): Promise<void> {
     checkOptions('delete()', options, ['signal'])
     const send: OtherChange['send'] = async (streams, limits, isInDoubt) => {
-      await streams.deleteStream(this.#name, limits).catch((reason: unknown) => {
+      // An empty append needs no permission to read. With the id, a retry cannot delete a newer stream.
+      this.#handle.streamId ||= streamIdOf(await streams.appendToStream(this.#name, limits))
+      const { streamId } = this.#handle
+      await streams.deleteStream({ ...this.#name, streamId }, limits).catch((reason: unknown) => {
         const { code } = rpcError(reason, 'sent')
         if (!isInDoubt || (code !== 'UNKNOWN_STREAM' && code !== 'STREAM_GONE')) throw reason
       })
-      this.#handle.hasExisted = true
       return {}
     }
     await this.#change({ type: 'delete', send }, options)
@@ -157,8 +161,9 @@ export class Stream<T> {
         late: last => unansweredError(reader, last),
       })
       .catch(toCaller)
-    this.#handle.hasExisted = true
-    return descriptionOf(answer)
+    const found = descriptionOf(answer)
+    this.#handle.streamId ??= streamIdOf(found)
+    return found
   }
 
   /**
@@ -173,11 +178,12 @@ export class Stream<T> {
     const fork = new Stream(this.#context, { topic: this.topic, stream: name }, this.#codec)
     const { offset, subOffset } = checkedPlace('at', options.at ?? 'latest')
     const point = { source: this.name, offset: offset === END ? '' : offset, subOffset }
-    const request = { ...fork.#name, ...wireExpiry(options), fork: point }
+    const request = { ...fork.#name, ...wireExpiry(options) }
     const send: OtherChange['send'] = async (streams, limits) => {
-      const answer = await streams.createStream(request, limits)
-      this.#handle.hasExisted = true
-      fork.#handle.hasExisted = true
+      const sourceId = this.#handle.streamId ?? 0n
+      const answer = await streams.createStream({ ...request, fork: { ...point, sourceId } }, limits)
+      this.#handle.streamId ??= answer.sourceId
+      fork.#handle.streamId = streamIdOf(descriptionOf(answer))
       return answer
     }
     await this.#change({ type: 'fork', send }, options)

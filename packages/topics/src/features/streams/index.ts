@@ -1,6 +1,6 @@
 export { isJsonType, jsonArray, jsonMessages, mediaTypeOf } from './stream-body.ts'
 export { isPacked, STREAM_HEADER, type StreamEvent } from './stream-change.ts'
-export { unknownStream } from './stream-decision.ts'
+export { replacedStream, unknownStream } from './stream-decision.ts'
 export { removed } from './stream-history.ts'
 export * from './stream-offset.ts'
 export * from './stream-state.ts'

@@ -94,6 +94,7 @@ function judge({ name, step, data }: Question, stream: Stream | undefined, offse
   if (stream === undefined)
     return step.type === 'create' ? create(step, data, offset, nowMs) : { refusal: unknownStream(name) }
   const { state } = stream
+  if ('streamId' in step && (step.streamId ?? state.id) !== state.id) return { refusal: replacedStream(name) }
   if (state.isDeleted) {
     const message = `stream ${name} was deleted or has expired, and its name stays taken while it has forks`
     return { refusal: new MillraceError('STREAM_GONE', message, { details: { stream: name, deletedId: state.id } }) }
@@ -168,5 +169,10 @@ function conflict(name: string, problem: string): Verdict {
 
 export function unknownStream(name: string): MillraceError {
   const message = `there is no stream ${name}: it was never created, was deleted, or has expired`
+  return new MillraceError('UNKNOWN_STREAM', message, { details: { stream: name } })
+}
+
+export function replacedStream(name: string): MillraceError {
+  const message = `stream ${name} was deleted or has expired, and another stream has its name now`
   return new MillraceError('UNKNOWN_STREAM', message, { details: { stream: name } })
 }

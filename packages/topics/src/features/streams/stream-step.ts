@@ -18,7 +18,12 @@ export interface CreateStep extends StreamSettings {
   readonly origin: StreamOrigin | undefined
 }
 
-export interface AppendStep {
+export interface BoundStep {
+  /** The step fails with UNKNOWN_STREAM if another stream has the name now. Undefined: any stream of that name. */
+  readonly streamId?: number | undefined
+}
+
+export interface AppendStep extends BoundStep {
   readonly type: 'append'
   readonly contentType: string
   readonly body: Uint8Array
@@ -63,8 +68,8 @@ export type StreamStep =
   | ReleaseStep
   | ReadStep
   | PartStep
-  | { readonly type: 'delete' }
-  | { readonly type: 'describe' }
+  | (BoundStep & { readonly type: 'delete' })
+  | (BoundStep & { readonly type: 'describe' })
   /** The newest forks of a stream, also of a deleted one. */
   | { readonly type: 'forks' }
 
