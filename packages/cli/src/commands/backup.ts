@@ -113,7 +113,7 @@ async function restore(terminal: Terminal, dir: string, flags: RestoreFlags): Pr
   const config = loadConfig({ ...(file === undefined ? {} : { file }), env: process.env, flags: set })
   const progress = new ProgressLine(terminal)
   try {
-    const { clusterId, manifest, groups, mismatches } = await restoreBackup(dir, config, {
+    const { clusterId, manifest, groups, mismatches, lostForks } = await restoreBackup(dir, config, {
       ...(asked === undefined ? {} : { clusterId: asked }),
       onProgress: percent(progress, `verifying ${dir}`),
     })
@@ -121,11 +121,19 @@ async function restore(terminal: Terminal, dir: string, flags: RestoreFlags): Pr
     const { node, dataDir } = config
     if (json === true)
       terminal.print(
-        JSON.stringify({ node, dataDir, clusterId, groups: groups.length, ...timesOf(manifest), mismatches }),
+        JSON.stringify({
+          node,
+          dataDir,
+          clusterId,
+          groups: groups.length,
+          ...timesOf(manifest),
+          mismatches,
+          lostForks,
+        }),
       )
     else
       terminal.print(`${dataDir}: node ${node} of cluster ${clusterId}, ${groups.length} groups; ${extentOf(manifest)}`)
-    for (const line of mismatchLines(mismatches)) terminal.note(line)
+    for (const line of mismatchLines(mismatches, lostForks)) terminal.note(line)
     if (config.tls.cert !== '') terminal.note(`before serve, ${newCertificates(clusterId)}`)
     if (asked === undefined && config.cluster.nodes.length > 1)
       terminal.note(

@@ -62,7 +62,7 @@ export function pointLines({ groups }: BackupManifest): string[] {
 export function printReport(
   terminal: Terminal,
   dir: string,
-  { manifest, damage, others, mismatches }: BackupReport,
+  { manifest, damage, others, mismatches, lostForks }: BackupReport,
 ): void {
   for (const { file, what } of damage) terminal.print(`${terminal.paint('red', 'damaged')}      ${file}: ${what}`)
   for (const file of others) terminal.print(`not checked  ${file}: no part of the backup`)
@@ -72,7 +72,7 @@ export function printReport(
     terminal.print(`${dir}: ${of}; ${extentOf(manifest)}`)
     for (const topic of manifest.leftOut)
       terminal.print(`without topic ${topic}, which was not asked for or is newer than the backup`)
-    for (const line of mismatchLines(mismatches)) terminal.print(line)
+    for (const line of mismatchLines(mismatches, lostForks)) terminal.print(line)
   }
   const places = damage.length === 1 ? '1 place is damaged' : `${formatCount(damage.length)} places are damaged`
   const advice = 'use another backup; what is whole in this one is not restored without the rest'

@@ -1,13 +1,20 @@
 /** What a restore cannot make up for where the copies of partitions are of different moments, in words. */
-import type { ResultMismatch } from '@millrace/broker'
+import type { BackupReport, ResultMismatch } from '@millrace/broker'
 import { formatCounted } from '../terminal/quantities.ts'
 
 /** Of each kind; `--json` has all. */
 const LINES_MAX = 20
 
-export function mismatchLines(mismatches: readonly ResultMismatch[]): string[] {
+export function mismatchLines(
+  mismatches: readonly ResultMismatch[],
+  lostForks: BackupReport['lostForks'] = [],
+): string[] {
   const kinds = Array.from(Map.groupBy(mismatches, ({ kind }) => kind).values(), some => some.map(lineOf))
-  return [...kinds, mismatches.flatMap(lostJobLines)].flatMap(lines => [
+  const forks = lostForks.map(
+    ({ topic, stream, source }) =>
+      `fork ${JSON.stringify(stream)} of ${topic} has lost records of its source ${JSON.stringify(source)}: reads from its beginning fail with STREAM_GONE`,
+  )
+  return [...kinds, mismatches.flatMap(lostJobLines), forks].flatMap(lines => [
     ...lines.slice(0, LINES_MAX),
     ...(lines.length > LINES_MAX ? [`and ${lines.length - LINES_MAX} more like these; --json lists all`] : []),
   ])

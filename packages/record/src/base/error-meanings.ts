@@ -21,7 +21,8 @@ export const ERROR_MEANINGS: Readonly<Record<ErrorCode, string>> = {
   RECORD_TAKEN_BACK:
     "A record of a consumer group is no longer the member's, because of a seek or because it was thought dead: its result does not count.",
   UNKNOWN_STREAM: 'The topic has no stream with this name: it was never created, was deleted, or has expired.',
-  STREAM_GONE: 'The stream was deleted and still has forks, or retention has removed the part that was asked for.',
+  STREAM_GONE:
+    'The stream was deleted and still has forks, or retention or a restore has removed the part that was asked for.',
   STREAM_CLOSED: 'The stream is closed and takes no more data; the detail `offset` is its end.',
   STREAM_CONFLICT:
     'The stream exists with other settings or another content type, or `Stream-Seq` has not risen; the message says which.',

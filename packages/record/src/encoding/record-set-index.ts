@@ -165,6 +165,18 @@ const NOTES = new Set([11, 13])
 /** flow_names and flow_indexes. */
 const FLOWS = new Set([18, 19])
 
+const STREAM_STATES = (17 << 3) | WireType.bytes
+
+/** As `hasStreams` of the index, without reading anything else. @throws CORRUPT_BATCH */
+export function recordSetHasStreams(bytes: Uint8Array): boolean {
+  for (const reader = new WireReader(bytes); reader.at < reader.end; ) {
+    const tag = reader.uint32('tag')
+    if (tag === STREAM_STATES) return reader.lengthDelimited('stream_states').length > 0
+    reader.skip(tag & 7)
+  }
+  return false
+}
+
 /**
  * Splits the message into its top-level fields, without reading their content. A field that occurs twice is corrupt.
  */

@@ -6,6 +6,7 @@ export { type ComparedResults, compareResults, type PartitionCopy, type ResultMi
 export { type CopiedResults, copiedResults, type ForgottenFlow, forgottenIn } from './copied-results.ts'
 export * from './group-replay.ts'
 export { LogContinuation } from './log-continuation.ts'
+export { type LostFork, lostForksIn, type TopicEnds } from './lost-forks.ts'
 export { markText } from './mark-text.ts'
 export { cataloguePlacesOn, placesOn } from './placement.ts'
 export {

@@ -24,7 +24,7 @@ export interface BrokerFeature<Name extends keyof FeatureStates = keyof FeatureS
   /** The feature's share of the logs on the node, apart from ordinary records. */
   readonly logBytes: Holdings | 'holds nothing'
   /** Runs for each partition in `backup restore` and in `cluster recover`. In both, the logs end at different moments. */
-  readonly restore: RestoreRule | 'nothing to reconcile' | 'not reconciled yet'
+  readonly restore: RestoreRule | 'nothing to reconcile'
 }
 
 /**

@@ -45,6 +45,6 @@ export const STREAMS: BrokerFeature<'streams'> = {
   memoryBytes: 'only in its replicas',
   // Control records are ordinary records to the log.
   logBytes: 'holds nothing',
-  // A fork refers to offsets of its source, which may be in another partition.
-  restore: 'not reconciled yet',
+  // A read compares the timelines of a fork and of its sources.
+  restore: 'nothing to reconcile',
 }

@@ -11,7 +11,7 @@ import {
 } from '@millrace/topics'
 import { partitionOfStream } from './local-steps.ts'
 import type { StepRouter } from './step-router.ts'
-import { checkTimeline, offsetIn } from './stream-timelines.ts'
+import { checkTimeline, isPartLost, offsetIn } from './stream-timelines.ts'
 import type { StreamChunk, StreamPage, StreamRef } from './streams.ts'
 
 /** Chunks of one part of a stream. */
@@ -80,6 +80,11 @@ export function partsOf(stream: StreamRef, { state, origin }: StreamView): reado
   const { name } = stream
   const { id, created, end, generation } = state
   if (generation > 0 && origin === undefined) throw removed(name, offsetIn(stream, state, created))
+  if (origin?.parts.some(part => isPartLost(stream, created, siblingOf(stream, part.name), part))) {
+    const offset = offsetIn(stream, state, created)
+    const message = `a restore or recovery has lost records that fork ${name} inherits; its own records can be read from offset ${offset} on`
+    throw new MillraceError('STREAM_GONE', message, { details: { stream: name, offset } })
+  }
   return [...(origin?.parts ?? []), { name, id, created, end }]
 }
 

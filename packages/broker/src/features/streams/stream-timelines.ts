@@ -3,7 +3,7 @@
  * timelines. In a fork, the timeline of inherited data is that in the partition of its source.
  */
 import { MillraceError, timelineAt, timelineEnd, timelinesOf } from '@millrace/record'
-import { foreignOffset, parseStreamOffset, type StreamPlace, streamOffset } from '@millrace/topics'
+import { foreignOffset, parseStreamOffset, type StreamPart, type StreamPlace, streamOffset } from '@millrace/topics'
 import type { StreamRef } from './streams.ts'
 
 /** @param owner the stream that has stored the record at `offset` */
@@ -19,6 +19,12 @@ export function checkTimeline(name: string, owner: StreamRef, place: StreamPlace
   const { offset, timeline } = place
   if (timeline !== undefined && offset >= timelineEnd(timelinesOf(owner.topic, owner.partition), timeline))
     throw foreignOffset(name, place)
+}
+
+/** Whether a restore or recovery has kept a fork, and lost records that it inherits. Other records may have their offsets now. */
+export function isPartLost(fork: StreamRef, createdAt: number, owner: StreamRef, part: StreamPart): boolean {
+  const timeline = timelineAt(timelinesOf(fork.topic, fork.partition), createdAt + 1)
+  return part.end > part.created && part.end >= timelineEnd(timelinesOf(owner.topic, owner.partition), timeline)
 }
 
 /** Adds the timeline to the offset in a leader's error, since callers continue there. */

@@ -16,9 +16,12 @@ import {
   forgottenIn,
   GroupReplay,
   isReplayable,
+  type LostFork,
+  lostForksIn,
   type MovedRecord,
   movedIn,
   readState,
+  type TopicEnds,
 } from '@millrace/topics/offline'
 import { isMissing } from '../../base/support/durable-file.ts'
 import { FrameScanner } from './frame-scanner.ts'
@@ -34,6 +37,8 @@ export interface GroupExtent {
   readonly stateHash: number
   /** Flows that were forgotten from this time on are listed. Default: none. */
   readonly forgottenSinceMs?: number
+  /** Forks that inherit records beyond these ends are listed. Default: none. */
+  readonly topicEnds?: TopicEnds
 }
 
 /** A damaged file of a backup. */
@@ -49,6 +54,7 @@ export interface GroupScan extends Pick<BackupGroup, 'frames' | 'state' | 'confi
   readonly moved: readonly MovedRecord[]
   readonly results: CopiedResults | undefined
   readonly forgotten: readonly ForgottenFlow[]
+  readonly lostForks: readonly LostFork[]
 }
 
 /** @param onBytes called with the number of bytes read since the last call */
@@ -68,7 +74,7 @@ export async function scanGroup(
   } catch (error) {
     damage.push({ file, what: unreadable(error) })
   }
-  const { bytes, count, records, configuration, moved, forgotten } = scan
+  const { bytes, count, records, configuration, moved, forgotten, lostForks } = scan
   return {
     state,
     frames: { bytes, sha256: hash.digest('hex'), count, records },
@@ -77,6 +83,7 @@ export async function scanGroup(
     moved,
     results,
     forgotten,
+    lostForks,
   }
 }
 
@@ -134,6 +141,7 @@ class FramesScan {
   configuration: BackupGroup['configuration']
   readonly moved: MovedRecord[] = []
   readonly forgotten: ForgottenFlow[] = []
+  readonly lostForks: LostFork[] = []
 
   constructor(extent: GroupExtent) {
     const { group, base } = extent
@@ -174,11 +182,12 @@ class FramesScan {
 
   #count(frame: Frame): void {
     const { kind, recordCount, index, timestamp } = frame.header
-    const { group, forgottenSinceMs = Number.POSITIVE_INFINITY } = this.#extent
+    const { group, topicEnds, forgottenSinceMs = Number.POSITIVE_INFINITY } = this.#extent
     this.count++
     this.records += recordCount
     this.moved.push(...movedIn(frame))
     if (group !== 0 && timestamp >= forgottenSinceMs) this.forgotten.push(...forgottenIn(frame))
+    if (topicEnds !== undefined) this.lostForks.push(...lostForksIn(frame, topicEnds))
     // The state was made without entries that an operator has given up, so a replay does not lead to it.
     if (kind === FrameKind.lostRange) this.#replay = this.#replayFault = undefined
     if (kind === FrameKind.configuration) this.configuration = { index, bytes: base64(framePayload(frame)) }

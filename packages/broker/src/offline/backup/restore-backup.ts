@@ -14,7 +14,7 @@ import { createReadStream } from 'node:fs'
 import { join } from 'node:path'
 import type { GroupLog } from '@millrace/log-store'
 import { checkOptions } from '@millrace/record'
-import { type ResultMismatch, readState } from '@millrace/topics/offline'
+import { type LostFork, type ResultMismatch, readState } from '@millrace/topics/offline'
 import pino from 'pino'
 import type { NodeConfig } from '../../base/config/node-config.ts'
 import { StartError } from '../../base/support/start-error.ts'
@@ -43,6 +43,8 @@ export interface Restored {
   readonly groups: readonly BackupGroup[]
   /** Results and flows that the restore could not bring in line, in all partitions of the backup. */
   readonly mismatches: readonly ResultMismatch[]
+  /** Forks that were made after their source was copied. */
+  readonly lostForks: readonly LostFork[]
 }
 
 /**
@@ -58,7 +60,7 @@ export async function restoreBackup(dir: string, config: NodeConfig, options: Re
   const { clusterId = newClusterId(nodes) } = options
   checkClusterId(clusterId, nodes)
   if ((await foundingOf(dataDir)).state !== 'none') throw notEmpty(dataDir)
-  const { manifest, manifestSha256, mismatches, ...others } = await wholeBackup(dir, options)
+  const { manifest, manifestSha256, mismatches, lostForks, ...others } = await wholeBackup(dir, options)
   checkOther(manifest, clusterId)
   const plan = new RestorePlan(manifest, await catalogueIn(dir), { clusterId, nodes }, others)
   const groups = manifest.groups.filter(group => plan.replicaOn(node, group) !== undefined)
@@ -89,7 +91,7 @@ export async function restoreBackup(dir: string, config: NodeConfig, options: Re
   } finally {
     await opened.close()
   }
-  return { clusterId, manifest, groups, mismatches }
+  return { clusterId, manifest, groups, mismatches, lostForks }
 }
 
 class GroupRestore {
@@ -146,9 +148,10 @@ function streamOf(dir: string, file: string): AsyncIterable<Buffer> {
 /** @throws BackupError NOT_A_BACKUP, DAMAGED */
 async function wholeBackup(dir: string, options: VerifyBackupOptions) {
   const { report, moved, results } = await readBackup(dir, options)
-  const { manifest, manifestSha256, damage, mismatches } = report
+  const { manifest, manifestSha256, damage, mismatches, lostForks } = report
   const [first] = damage
-  if (first === undefined && manifest !== undefined) return { manifest, manifestSha256, mismatches, moved, results }
+  if (first === undefined && manifest !== undefined)
+    return { manifest, manifestSha256, mismatches, lostForks, moved, results }
   const places = damage.length === 1 ? '1 place is' : `${damage.length} places are`
   throw new BackupError(
     'DAMAGED',

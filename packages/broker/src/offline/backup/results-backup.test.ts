@@ -1,6 +1,7 @@
 // @module-tag slow
-/** Backups while results are on their way and flows end, so that the copies of two partitions disagree. */
+/** Backups while results are on their way, flows end and streams are forked, so that the copies of two partitions disagree. */
 import { join } from 'node:path'
+import { keyHash, partitionOf } from '@millrace/record'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import type { NodeConfig } from '../../base/config/node-config.ts'
 import { durableCluster } from '../../testing/durable-cluster.ts'
@@ -34,7 +35,7 @@ async function original(...topics: readonly string[]) {
     await cluster.close()
     return await restored(out, cluster.configs)
   }
-  return { node, backUp }
+  return { node, backUp, url: cluster.nodes[0]!.url }
 }
 
 async function backupOf(url: string, topics?: readonly string[]): Promise<string> {
@@ -45,12 +46,12 @@ async function backupOf(url: string, topics?: readonly string[]): Promise<string
 
 async function restored(out: string, configs: readonly NodeConfig[]) {
   const [config] = freshFolders(configs)
-  const { mismatches, manifest } = await restoreBackup(out, config!, { clusterId: 'restored' })
+  const { mismatches, lostForks, manifest } = await restoreBackup(out, config!, { clusterId: 'restored' })
   const [running] = await startAll([config!])
   onTestFinished(() => running!.close())
   await expect.poll(() => running!.context.topics.replicas().length).toBe(manifest.groups.length)
   const order = manifest.groups.slice(1).map(({ topic }) => topic)
-  return { node: new JobNode(running!), url: running!.url, mismatches, order }
+  return { node: new JobNode(running!), url: running!.url, mismatches, lostForks, order }
 }
 
 async function mismatchesNow(url: string) {
@@ -164,4 +165,30 @@ test('a flow goes on after a restore, and one that ended between two copies is r
   await expect.poll(() => after.node.records('reports'), { timeout: 20_000 }).toBe(1)
   await after.node.call('POST', '/reports/flows/print/finish')
   await expect.poll(() => after.node.records('reports'), { timeout: 20_000 }).toBe(2)
+})
+
+test('a fork that is newer than the copy of its source is named, and never shows other records', async () => {
+  const { node, backUp, url } = await original()
+  await node.call('POST', '', { name: 'chats', partitions: 2, keys: true })
+  const namesIn = (partition: number) =>
+    [...'abcdefghijklmnop'].filter(name => partitionOf(keyHash(Buffer.from(name)), 2) === partition)
+  const [[source = ''], [early = '', late = '', next = '']] = [namesIn(0), namesIn(1)]
+  const write = async (at: string, method: string, name: string, body: string, headers = {}) =>
+    (await fetch(`${at}/v1/streams/chats/${name}`, { method, body, headers })).status
+  const fork = (at: string, name: string, from = source) => write(at, 'PUT', name, '!', { 'stream-forked-from': from })
+  await write(url, 'PUT', source, 'pay')
+  await fork(url, early)
+  beforeCopy.set(2, async () => {
+    await write(url, 'POST', source, ' 10')
+    await fork(url, late)
+  })
+  const after = await backUp()
+  const read = async (name: string) => (await fetch(`${after.url}/v1/streams/chats/${name}`)).text()
+  expect(after.lostForks).toEqual([{ topic: 'chats', stream: late, source }])
+  expect(await read(late)).toContain('STREAM_GONE')
+  await write(after.url, 'POST', source, ' 9999')
+  const { error } = JSON.parse(await read(late))
+  expect(await read(`${late}?offset=${error.details.offset}`)).toBe('!')
+  expect([await fork(after.url, next, late), await fork(after.url, next)]).toEqual([410, 201])
+  expect([await read(early), await read(next)]).toEqual(['pay!', 'pay 9999!'])
 })

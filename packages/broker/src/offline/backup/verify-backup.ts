@@ -9,6 +9,7 @@ import {
   type CrossReferences,
   catalogueOf,
   compareResults,
+  type LostFork,
   type MovedRecord,
   type PartitionCopy,
   type ResultMismatch,
@@ -40,6 +41,8 @@ export interface BackupReport {
   readonly others: readonly string[]
   /** Where results and flows do not fit together, since partitions were copied at different moments. Empty if it is damaged. */
   readonly mismatches: readonly ResultMismatch[]
+  /** Forks that were made after their source was copied. */
+  readonly lostForks: readonly LostFork[]
 }
 
 export interface VerifyBackupOptions {
@@ -82,7 +85,7 @@ export async function readBackup(dir: string, options: VerifyBackupOptions): Pro
     if (!(error instanceof BackupError)) throw error
     const all = [...damage, { file: MANIFEST_FILE, what: error.message }]
     return {
-      report: { manifest: undefined, manifestSha256, damage: all, others: [], mismatches: [] },
+      report: { manifest: undefined, manifestSha256, damage: all, others: [], mismatches: [], lostForks: [] },
       moved: [],
       results: new Map(),
     }
@@ -97,19 +100,29 @@ export async function readBackup(dir: string, options: VerifyBackupOptions): Pro
   }
   const moved: MovedRecord[] = []
   const copies: PartitionCopy[] = []
+  const lostForks: LostFork[] = []
+  const ends = endsByTopic(manifest)
   const tookMs = Date.parse(manifest.finishedAt) - Date.parse(manifest.startedAt)
   for (const group of manifest.groups) {
     const { timestamp: timeMs, nextOffset } = group.point
     const extent = { group: group.group, base: baseOf(group), point: group.point, stateHash: group.state.hash }
-    const scan = await scanGroup(dir, { ...extent, forgottenSinceMs: timeMs - tookMs - CLOCKS_MS }, onBytes)
+    const topicEnds = { topic: group.topic, ends: ends.get(group.topic)! }
+    const scan = await scanGroup(dir, { ...extent, topicEnds, forgottenSinceMs: timeMs - tookMs - CLOCKS_MS }, onBytes)
     damage.push(...scan.damage, ...differences(group, scan))
     for (const record of scan.moved) moved.push(record)
+    for (const fork of scan.lostForks) lostForks.push(fork)
     copies.push({ group: group.group, timeMs, nextOffset, results: scan.results, forgotten: scan.forgotten })
   }
   const { commands, mismatches } =
     damage.length === 0 ? compareResults(await catalogueIn(dir), copies) : { commands: new Map(), mismatches: [] }
   const others = await othersIn(dir, manifest)
-  return { report: { manifest, manifestSha256, damage, others, mismatches }, moved, results: commands }
+  return { report: { manifest, manifestSha256, damage, others, mismatches, lostForks }, moved, results: commands }
+}
+
+function endsByTopic({ groups }: BackupManifest): ReadonlyMap<string, readonly number[]> {
+  const byTopic = new Map(groups.map(({ topic }): [string, number[]] => [topic, []]))
+  for (const { topic, partition, point } of groups) byTopic.get(topic)![partition] = point.nextOffset
+  return byTopic
 }
 
 async function manifestOf(dir: string): Promise<Buffer> {

@@ -33,14 +33,14 @@ import { beginWork, endWork } from '../../core/storage/unfinished.ts'
 import { comparePartitions, type SurvivingPartitions } from './surviving-partitions.ts'
 import { catalogueOf, checkpointOf, examine, newestConfiguration, type Survivor } from './survivor.ts'
 
-type Findings = Pick<SurvivingPartitions, 'mismatches' | 'unreconciled'>
+type Findings = Pick<SurvivingPartitions, 'mismatches' | 'lostForks' | 'unreconciled'>
 
 export interface RecoverOptions {
   /** If false, nothing is changed, and the result describes what could be recovered. */
   readonly acceptDataLoss: boolean
 }
 
-/** `mismatches` and `unreconciled` are empty if nothing was changed. */
+/** `mismatches`, `lostForks` and `unreconciled` are empty if nothing was changed. */
 export interface Recovery extends Survivor, Findings {
   readonly nodeId: number
   readonly oldClusterId: string
@@ -81,7 +81,8 @@ export async function recoverNode(
   try {
     const survivor = await examine(storage, dataDir)
     const about = { nodeId, oldClusterId, ...survivor }
-    if (!acceptDataLoss) return { ...about, mismatches: [], unreconciled: [], clusterId: undefined, record: undefined }
+    if (!acceptDataLoss)
+      return { ...about, mismatches: [], lostForks: [], unreconciled: [], clusterId: undefined, record: undefined }
     const clusterId = randomUUID()
     await beginWork(dataDir, WORK)
     const findings = await continueLogs(storage, survivor, clusterId, disk)

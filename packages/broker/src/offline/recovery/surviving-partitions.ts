@@ -2,7 +2,8 @@
  * Reconciles the partitions of a survivor. It may have been further behind in one than in another, so their logs end at different
  * moments, like the copies in a backup. The same rules apply.
  */
-import { type GroupLog, LogError } from '@millrace/log-store'
+import { type GroupLog, LogDamaged, LogError } from '@millrace/log-store'
+import type { Frame } from '@millrace/record'
 import { InvariantError, StateStoreError } from '@millrace/topics'
 import {
   type CatalogueContents,
@@ -14,6 +15,8 @@ import {
   forgottenIn,
   framesOf,
   type LogContinuation,
+  type LostFork,
+  lostForksIn,
   type MovedRecord,
   movedIn,
   otherCopies,
@@ -27,6 +30,8 @@ import { restoreRules } from '../../features/all-features.ts'
 export interface SurvivingPartitions {
   /** Results and flows that the recovery cannot bring in line. */
   readonly mismatches: readonly ResultMismatch[]
+  /** Forks that inherit records which the survivor lacks. */
+  readonly lostForks: readonly LostFork[]
   /** Raft groups whose state cannot be derived, since entries are damaged or cannot be applied. They get no entries. */
   readonly unreconciled: readonly number[]
   /** Adds the entries for one Raft group. */
@@ -63,6 +68,7 @@ export async function comparePartitions(
   return {
     // These two kinds are about topics that a backup leaves out. A partition that is lost here is reported as such.
     mismatches: mismatches.filter(({ kind }) => kind !== 'dropped' && kind !== 'flowWithoutJobs'),
+    lostForks: await findLostForks(catalogue, logs),
     unreconciled,
     reconcile(group, entries) {
       const state = read.get(group)?.state
@@ -86,4 +92,26 @@ async function readPartition(log: GroupLog, { stateStore, snapshots }: Storage):
   }
   const { timestamp: timeMs, nextOffset } = log.end
   return { state, moved, copy: { group: log.group, timeMs, nextOffset, results, forgotten } }
+}
+
+async function findLostForks({ topics }: CatalogueContents, logs: readonly GroupLog[]): Promise<LostFork[]> {
+  const byGroup = new Map(logs.map(log => [log.group, log]))
+  const found: LostFork[] = []
+  for (const { info } of topics.filter(({ info }) => info.config.keys === true && info.partitions.length > 1)) {
+    const own = info.partitions.map(({ group }) => byGroup.get(group))
+    const topicEnds = { topic: info.name, ends: own.map(log => log?.end.nextOffset ?? 0) }
+    for (const log of own.filter(log => log !== undefined))
+      for await (const frames of readableFrames(log))
+        found.push(...frames.flatMap(frame => lostForksIn(frame, topicEnds)))
+  }
+  return found
+}
+
+async function* readableFrames(log: GroupLog, from: number = log.base.index + 1): AsyncGenerator<readonly Frame[]> {
+  try {
+    yield* framesOf(log, from)
+  } catch (error) {
+    if (!(error instanceof LogDamaged)) throw error
+    yield* readableFrames(log, error.hole.last.index + 1)
+  }
 }

@@ -50,7 +50,8 @@ function printRecovery(terminal: Terminal, dataDir: string, recovery: Recovery):
   for (const line of groupTable(terminal, recovery)) terminal.print(line)
   terminal.print('')
   for (const line of WHAT_MAY_BE_LOST) terminal.print(line)
-  for (const line of [...mismatchLines(recovery.mismatches), ...unreconciledLines(recovery)]) terminal.print(line)
+  for (const line of [...mismatchLines(recovery.mismatches, recovery.lostForks), ...unreconciledLines(recovery)])
+    terminal.print(line)
   if (recovery.clusterId !== undefined) for (const line of nextSteps(recovery)) terminal.print(line)
 }
 
