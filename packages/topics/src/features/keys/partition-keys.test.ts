@@ -5,6 +5,7 @@ import { TOPIC_LIMITS } from '../../base/topic-limits.ts'
 import { bytesOf, KeyedPartition, keyed } from '../../testing/keyed-partition.ts'
 import { batch } from '../../testing/partition-fixture.ts'
 import { useSmallKeyTables } from '../../testing/small-keys.ts'
+import { KeyIndex } from './key-index.ts'
 
 /** `a` is at 0, 3, 6 and so on up to 27. */
 async function withTenBatches() {
@@ -199,4 +200,13 @@ describe('trouble', () => {
     await at.group.log.patch([at.group.committed[2]!])
     expect(await at.latest('k1')).toBe(4)
   })
+})
+
+test('the search for a stream asks the index once for each ordinary batch of its key', async () => {
+  const at = await KeyedPartition.create()
+  await at.stored('a a a a a a', 'a a a a a a')
+  using newest = vi.spyOn(KeyIndex.prototype, 'newest')
+  const answer = at.replica.runStreamStep('a', { type: 'describe' })
+  await Promise.all([expect(answer).rejects.toMatchObject({ code: 'UNKNOWN_STREAM' }), at.pass(0)])
+  expect(newest).toHaveBeenCalledTimes(3)
 })

@@ -52,10 +52,10 @@ export class YoungKeys {
 
   /** @returns the newest record with this hash in `from` ≤ offset < `below`; −1: none */
   newest(hash: number, from: number, below: number): number {
-    for (let at = this.#buckets[hash & (this.#buckets.length - 1)]!; at >= 0; at = this.#older[at]!) {
+    for (let at = this.#lastInBucket(hash, below); at >= 0; at = this.#older[at]!) {
       const offset = this.first + this.#offsets[at]!
       if (offset < from) return -1
-      if (this.#hashes[at] === hash && offset < below) return offset
+      if (this.#hashes[at] === hash) return offset
     }
     return -1
   }
@@ -86,6 +86,20 @@ export class YoungKeys {
     let entries: Entries = { hashes: this.#hashes.subarray(0, count), offsets: this.#offsets.subarray(0, count) }
     for (let shift = 0; shift < 32; shift += DIGIT_BITS) entries = sortedByDigit(entries, shift)
     return entries
+  }
+
+  /**
+   * The newest entry of the hash's bucket below an offset, or −1. It follows the bucket's chain and scans the entries backwards
+   * from the offset, in step. So a walk over all records of a busy key takes linear time.
+   */
+  #lastInBucket(hash: number, below: number): number {
+    const mask = this.#buckets.length - 1
+    let at = this.#buckets[hash & mask]!
+    if (at < 0 || this.first + this.#offsets[at]! < below) return at
+    const end = this.#indexOf(below)
+    for (let scanned = end - 1; at >= end; at = this.#older[at]!, scanned--)
+      if (scanned < 0 || ((this.#hashes[scanned]! ^ hash) & mask) === 0) return scanned
+    return at
   }
 
   /** Number of the first entry at or above `offset`. */

@@ -16,8 +16,8 @@ export interface LoggedRecord {
 /** The applied records of a partition. Its methods throw as reads by key do. */
 export interface StreamLog {
   logStartOffset(): number
-  /** The newest record of a key below an offset. */
-  newest(key: Uint8Array, below: number): Promise<LoggedRecord | undefined>
+  /** The newest record of a key that belongs to a stream. It ends a change, so it has the whole state. */
+  newest(key: Uint8Array): Promise<LoggedRecord | undefined>
   /** Undefined: it has been removed. */
   at(offset: number): Promise<LoggedRecord | undefined>
   readKey(
@@ -35,19 +35,13 @@ const FORKS_MAX = 64
 
 /** The stream as of its newest record. Nothing of it may be in flight. */
 export async function loadStream(log: StreamLog, key: Uint8Array): Promise<Stream | undefined> {
-  for (let below = Number.POSITIVE_INFINITY, passed = 1; ; passed++) {
-    const record = await log.newest(key, below)
-    if (record === undefined) return undefined
-    const note = noteIn(record)
-    if (note?.state !== undefined) {
-      const { state } = note
-      const origin = state.isFork ? noteIn(await log.at(state.created))?.origin : undefined
-      const producers = await loadProducers(log, note, record.offset)
-      return { state, origin, newest: record.offset, updateTimeMs: record.data.createTime, producers }
-    }
-    below = record.offset
-    if (passed % RECORDS_PER_TURN === 0) await log.giveWay()
-  }
+  const record = await log.newest(key)
+  const note = noteIn(record)
+  if (record === undefined || note?.state === undefined) return undefined
+  const { state } = note
+  const origin = state.isFork ? noteIn(await log.at(state.created))?.origin : undefined
+  const producers = await loadProducers(log, note, record.offset)
+  return { state, origin, newest: record.offset, updateTimeMs: record.data.createTime, producers }
 }
 
 async function loadProducers(log: StreamLog, last: StreamNote, offset: number): Promise<StreamProducers> {
