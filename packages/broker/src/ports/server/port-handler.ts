@@ -1,4 +1,5 @@
 /** Request handlers of the ports, which are open before the node serves. Until then it is live, but not ready. */
+
 import { MillraceError } from '@millrace/record'
 import type { NodeRequest, NodeResponse } from '../../base/support/node-http.ts'
 import { SERVICE_PREFIX } from '../connect/connect-handler.ts'
@@ -7,6 +8,8 @@ import { isNavigation, sendErrorPage } from '../http/pages/error-page.ts'
 import { splitUrl } from '../http/query.ts'
 import { answerError } from '../http/records/event-stream.ts'
 import { livezRoute } from '../http/routes/health.ts'
+import { answerStreamError } from '../http/streams/stream-error.ts'
+import { STREAMS_PREFIX } from '../http/streams/stream-path.ts'
 import { refuseCall } from './refused-call.ts'
 
 export type PortHandler = (request: NodeRequest, response: NodeResponse) => void
@@ -39,6 +42,7 @@ function answerNotReady(reason: string): PortHandler {
       const error = new MillraceError('NO_LEADER', `${reason}; try again`)
       if (path.startsWith(SERVICE_PREFIX)) refuseCall(response, error)
       else if (isNavigation(request)) sendErrorPage(response, error, {}, AGAIN_SECONDS)
+      else if (path.startsWith(STREAMS_PREFIX)) answerStreamError(request, response, error)
       else answerError(request, response, error)
     }
   }

@@ -1,16 +1,18 @@
 /** Long polls and server-sent events. A reader has no timer: its follower gives a page without chunks when it is idle. */
+
 import { PIECE_BYTES } from '@millrace/connect-stream'
 import { performance, sleep } from '@millrace/record/real-timers'
 import { isJsonType } from '@millrace/topics'
 import { toMillraceError } from '../../../base/support/connect-error.ts'
 import { header, isClosed, writePiece } from '../../../base/support/node-http.ts'
 import type { StreamFollower, StreamPage } from '../../../features/streams/streams.ts'
-import { EVENT_STREAM_HEADERS, errorEvent, retryField } from '../records/event-stream.ts'
+import { EVENT_STREAM_HEADERS } from '../records/event-stream.ts'
 import type { RouteCall } from '../route-call.ts'
 import { beginAnswer, type StreamRead, sendBytes } from './page-answer.ts'
 import { pageBody } from './page-body.ts'
 import { CLOSED_ID, PageEvents } from './page-events.ts'
 import { nextCursor } from './stream-cursor.ts'
+import { errorComment } from './stream-error.ts'
 import { type AnswerHeaders, contentHeaders, positionHeaders } from './stream-headers.ts'
 import { checkedOffset } from './stream-request.ts'
 
@@ -117,7 +119,7 @@ function sendEvents(call: RouteCall, text: string): Promise<boolean> {
 async function sendLastError({ context, response }: RouteCall, reason: unknown, startMs: number): Promise<void> {
   const error = toMillraceError(reason)
   if (error.code === 'INTERNAL') context.log.error({ err: reason }, 'a live read of a stream failed')
-  if (!(await writePiece(response, `${retryField()}${errorEvent(error)}`))) return
+  if (!(await writePiece(response, errorComment(error)))) return
   const leftMs = startMs + CONNECTION_MS_MIN - performance.now()
   if (error.retryable && leftMs > 0 && !context.stopping.aborted) await sleep(leftMs, context.stopping)
 }

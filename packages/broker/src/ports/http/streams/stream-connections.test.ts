@@ -119,7 +119,7 @@ describe.each([
     const reader = call('GET', url('a?offset=-1&live=sse'))
     await reader.answer
     const [[, text]] = await Promise.all([whole(reader), broker.close()])
-    expect(parseEvents(text).map(({ type }) => type)).toEqual(['data', 'control', 'error'])
+    expect(parseEvents(text).map(({ type }) => type)).toEqual(['data', 'control'])
     expect(text).toMatch(/retry: .*SHUTTING_DOWN/s)
   })
 })

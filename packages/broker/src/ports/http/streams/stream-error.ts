@@ -12,7 +12,7 @@ import {
   type NodeResponse,
 } from '../../../base/support/node-http.ts'
 import { errorBody, RouteError, sendError, sendJson, statusHeaders } from '../http-error.ts'
-import { answerError, wantsEvents } from '../records/event-stream.ts'
+import { EVENT_STREAM_HEADERS, retryField, wantsEvents } from '../records/event-stream.ts'
 import type { AnswerHeaders } from './stream-headers.ts'
 
 export function answerStreamError(request: NodeRequest, response: NodeResponse, reason: unknown): void {
@@ -28,7 +28,8 @@ export function answerStreamError(request: NodeRequest, response: NodeResponse, 
   const error = toMillraceError(reason)
   // EventSource gives up after any status but 200.
   if (error.retryable && wantsEvents(request)) {
-    answerError(request, response, error)
+    response.writeHead(200, { ...EVENT_STREAM_HEADERS })
+    response.end(errorComment(error))
     return
   }
   const sequence = header(request, 'producer-seq')
@@ -36,6 +37,11 @@ export function answerStreamError(request: NodeRequest, response: NodeResponse, 
   const headers = { ...statusHeaders(status), ...protocolHeaders(error, status, sequence) }
   if (status === 408 || status === 413) endAfterAnswer(request, response)
   sendJson(response, status, errorBody(error), headers)
+}
+
+/** The last lines of an event stream. The protocol has no event for errors, and strict clients fail at an unknown one. */
+export function errorComment(error: MillraceError): string {
+  return `${retryField()}: ${JSON.stringify(errorBody(error))}\n\n`
 }
 
 function statusOf({ code, retryable, details }: MillraceError, isProducer: boolean): number {
