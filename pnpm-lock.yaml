@@ -42,6 +42,9 @@ catalogs:
     '@durable-streams/tanstack-ai-transport':
       specifier: 0.0.9
       version: 0.0.9
+    '@durable-streams/y-durable-streams':
+      specifier: 0.2.7
+      version: 0.2.7
     '@grpc/grpc-js':
       specifier: 1.14.7
       version: 1.14.7
@@ -147,6 +150,9 @@ catalogs:
     yaml:
       specifier: 2.9.1
       version: 2.9.1
+    yjs:
+      specifier: ^13.6.33
+      version: 13.6.33
 
 overrides:
   '@durable-streams/server-conformance-tests>vitest': '-'
@@ -869,6 +875,9 @@ importers:
       '@durable-streams/tanstack-ai-transport':
         specifier: 'catalog:'
         version: 0.0.9
+      '@durable-streams/y-durable-streams':
+        specifier: 'catalog:'
+        version: 0.2.7(lib0@0.2.121)(y-protocols@1.0.7(yjs@13.6.33))(yjs@13.6.33)
       '@millrace/broker':
         specifier: workspace:*
         version: link:../packages/broker
@@ -956,6 +965,9 @@ importers:
       yaml:
         specifier: 'catalog:'
         version: 2.9.1
+      yjs:
+        specifier: 'catalog:'
+        version: 13.6.33
 
 packages:
 
@@ -1233,6 +1245,15 @@ packages:
     resolution: {integrity: sha512-2dYbaR+jZiwJOBNtUqq+PICcTm/GqU+OQb4YObrkRzOv/6lc0192ceWaBFryjpa/jhApuz/KSBlsc3zZduIqgg==}
     engines: {node: '>=18.0.0'}
     hasBin: true
+
+  '@durable-streams/y-durable-streams@0.2.7':
+    resolution: {integrity: sha512-AxHQ0PkW4S4+vyPpyWCUy0IRFOp5c+SmprpmORairZEGV4xeF9EdMIhMm/awgqFgddkGdIhlswvuRDTXIZdv6g==}
+    engines: {node: '>=18.0.0'}
+    hasBin: true
+    peerDependencies:
+      lib0: ^0.2.0
+      y-protocols: ^1.0.0
+      yjs: ^13.0.0
 
   '@emnapi/core@1.11.2':
     resolution: {integrity: sha512-TC8MkTuZUtcTSiFeuC0ksCh9QIJ5+F21MvZ4Wn4ORfYaFJ/0dsiudv5tVkejgwZlwQ39jL9WWDe2lz8x0WglOA==}
@@ -2480,6 +2501,9 @@ packages:
     resolution: {integrity: sha512-zymm5+u+sCsSWyD9qNaejV3DFvhCKclKdizYaJUuHA83RLjb7nSuGnddCHGv0hk+KY7BMAlsWeK4Ueg6EV6XQg==}
     engines: {node: '>=8'}
 
+  isomorphic.js@0.2.5:
+    resolution: {integrity: sha512-PIeMbHqMt4DnUP3MA/Flc0HElYjMXArsw1qwJZcm9sqR8mq3l8NYizFMty0pWwE/tzIGH3EKK5+jes5mAr85yw==}
+
   iterare@1.2.1:
     resolution: {integrity: sha512-RKYVTCjAnRthyJes037NX/IiqeidgN1xc3j1RjFfECFp28A1GVwK9nA+i0rJPaHqSZwygLzRnFlzUuHFoWWy+Q==}
     engines: {node: '>=6'}
@@ -2512,6 +2536,11 @@ packages:
   knip@6.44.2:
     resolution: {integrity: sha512-6URO7pnqtOnyvSsXfW6+8C9j1lfcicxUCysXO0RgMtHTZ96HqCXh29op8iabeQW5JeIc8dJWwzSdJVWDokeScQ==}
     engines: {node: ^20.19.0 || >=22.12.0}
+    hasBin: true
+
+  lib0@0.2.121:
+    resolution: {integrity: sha512-w86wgI9XTeaTaqkl7SRAKE18in8zsPsYXmAEZZddCNj2LiqPk8x76w8ukr6Y4SroVdPJ35Bq2JqG+rJW3GR+tQ==}
+    engines: {node: '>=16'}
     hasBin: true
 
   lightningcss-android-arm64@1.33.0:
@@ -3131,6 +3160,12 @@ packages:
     resolution: {integrity: sha512-LKYU1iAXJXUgAXn9URjiu+MWhyUXHsvfp7mcuYm9dSUKK0/CjtrUwFAxD82/mCWbtLsGjFIad0wIsod4zrTAEQ==}
     engines: {node: '>=0.4'}
 
+  y-protocols@1.0.7:
+    resolution: {integrity: sha512-YSVsLoXxO67J6eE/nV4AtFtT3QEotZf5sK5BHxFBXso7VDUT3Tx07IfA6hsu5Q5OmBdMkQVmFZ9QOA7fikWvnw==}
+    engines: {node: '>=16.0.0', npm: '>=8.0.0'}
+    peerDependencies:
+      yjs: ^13.0.0
+
   y18n@5.0.8:
     resolution: {integrity: sha512-0pfFzegeDWJHJIAmTLRP2DwHjdF5s7jo9tuztdQxAhINCdvS+3nGINqPd00AphqJR/0LhANUS6/+7SCb98YOfA==}
     engines: {node: '>=10'}
@@ -3155,6 +3190,10 @@ packages:
   yargs@17.7.3:
     resolution: {integrity: sha512-GZtjxm/J/4TSxuL3FNYjCmLktBTnIw/rVmKSIyKeYAZpmJB2ig9VauCC5xsa82GNKVKDAqpOn3KVzNt0zmrU0g==}
     engines: {node: '>=12'}
+
+  yjs@13.6.33:
+    resolution: {integrity: sha512-q/UYvr1gOk4XII+Cu1CW2dINjYqJJFifTzogEaIARznrvX7uOlHsdTEXcnOBMuIsrCGEEKdNxi74kyMLZlKVfw==}
+    engines: {node: '>=16.0.0', npm: '>=8.0.0'}
 
   zod@4.6.7:
     resolution: {integrity: sha512-g8W2D2kU6a8untc053fX1uVBKzM7yqAxW/3zwk83+6RyF2+SKOuV+c0wBDhUwzV1PaGapmZH+rmcUzPf+3CGwg==}
@@ -3388,6 +3427,13 @@ snapshots:
   '@durable-streams/tanstack-ai-transport@0.0.9':
     dependencies:
       '@durable-streams/client': 0.2.6
+
+  '@durable-streams/y-durable-streams@0.2.7(lib0@0.2.121)(y-protocols@1.0.7(yjs@13.6.33))(yjs@13.6.33)':
+    dependencies:
+      '@durable-streams/client': 0.2.6
+      lib0: 0.2.121
+      y-protocols: 1.0.7(yjs@13.6.33)
+      yjs: 13.6.33
 
   '@emnapi/core@1.11.2':
     dependencies:
@@ -4326,6 +4372,8 @@ snapshots:
 
   is-fullwidth-code-point@3.0.0: {}
 
+  isomorphic.js@0.2.5: {}
+
   iterare@1.2.1: {}
 
   jiti@2.7.0: {}
@@ -4356,6 +4404,10 @@ snapshots:
       unbash: 6.0.4
       yaml: 2.9.1
       zod: 4.6.7
+
+  lib0@0.2.121:
+    dependencies:
+      isomorphic.js: 0.2.5
 
   lightningcss-android-arm64@1.33.0:
     optional: true
@@ -4942,6 +4994,11 @@ snapshots:
 
   xtend@4.0.2: {}
 
+  y-protocols@1.0.7(yjs@13.6.33):
+    dependencies:
+      lib0: 0.2.121
+      yjs: 13.6.33
+
   y18n@5.0.8: {}
 
   yaml@2.9.1: {}
@@ -4969,5 +5026,9 @@ snapshots:
       string-width: 4.2.3
       y18n: 5.0.8
       yargs-parser: 21.1.1
+
+  yjs@13.6.33:
+    dependencies:
+      lib0: 0.2.121
 
   zod@4.6.7: {}

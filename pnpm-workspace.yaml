@@ -20,6 +20,7 @@ catalog:
   '@durable-streams/server-conformance-tests': 0.3.6
   '@durable-streams/state': 0.3.1
   '@durable-streams/tanstack-ai-transport': 0.0.9
+  '@durable-streams/y-durable-streams': 0.2.7
   # Exact: flow-control.ts works around two private names of this version.
   '@grpc/grpc-js': 1.14.7
   '@opentelemetry/api': 1.9.1
@@ -61,6 +62,7 @@ catalog:
   # vitest and its coverage provider move together.
   vitest: 5.1.0
   yaml: 2.9.1
+  yjs: ^13.6.33
 
 # The suite has to register its tests with the Vitest that runs them, which is hoisted, and not with a copy of its own.
 overrides:

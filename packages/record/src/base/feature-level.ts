@@ -13,9 +13,10 @@
  * identities that may use them or sign tokens for them. 12: results that count with their job, appends to several
  * partitions, and flows. 13: revoked accounts of OpenID providers. 14: deadlines of hand-outs, and the last use of groups
  * that only Kafka clients have used. 15: timelines, which a restore or recovery begins. 16: jobs that end when their
- * results have arrived, and flows that store their counts.
+ * results have arrived, and flows that store their counts. 17: streams with wide ids or leases, and scheduled records that name
+ * their partition.
  */
-export const FEATURE_LEVEL = 16
+export const FEATURE_LEVEL = 17
 
 /** The level of the first release: every version reads what it allows. */
 export const FIRST_FEATURE_LEVEL = 1

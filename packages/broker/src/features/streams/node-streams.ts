@@ -1,14 +1,14 @@
 /** Makes the calls of users out of steps on the leaders of partitions. */
-import { randomInt } from 'node:crypto'
+import { randomBytes } from 'node:crypto'
 import { RecordSetSchema } from '@millrace/proto'
 import { MillraceError, validateStreamName } from '@millrace/record'
 import {
   type CreateStep,
   checkStep,
   mediaTypeOf,
+  newStreamId,
   parseStreamOffset,
   type ReadStart,
-  STREAM_ID_MAX,
   type StepAnswer,
   type StreamOrigin,
   type StreamStep,
@@ -73,7 +73,7 @@ export class NodeStreams implements Streams {
 
   async create(stream: StreamRef, request: NewStream): Promise<CreatedStream> {
     checkKeepsRecords(stream.topic)
-    const id = randomInt(1, STREAM_ID_MAX + 1)
+    const id = newStreamId(randomBytes(6).readUIntLE(0, 6), this.#context.topics.level.current)
     const { contentType = DEFAULT_TYPE, ttlSeconds, expireTimeMs, isClosed = false, body = NO_BYTES, fork } = request
     const origin = fork && askedOrigin(fork)
     const step = { type: 'create', id, contentType, ttlSeconds, expireTimeMs, isClosed, body } as const

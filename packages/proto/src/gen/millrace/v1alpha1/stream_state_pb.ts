@@ -19,7 +19,7 @@ export const file_millrace_v1alpha1_stream_state: GenFile = /*@__PURE__*/
  */
 export type StreamState = Message<"millrace.v1alpha1.StreamState"> & {
   /**
-   * Drawn when the stream was created: 1 to 10^12 - 1.
+   * Drawn when the stream was created: 1 to 10^12 - 1, and from feature level 17 on 10^12 to 10^13 - 1.
    *
    * @generated from field: uint64 id = 1;
    */
