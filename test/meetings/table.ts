@@ -152,7 +152,7 @@ export const TABLE: Readonly<Record<string, Row>> = {
       schedules: runs('missing'),
       results: runs('lost', 'missing'),
       flows: runs('lost', 'missing'),
-      keys: expectedToFail('one-damaged-record-ends-all-keys', keys.newerKeysAreFound, 'lost'),
+      keys: asks(keys.newerKeysAreFound, 'lost'),
       streams: runs('lost'),
       tokens: runs('lost'),
     },

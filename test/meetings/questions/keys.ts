@@ -36,10 +36,9 @@ export const newerKeysAreFound: Question = async stage => {
     async after() {
       await stage.client.topics.alter('indexed-later', { keys: true })
       const lookUp = () => codeOf(stage.http(1, '/v1/topics/indexed-later/latest?key=newer'))
-      await until('the index', async () => ['ok', 'RANGE_DAMAGED'].includes(await lookUp()))
-      // Whether the manual's way out is needed is left open.
-      await stage.millrace('cluster', 'lost-range', 'indexed-later', '0', '--accept-data-loss').catch(() => {})
-      assert.equal(await lookUp(), 'ok')
+      await until('the index', async () => (await lookUp()) === 'RANGE_DAMAGED')
+      await stage.millrace('cluster', 'lost-range', 'indexed-later', '0', '--accept-data-loss')
+      await until('the index without the lost record', async () => (await lookUp()) === 'ok')
     },
   }
 }

@@ -228,9 +228,10 @@ export interface GroupHandle {
    *
    * @param without nodes that are gone for good: they are not asked whether they have the entries, or a state past them
    * @param accept false: only returns what would be given up
+   * @param includesApplied if apply waits for nothing, takes the first damaged range that it has passed. Default false
    * @throws MillraceError NOT_LEADER; INVALID_ARGUMENT where there is nothing to give up; REPLICA_BEHIND naming a node that may
    *   still help; LEADERSHIP_LOST where the outcome is not known
    */
-  giveUpDamage(without: readonly number[], accept: boolean): Promise<GivenUp>
+  giveUpDamage(without: readonly number[], accept: boolean, includesApplied?: boolean): Promise<GivenUp>
   observe(observer: GroupObserver): () => void
 }

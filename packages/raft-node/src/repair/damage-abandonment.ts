@@ -9,7 +9,7 @@ import type { LogIndex } from '@millrace/raft-core'
 import { MillraceError } from '@millrace/record'
 import type { Clock } from '../base/clock.ts'
 import type { GivenUp } from '../group/group-handle.ts'
-import { encodeLostRange, findLostRange, type Obstacle } from '../group/lost-range.ts'
+import { encodeLostRange, findLostRange, isGivenUp, type Obstacle } from '../group/lost-range.ts'
 import type { FrameAnswer } from '../peers/frame-calls.ts'
 import type { StateAnswer } from '../peers/state-calls.ts'
 
@@ -76,19 +76,21 @@ export class DamageAbandonment {
    * Resolves with what would be given up, when all replicas have answered that they do not have it.
    *
    * @param without nodes that are gone for good
+   * @param includesApplied as for `GroupHandle.giveUpDamage`
    * @throws MillraceError INVALID_ARGUMENT, NOT_LEADER, REPLICA_BEHIND
    */
-  async examine(without: readonly number[]): Promise<GivenUp> {
+  async examine(without: readonly number[], includesApplied: boolean): Promise<GivenUp> {
     const { obstacle: obstacleNow, leads, peers } = this.#options
     if (!leads()) throw new MillraceError('NOT_LEADER', 'only the leader can give up entries')
-    const obstacle = obstacleNow()
+    const obstacle = obstacleNow() ?? (includesApplied ? await this.#appliedHole() : undefined)
     if (obstacle === undefined) {
       throw new MillraceError(
         'INVALID_ARGUMENT',
         'the leader waits for no damaged entry, and has not halted: there is nothing to give up',
       )
     }
-    for (const peer of peers()) if (!without.includes(peer.node)) await this.#ask(peer, obstacle)
+    const applied = this.#options.applied()
+    for (const peer of peers()) if (!without.includes(peer.node)) await this.#ask(peer, obstacle, applied)
     const { before, last, reason } = obstacle
     const [firstOffset, nextOffset] = [before.nextOffset, last.nextOffset]
     return {
@@ -105,8 +107,8 @@ export class DamageAbandonment {
    *
    * @throws as {@link examine}; MillraceError LEADERSHIP_LOST where the outcome of the entry is not known
    */
-  async giveUp(without: readonly number[]): Promise<GivenUp> {
-    const range = await this.examine(without)
+  async giveUp(without: readonly number[], includesApplied: boolean): Promise<GivenUp> {
+    const range = await this.examine(without, includesApplied)
     const { propose, applied, obstacle, clock, patienceMs } = this.#options
     const proposed = propose(encodeLostRange(range))
     if (typeof proposed === 'string') throw new MillraceError('NOT_LEADER', proposed)
@@ -123,7 +125,15 @@ export class DamageAbandonment {
     return range
   }
 
-  async #ask(peer: AskedPeer, obstacle: Obstacle): Promise<void> {
+  /** The first hole among the applied entries that is not given up yet. */
+  async #appliedHole(): Promise<Obstacle | undefined> {
+    const { log, applied } = this.#options
+    const to = Math.min(applied(), log.end.index)
+    for (const hole of [...log.holes]) if (hole.last.index <= to && !(await isGivenUp(log, hole, to))) return hole
+    return undefined
+  }
+
+  async #ask(peer: AskedPeer, obstacle: Obstacle, appliedBefore: LogIndex): Promise<void> {
     const refuse = (why: string): never => {
       throw new MillraceError('REPLICA_BEHIND', `nothing was given up: node ${peer.node} ${why}`)
     }
@@ -131,6 +141,7 @@ export class DamageAbandonment {
       const isHole = obstacle.reason === undefined
       const frames = isHole ? await this.#options.askFrames(peer, obstacle) : undefined
       if (frames === 'frames' || frames === 'busy') refuse('has the entries, or may have: they are fetched from there')
+      if (obstacle.last.index <= appliedBefore) return
       const state = await this.#options.askState(peer, obstacle.last.index)
       if (state === 'coming') refuse('has a state that is past them: it is fetched from there')
       if (state === 'behind' && !isHole) refuse('has not reached the entry yet, and may be able to apply it')

@@ -155,9 +155,9 @@ export class RaftGroupHandle implements GroupHandle {
     return this.replica.snapshots.trim(index)
   }
 
-  giveUpDamage(without: readonly number[], accept: boolean): Promise<GivenUp> {
+  giveUpDamage(without: readonly number[], accept: boolean, includesApplied = false): Promise<GivenUp> {
     const { abandonment } = this.replica.state
-    return accept ? abandonment.giveUp(without) : abandonment.examine(without)
+    return accept ? abandonment.giveUp(without, includesApplied) : abandonment.examine(without, includesApplied)
   }
 
   observe(observer: GroupObserver): () => void {

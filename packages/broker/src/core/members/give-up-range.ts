@@ -7,12 +7,14 @@ import { notLeader } from '../cluster/not-leader.ts'
 /** @throws MillraceError as `GroupHandle.giveUpDamage`, and as `findTopic` */
 export const giveUpRange: Run<typeof ClusterService.method.giveUpRange> = async (context, request, call) => {
   const { topic, partition, without, acceptDataLoss } = request
-  checkPartition(await findTopic(context, topic, 0n, partition), partition)
+  const info = await findTopic(context, topic, 0n, partition)
+  checkPartition(info, partition)
   const { topics, directory, nodeId, log } = context
   const replica = topics.replicas().find(entry => entry.topic === topic && entry.partition === partition)
   // `leading` is false for a leader that waits for damaged entries, since it accepts no proposals.
   if (replica?.handle.status().role === 'leader') {
-    const range = await replica.handle.giveUpDamage(without, acceptDataLoss)
+    // The index by key is built from entries that were applied long ago.
+    const range = await replica.handle.giveUpDamage(without, acceptDataLoss, info.config.keys === true)
     const { first, last, firstOffset, nextOffset, reason = '' } = range
     if (acceptDataLoss) log.error({ topic, partition, ...range }, 'entries were given up on request of an operator')
     const entries = { first: BigInt(first), last: BigInt(last) }

@@ -78,7 +78,7 @@ const WHAT_A_SKIP_COSTS = [
 ]
 
 const WHAT_IS_LOST = [
-  'No replica that was asked can read them, and none has a state that is past them. They were acknowledged; they are lost.',
+  'No replica that was asked can read them. They were acknowledged; they are lost.',
   'The partition goes on behind them, with the same offsets. It forgets its producers: one that goes on begins a new epoch,',
   'and a retry from before ends as unknown. Reads of these offsets get RANGE_DAMAGED, with the offset where to go on.',
 ]
