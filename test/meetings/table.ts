@@ -175,7 +175,7 @@ export const TABLE: Readonly<Record<string, Row>> = {
       ids: asks(records.oldIdsStillCount),
       groups: asks(jobs.takeKeepsTheOrderOfAKey),
       kafka: asks(jobs.workersGoOnAtKafkasPosition),
-      schedules: expectedToFail('scheduled-record-passes-a-condition', records.schedulesFollowThePartitioner),
+      schedules: asks(records.schedulesFollowThePartitioner),
       results: asks(jobs.twoResultsOfOneReceipt),
       flows: runs(),
       keys: expectedToFail('http-condition-on-a-key-elsewhere', keys.conditionSeesOtherPartitions),

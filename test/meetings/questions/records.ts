@@ -134,7 +134,7 @@ export const schedulesFollowThePartitioner: Question = async stage => {
   return {
     async during() {
       const { partition } = await topic.append({ key: 'k', value: named('now') })
-      if ((await codeOf(topic.schedule({ key: 'k', value: named('later'), delayMs: 1 }))) !== 'ok') return
+      await topic.schedule({ key: 'k', value: named('later'), delayMs: 1 })
       const find = async () => (await readRecords(stage.client, 'partitioned')).find(({ name }) => name === 'later')
       assert.equal((await until('the scheduled record', find)).partition, partition)
     },

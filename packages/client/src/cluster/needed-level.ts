@@ -8,6 +8,8 @@ export const RESULTS_LEVEL = 12
 export const SCHEDULE_RULES_LEVEL = 12
 /** The level of `after.jobs` and `onParked: 'count'`. */
 export const FLOW_RULES_LEVEL = 16
+/** From this level on, nodes follow the partitioner of a schedule, and check conditions on keys across partitions. */
+export const KEY_PLACES_LEVEL = 17
 
 /** @param features what the caller wants, in the plural. @throws UNSUPPORTED */
 export function checkLevel({ featureLevel }: TopicView, needed: number, features: string): void {

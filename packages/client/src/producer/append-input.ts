@@ -24,7 +24,7 @@ export interface AppendInput<T, K = string> {
   readonly contentType?: string | undefined
   /** Milliseconds since 1970; now where absent. */
   readonly createTime?: number | undefined
-  /** Overrules the partitioner. */
+  /** Overrules the partitioner. A record that was read, and is passed on as it is, keeps its partition only if it has no key. */
   readonly partition?: number | undefined
   /**
    * Stores the record once: for `idWindowMs` of the topic, further ones with this id and key are not stored, and resolve with

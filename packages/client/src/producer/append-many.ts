@@ -1,4 +1,5 @@
 /** One call of `appendMany`: encodes its records and hands them to the producer, one by one or all under one condition. */
+
 import { MillraceError, type RecordHeader, type RecordInput } from '@millrace/record'
 import { withHeaders } from '../base/tracing.ts'
 import { AppendMany } from './append-call.ts'
@@ -10,7 +11,7 @@ import {
   estimateBytes,
   type RecordCodecs,
 } from './append-input.ts'
-import { type KeyExpectation, routeOf } from './expectation.ts'
+import { type KeyExpectation, namedPartition, routeOf } from './expectation.ts'
 import type { Partitioner } from './route.ts'
 import type { TopicProducer } from './topic-producer.ts'
 
@@ -54,7 +55,8 @@ export function appendEach<T, K>(
     const nowMs = producer.nowMs()
     let route = routeOf(target, {})
     for (; index < records.length; index++) {
-      const { partition = samePartition, expect } = inputs[index]!
+      const { expect } = inputs[index]!
+      const partition = namedPartition(inputs[index]!) ?? samePartition
       if (partition !== route.partition || expect !== route.expect) {
         route = routeOf(target, { partition, expect }, expect && [records[index]!])
         if (route.condition !== undefined) throw misplacedCondition()
@@ -80,7 +82,7 @@ export function appendTogether<T, K>(
   try {
     const records = Array.from(inputs, input => encodeOne(input, target.codecs, headers))
     if (inputs.some(input => input.expect !== undefined)) throw misplacedCondition()
-    const [partition, ...others] = new Set(inputs.map(input => input.partition ?? samePartition))
+    const [partition, ...others] = new Set(inputs.map(input => namedPartition(input) ?? samePartition))
     const route = routeOf(target, { partition, expect }, records)
     if (route.condition === undefined || others.length > 0) {
       const message = 'expect: appendMany() takes { after } or { keyOffset }, for records of one partition'

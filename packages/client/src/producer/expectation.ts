@@ -38,11 +38,20 @@ interface ReadPlace extends RecordPlace {
  */
 export function routeOf(
   { topic, partitioner }: { readonly topic: string; readonly partitioner: Partitioner },
-  { partition, expect }: { readonly partition?: number | undefined; readonly expect?: Expectation | undefined },
+  input: { readonly partition?: number | undefined; readonly expect?: Expectation | undefined },
   records?: readonly RecordInput[],
 ): Route {
-  const route: Route = { partition, expect: undefined, partitioner }
+  const { expect } = input
+  const route: Route = { partition: namedPartition(input), expect: undefined, partitioner }
   return expect === undefined ? route : expectedRoute(topic, records ?? [], route, expect)
+}
+
+/** The partition that the caller has chosen. That of a record which was read only says where it was, so its key decides. */
+export function namedPartition(input: {
+  readonly partition?: number | undefined
+  readonly keyBytes?: unknown
+}): number | undefined {
+  return input.keyBytes == null || Object.hasOwn(input, 'partition') ? input.partition : undefined
 }
 
 function expectedRoute(topic: string, records: readonly RecordInput[], route: Route, expect: Expectation): Route {

@@ -1,8 +1,10 @@
 /** How one record finds its partition. */
+
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import type { ScheduleSchema } from '@millrace/proto'
-import { keyHash, MillraceError, partitionOf } from '@millrace/record'
+import { keyHash, MillraceError, partitionOf, type RecordInput } from '@millrace/record'
 import type { TopicView } from '../cluster/cluster-directory.ts'
+import { KEY_PLACES_LEVEL } from '../cluster/needed-level.ts'
 import type { PartitionExpectation } from '../links/append-link.ts'
 
 /** Chooses the partition of a record with a key: 0 to `partitions` − 1. */
@@ -66,6 +68,17 @@ export function chosenPartition(chosenBy: Uint8Array | undefined, route: Route, 
     throw new MillraceError('INVALID_ARGUMENT', `the partitioner fails: ${String(error)}`, { cause: error })
   }
   return checked(partition, view, 'the partitioner’s answer')
+}
+
+/**
+ * The partition in which a scheduled record is to come. It waits where the default partitioner puts it, so that every caller
+ * can replace or cancel it.
+ *
+ * @returns undefined: the node decides when the record is due
+ */
+export function laterPartition({ key }: RecordInput, route: Route, view: TopicView): number | undefined {
+  if (route.partitioner === defaultPartitioner || view.featureLevel < KEY_PLACES_LEVEL) return undefined
+  return chosenPartition(key ?? undefined, route, view)
 }
 
 function checked(partition: number, { name, partitions }: TopicView, what: string): number {

@@ -320,6 +320,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     cancels: 12,
     rights: 16,
     key_hash: 16,
+    partition: 17,
   },
   'millrace.v1alpha1.FlowState': {
     FLOW_STATE_UNSPECIFIED: 12,
@@ -698,6 +699,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     time_zone: 6,
     every_ms: 6,
     rules: 12,
+    partition: 17,
   },
   'millrace.v1alpha1.ScheduleRules': {
     at_latest_ms: 12,
@@ -815,6 +817,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     id: 12,
     after: 12,
     record_set: 12,
+    partition: 17,
   },
   'millrace.v1alpha1.WaitingPage': {
     page: 6,

@@ -50,6 +50,7 @@ const USER_NAMES: Readonly<Record<string, string>> = {
   'RecordSet.flow_names': 'records that are part of a flow',
   'RecordSet.stream_states': 'streams',
   'ReleasedRecords.waiting': 'early retries',
+  'Schedule.partition': 'scheduled records with a partitioner',
   'TopicConfig.cleanup_policy': 'topics with the cleanup policy compact',
   'TopicConfig.keys': 'topics with an index by key',
   'TopicConfig.until_consumed': 'consumer groups',

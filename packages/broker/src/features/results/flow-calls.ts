@@ -1,4 +1,5 @@
 /** Starts, shows and ends flows, on the leader of the partition where their last records wait. */
+
 import { create } from '@bufbuild/protobuf'
 import {
   type EndFlowRequest,
@@ -8,6 +9,7 @@ import {
   FlowService,
   FlowState,
   Permission,
+  ScheduleSchema,
 } from '@millrace/proto'
 import { checkRecordId, MillraceError, recordSetFlows, validateGroupName } from '@millrace/record'
 import { compareIds, type TopicInfo } from '@millrace/topics'
@@ -15,7 +17,7 @@ import type { CallRights } from '../../access/call-rights.ts'
 import { alsoRequire } from '../../access/named-topics.ts'
 import { cutoffsOf, inTime } from '../../core/calls/in-time.ts'
 import { levelHasRisen } from '../../core/catalogue/level-rise.ts'
-import { catchUp, findTopic } from '../../core/catalogue/topic-lookup.ts'
+import { catchUp, checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { HandledCall, PartitionMethod, Run } from '../../core/cluster/node-call.ts'
 import { assertResultsSupported, checkPlainBatch } from './check-results.ts'
@@ -41,10 +43,20 @@ export const startFlow: PartitionMethod<Calls['startFlow']> = {
     for (const field of ['awaitsAll', 'countsParked'] as const)
       if (request.after.some(condition => condition[field]))
         context.topics.level.assert(FlowConditionSchema.field[field])
+    if (request.lastPartition !== undefined) {
+      context.topics.level.assert(ScheduleSchema.field.partition)
+      checkPartition(
+        await findTopic(context, request.topic, BigInt(split.topic.id), request.lastPartition),
+        request.lastPartition,
+      )
+    }
     return split
   },
   handle: async (_context, partition, request, call) => ({
-    flow: await inTime(partition.results.flows.start(request), cutoffsOf(call)),
+    flow: await inTime(
+      partition.results.flows.start({ ...request, partition: request.lastPartition }),
+      cutoffsOf(call),
+    ),
   }),
   join: ([answer]) => answer!,
 }

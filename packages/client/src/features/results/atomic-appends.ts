@@ -2,6 +2,7 @@
  * Appends records all or none. Those of one partition are one batch of its producer, in order with its other appends. All others
  * are one call of `AppendAll`, which the partition of the first record counts once however often it is sent.
  */
+
 import type { AppendAllResponse } from '@millrace/proto'
 import { ERRORS, MillraceError, OpenCalls, type RecordHeader } from '@millrace/record'
 import { cancelled, untilAborted } from '../../base/cancellation.ts'
@@ -12,7 +13,7 @@ import { checkAbsentElsewhere } from '../../producer/absent-key.ts'
 import { AppendMany, AppendManyError, refusalOf } from '../../producer/append-call.ts'
 import type { Appended, AppendInput } from '../../producer/append-input.ts'
 import { type AppendManyOptions, type AppendTarget, encodeOne, misplacedCondition } from '../../producer/append-many.ts'
-import { routeOf } from '../../producer/expectation.ts'
+import { namedPartition, routeOf } from '../../producer/expectation.ts'
 import { owned } from '../../producer/unrouted-records.ts'
 import { isFromBroker, rpcError } from '../../transport/rpc-error.ts'
 import { type AppendAllInit, type AppendedTo, appendAllRequest, placesOf } from './append-all-request.ts'
@@ -68,7 +69,11 @@ export class AtomicAppends {
       const records = Array.from(inputs, input => {
         const record = owned(encodeOne(input, target.codecs, headers))
         if (input.expect !== undefined) throw misplacedCondition()
-        return { topic: target.topic, record, route: routeOf(target, { partition: input.partition ?? samePartition }) }
+        return {
+          topic: target.topic,
+          record,
+          route: routeOf(target, { partition: namedPartition(input) ?? samePartition }),
+        }
       })
       return (await this.#append(records, signal)).map(({ topic: _, ...place }) => place)
     } catch (reason) {

@@ -1,4 +1,5 @@
 /** `client.flows`, and the call that schedules the last record of a flow. Any node takes these calls. */
+
 import type { StartFlowResponse } from '@millrace/proto'
 import { FLOW_STATES, type Flow, type FlowState } from '@millrace/proto/plain-flow'
 import {
@@ -18,6 +19,8 @@ import type { Attempt } from '../../cluster/retry.ts'
 import type { CallOptions } from '../../cluster/topic-admin.ts'
 import { encodeInput, passedMembers } from '../../producer/append-input.ts'
 import type { AppendTarget } from '../../producer/append-many.ts'
+import { routeOf } from '../../producer/expectation.ts'
+import { laterPartition } from '../../producer/route.ts'
 import { type FlowInput, flowOf, wireConditions } from './flow.ts'
 import type { ResultsContext } from './results-context.ts'
 
@@ -145,7 +148,12 @@ export async function startFlow<T, K>(
     const start = async (attempt: Attempt): Promise<StartFlowResponse> => {
       if (after.some(({ awaitsAll, countsParked }) => awaitsAll || countsParked))
         await context.targets.atLevel(topic, FLOW_RULES_LEVEL, 'after.jobs and onParked', attempt.signal)
-      return await write(context, attempt, ({ flows }, call) => flows.startFlow(request, call))
+      const lastPartition = laterPartition(
+        record,
+        routeOf(target, {}),
+        await context.directory.topic(topic, attempt.signal),
+      )
+      return await write(context, attempt, ({ flows }, call) => flows.startFlow({ ...request, lastPartition }, call))
     }
     return context.calls.track([topic], () => repeat(context, topic, signal, start))
   }

@@ -146,7 +146,7 @@ export class FlowEnder {
     const end = { id, startIndex: flow.index, counts: progress.map(({ counts }) => counts!) }
     if (!isFinished) return create(FlowEndSchema, end)
     const { replica, topicId, topic, storesCounts } = this.#term
-    const partition = partitionOfLastRecord(topic!, flow.recordSet, replica.partition)
+    const partition = flow.partition ?? partitionOfLastRecord(topic!, flow.recordSet, replica.partition)
     return create(FlowEndSchema, {
       ...end,
       target: { topic: replica.topic, topicId, partition },

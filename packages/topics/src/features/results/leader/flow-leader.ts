@@ -67,9 +67,9 @@ export class FlowLeader {
   }
 
   /** @throws MillraceError SCHEDULE_FULL, INVALID_ARGUMENT, and as a proposal does */
-  async start(flow: Pick<WaitingFlow, 'id' | 'after' | 'recordSet'>): Promise<Flow> {
+  async start(flow: Pick<WaitingFlow, 'id' | 'after' | 'recordSet' | 'partition'>): Promise<Flow> {
     const term = this.#term
-    const { id, after, recordSet } = flow
+    const { id, after, recordSet, partition } = flow
     const outer = outerFlowOf(recordSet)
     if (outer !== undefined) await term.replica.catalogueGate?.confirm()
     term.assertCurrent()
@@ -93,7 +93,7 @@ export class FlowLeader {
       code: 'SCHEDULE_FULL',
       mayUseReserve,
     })
-    await term.propose({ case: 'startFlow', value: { id, after, recordSet } }).finally(endRequest)
+    await term.propose({ case: 'startFlow', value: { id, after, recordSet, partition } }).finally(endRequest)
     this.ender.check([id])
     // A call with another key may have been in flight.
     this.#assertKey(id, recordSet)

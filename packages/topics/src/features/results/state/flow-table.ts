@@ -114,13 +114,14 @@ export class FlowTable {
   }
 
   /** Replaces a flow that waits with the same key. One that is over stays so. @returns whether the entry counts */
-  start({ id, after, recordSet }: WaitingFlow, { index, timestamp, level }: Entry): boolean {
+  start({ id, after, recordSet, partition }: WaitingFlow, { index, timestamp, level }: Entry): boolean {
     const before = this.get(id, timestamp)
     if (before !== undefined && before.state !== FlowState.WAITING) return false
     if (level >= JOB_ENDS_LEVEL && hasOtherKey(before, recordSet)) return false
     const flow = create(FlowRowSchema, {
       state: FlowState.WAITING,
       after,
+      partition,
       // A view would keep the whole entry.
       recordSet: new Uint8Array(recordSet),
       index: BigInt(index),
