@@ -52,9 +52,9 @@ test('latest and a read of the key find its records, and a condition appends beh
   expect(values).toEqual(['opened', 'paid', null])
 })
 
-test("keyOffset counts in the key's own partition only", async () => {
+test('keyOffset fails for a key that only another partition has', async () => {
   const key = 'bob'
   const partition = await send(key, 'opened')
-  const stored = await accounts().append({ key, value: 'again', expect: { keyOffset: 'none' } })
-  expect(stored.partition).not.toBe(partition)
+  const stored = accounts().append({ key, value: 'again', expect: { keyOffset: 'none' } })
+  await expect(stored).rejects.toMatchObject({ code: 'EXPECTATION_FAILED', details: { partition } })
 })

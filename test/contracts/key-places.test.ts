@@ -55,3 +55,42 @@ test('a record that is passed on goes to the partition of its key', async () => 
   const chosen = { ...records[0], key: 'k', value: 'a', partition: OTHER }
   expect(await copy.append(chosen)).toMatchObject({ partition: OTHER })
 })
+
+const REFUSED = { code: 'EXPECTATION_FAILED', outcome: 'not_stored' }
+
+test('a condition fails for a key that only another partition has, and holds there', async () => {
+  const [plain, own] = [await topicOf('elsewhere'), await topicOf('elsewhere', shifted)]
+  await own.append({ key: 'k', value: 'a', expect: { keyOffset: 'none' } })
+  await plain.append({ value: 'takes offset 0', partition: OWN })
+  for (const keyOffset of [0, 'none'] as const) {
+    const record = { key: 'k', value: 'b', expect: { keyOffset } }
+    const [refused, other] = [
+      plain.append(record),
+      plain.append({ ...record, key: `new ${keyOffset}`, partition: OWN }),
+    ]
+    await expect(refused).rejects.toMatchObject({ ...REFUSED, details: { partition: OTHER, actual: 0 } })
+    await other
+    await expect(client.appendAll([plain.record(record), own.record({ key: 'k', value: 'c' })])).rejects.toMatchObject(
+      REFUSED,
+    )
+    const url = `${broker.url}/v1/topics/elsewhere/records?key=k&expect=${keyOffset}`
+    expect((await fetch(url, { method: 'POST', body: 'b' })).status).toBe(412)
+  }
+  expect(await own.append({ key: 'k', value: 'b', expect: { keyOffset: 0 } })).toMatchObject({ offset: 1 })
+})
+
+test('a condition fails beyond the end, and after the result of an append to a deleted topic', async () => {
+  const topic = await topicOf('replaced')
+  const old = await topic.append({ key: 'k', value: 'a' })
+  await expect(topic.append({ key: 'k', value: 'b', expect: { keyOffset: 1 } })).rejects.toMatchObject(REFUSED)
+  await client.topics.delete(topic.name)
+  await broker.advanceTime(1)
+  const current = await (await topicOf(topic.name)).append({ key: 'k', value: 'new' })
+  expect(current.offset).toBe(old.offset)
+  const late = { key: 'k', value: 'b', expect: { after: old } }
+  await expect(topic.append(late)).rejects.toMatchObject(REFUSED)
+  await expect(
+    client.appendAll([topic.record(late), topic.record({ value: 'c', partition: OTHER })]),
+  ).rejects.toMatchObject(REFUSED)
+  await topic.append({ key: 'k', value: 'b', expect: { after: current } })
+})

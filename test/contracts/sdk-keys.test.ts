@@ -1,9 +1,11 @@
 /** Keys in both SDKs: the newest record, the history of one key, and conditions. Against a broker in this process. */
+
 import { type Broker, startBroker } from '@millrace/broker'
 import * as sdk from '@millrace/client'
 import * as web from '@millrace/client/web'
 import { firstValueFrom } from 'rxjs'
 import { afterAll, afterEach, beforeAll, describe, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
+import { startMemoryNodes } from '../../packages/broker/src/testing/memory-nodes.ts'
 
 type Texts = sdk.Topic<string | null>
 type Received = sdk.ReceivedRecord<string | null>
@@ -170,12 +172,12 @@ describe('conditions', () => {
     expect(await next(delivery)).toMatchObject({ partition, offset: 3 })
   })
 
-  test('after: undefined looks at all partitions, and keyOffset at the own one', async () => {
+  test('after: undefined looks at all partitions, but not for a repeat', async () => {
     const topic = await newTopic(client, 3)
     const partition = otherPartition('k')
     await topic.append({ key: 'k', value: 'elsewhere', partition })
     const refused = topic.append({ key: 'k', value: 'no', expect: { after: undefined } })
-    const behind = topic.append({ key: 'k', id: 'first', value: 'own', expect: { keyOffset: 'none' } })
+    const behind = topic.append({ key: 'k', id: 'first', value: 'own' })
     await expect(refused).rejects.toMatchObject({ ...REFUSED, details: { expected: 'none', actual: 0, partition } })
     await behind
     const repeat = await topic.append({ key: 'k', id: 'first', value: 'own', expect: { after: undefined } })
@@ -396,7 +398,11 @@ describe('on a way that fails', () => {
   })
 
   test('a caller that gives up while the other partitions are asked lets those behind it go on', async () => {
-    const topic = await newTopic(webClient(), 3)
+    // From level 17 on, the node asks them.
+    await using node = (await startMemoryNodes(1, {}, { knownLevel: () => 16 }))[0]!
+    await using client = web.connect(node.url)
+    await expect.poll(() => node.topics.featureLevel).toBe(16)
+    const topic = await newTopic(client, 3)
     const abort = new AbortController()
     const answered = Promise.withResolvers<void>()
     failOnce('Latest', async send => {

@@ -5,7 +5,7 @@
  * is named in its cell, and counts only for calls that the event has reached (see base/findings.ts).
  */
 import type { Allowance } from './base/findings.ts'
-import { asks, cannotOccur, expectedToFail, type Row, runs } from './cells.ts'
+import { asks, cannotOccur, type Row, runs } from './cells.ts'
 import { recover, restore } from './events/disasters.ts'
 import { damagedRange, diskAtReserve } from './events/disks.ts'
 import { smallHeap } from './events/memory.ts'
@@ -178,7 +178,7 @@ export const TABLE: Readonly<Record<string, Row>> = {
       schedules: asks(records.schedulesFollowThePartitioner),
       results: asks(jobs.twoResultsOfOneReceipt),
       flows: runs(),
-      keys: expectedToFail('http-condition-on-a-key-elsewhere', keys.conditionSeesOtherPartitions),
+      keys: asks(keys.conditionSeesOtherPartitions),
       streams: asks(keys.closedStreamRefusesHttp),
       tokens: asks(records.everyWayNeedsThePermission),
     },

@@ -1,9 +1,11 @@
 /** The calls that the partitions of this node make to the leaders of other partitions. */
+
 import type { PartitionPeers } from '@millrace/topics'
 import { appendAsNode } from '../core/append/append-as-node.ts'
 import { askIds } from '../core/append/find-ids.ts'
 import type { BrokerContext } from '../core/cluster/broker-context.ts'
 import { askOpenKeys } from '../features/groups/open-keys.ts'
+import { askKeys } from '../features/keys/find-keys.ts'
 import { sendCloseJobs, sendJobsReport, sendTransfer } from '../features/results/outbox-calls.ts'
 import { askUnfinished } from '../features/schedules/find-unfinished.ts'
 
@@ -12,6 +14,7 @@ export function partitionPeers(context: () => BrokerContext): PartitionPeers {
   return {
     append: (topic, partition, batch) => appendAsNode(context(), topic, partition, batch),
     findIds: (topic, question) => askIds(context(), topic, question),
+    findKeys: (topic, partitions, keys) => askKeys(context(), topic, partitions, keys),
     findUnfinished: (topic, question) => askUnfinished(context(), topic, question),
     openKeys: (group, question) => askOpenKeys(context(), group, question),
     transfer: request => sendTransfer(context(), request),

@@ -38,7 +38,7 @@ export async function appendUnderCondition(
     const partition = expected.partition ?? partitionOf(keyHash(Buffer.from(key)), partitions)
     if (partition >= partitions)
       throw new CliError(`--expect: ${topic.name} has partitions 0 to ${partitions - 1}`, EXIT.usage)
-    // A node checks one partition only, where an offset of another one would hold by chance.
+    // A node asks other partitions only if this one has no record of the key.
     const newest = partitions === 1 ? undefined : await newestIfAllowed(topic, key, signal)
     if (newest !== undefined && newest.partition !== partition) {
       const isBare = expected.partition === undefined && expected.offset !== 'none'
@@ -92,11 +92,11 @@ async function store(
     places = await topic.appendMany(records, { partition, expect: { keyOffset } })
     return places
   })
-  const actual =
-    error instanceof MillraceError && error.code === 'EXPECTATION_FAILED' ? error.details.actual : undefined
+  const details = error instanceof MillraceError && error.code === 'EXPECTATION_FAILED' ? error.details : {}
+  const { actual, partition: found = partition } = details
   const failure =
     actual === undefined
       ? error
-      : new ConditionFailed(records[0]!.key!, { partition, offset: Number(actual) }, { cause: error })
+      : new ConditionFailed(records[0]!.key!, { partition: Number(found), offset: Number(actual) }, { cause: error })
   return { counts: { ...rest, appended: stored, error: failure }, place: places.at(-1) }
 }

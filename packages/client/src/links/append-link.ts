@@ -21,6 +21,8 @@ export interface BatchCondition {
   readonly after: number
   /** The timeline of the record at `after`. The condition fails if that record is lost. Undefined skips this check. */
   readonly timeline?: number | undefined
+  /** When the record at `after` was appended. The condition fails if another record has that offset. Undefined skips this check. */
+  readonly timestamp?: number | undefined
 }
 
 /** One batch as it goes on the wire. */

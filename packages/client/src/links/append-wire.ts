@@ -48,10 +48,17 @@ export function wireCondition({
   count,
   after,
   timeline,
+  timestamp,
 }: BatchCondition): MessageInitShape<typeof KeyConditionSchema> {
   return after < 0
     ? { record, count }
-    : { record, count, after: BigInt(after), ...(timeline !== undefined && { timeline }) }
+    : {
+        record,
+        count,
+        after: BigInt(after),
+        ...(timeline !== undefined && { timeline }),
+        ...(timestamp !== undefined && { timestamp: BigInt(timestamp) }),
+      }
 }
 
 export function answerOf({ result }: AppendResult): Answer {

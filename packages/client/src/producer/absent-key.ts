@@ -1,11 +1,18 @@
 /**
- * The part of `expect: { after: undefined }` that the leader of one partition cannot decide: whether the key lies in another
+ * The part of `expect: { after: undefined }` that earlier nodes do not decide: whether the key lies in another
  * one. It is asked before the record is sent, so it is not atomic with the append.
  */
+
 import { runningMs } from '../base/running-clock.ts'
 import type { ClusterDirectory, TopicView } from '../cluster/cluster-directory.ts'
 import { askLatest } from '../cluster/latest-call.ts'
+import { KEY_PLACES_LEVEL } from '../cluster/needed-level.ts'
 import { expectationError } from './key-conditions.ts'
+import type { KeyCondition } from './route.ts'
+
+export function checksElsewhere(condition: KeyCondition | undefined, { partitions, featureLevel }: TopicView): boolean {
+  return condition?.isEverywhere === true && partitions > 1 && featureLevel < KEY_PLACES_LEVEL
+}
 
 /**
  * Resolves where the leader of `partition` can decide. It can also if the key is both elsewhere and there: it then refuses the

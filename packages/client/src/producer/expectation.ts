@@ -16,7 +16,7 @@ export type KeyExpectation =
    * `undefined`: no partition has a record of the key.
    */
   | { readonly after: RecordPlace | { readonly record: RecordPlace } | undefined }
-  /** The key's own partition has no record of it behind this offset; `'none'`: none at all. */
+  /** The key's own partition has no record of it behind this offset; `'none'`: none at all. Fails if only another partition has the key. */
   | { readonly keyOffset: number | 'none' }
 
 /** A condition on the log: the append is refused with EXPECTATION_FAILED where it does not hold. */
@@ -30,6 +30,7 @@ interface ReadPlace extends RecordPlace {
   readonly topic?: unknown
   readonly keyBytes?: Uint8Array | null
   readonly position?: unknown
+  readonly timestamp?: unknown
 }
 
 /**
@@ -97,7 +98,9 @@ function behind(topic: string, given: unknown, route: Route, condition: KeyCondi
   }
   const topicId = typeof position === 'string' ? splitTopicId(position).topicId : 0
   const timeline = typeof position === 'string' ? timelineIn(position, partition) : undefined
-  return { ...route, partition, condition: { ...condition, after: offset, topicId, timeline } }
+  // The result of an append names neither its topic nor its timeline.
+  const timestamp = position === undefined && isInRange('time', last.timestamp) ? last.timestamp : undefined
+  return { ...route, partition, condition: { ...condition, after: offset, topicId, timeline, timestamp } }
 }
 
 /** The position of a record may name other partitions too. */

@@ -9,8 +9,8 @@ import type { KeyCondition, Route } from './route.ts'
 export function conditionsOf(routes: readonly Route[]): readonly BatchCondition[] {
   const conditions: BatchCondition[] = []
   for (let record = 0; routes[record]?.condition !== undefined; ) {
-    const { count, after, timeline } = routes[record]!.condition!
-    conditions.push({ record, count, after, timeline })
+    const { count, after, timeline, timestamp } = routes[record]!.condition!
+    conditions.push({ record, count, after, timeline, timestamp })
     record += count
   }
   return conditions
@@ -42,12 +42,17 @@ export function refusalsOf(
   where: string,
 ): readonly (MillraceError | undefined)[] {
   const offsets = numbers(failure, 'offsets')
-  const obstacles = new Map(numbers(failure, 'records').map((record, i) => [record, offsets[i]]))
+  const partitions = numbers(failure, 'partitions')
+  const refused = new Map(numbers(failure, 'records').map((record, i) => [record, i]))
   const partlyKnown = new Set(numbers(failure, 'partlyKnown'))
   return conditionsOf(routes).flatMap(({ record, count, after }) => {
-    const error = obstacles.has(record)
-      ? expectationError(where, after, obstacles.get(record), partlyKnown.has(record) ? { partlyKnown: true } : {})
-      : undefined
+    const at = refused.get(record) ?? -1
+    const partition = partitions[at]
+    const more = {
+      ...(partlyKnown.has(record) && { partlyKnown: true as const }),
+      ...(partition !== undefined && { partition }),
+    }
+    const error = at < 0 ? undefined : expectationError(where, after, offsets[at], more)
     return new Array<MillraceError | undefined>(count).fill(error)
   })
 }
@@ -64,12 +69,12 @@ export function expectationError(
 ): MillraceError {
   const expected = after < 0 ? 'none' : after
   if (actual === -1) {
-    const message = `append to ${where}: a restore or recovery has lost the record at offset ${after}; read the key again`
+    const message = `append to ${where}: the record at offset ${after} does not exist, or a restore or the deletion of its topic has lost it; read the key again`
     return new MillraceError('EXPECTATION_FAILED', message, { details: { expected } })
   }
   const why = more.partlyKnown
     ? 'only some of the records are known by their ids: the call is neither new nor a repeat'
-    : `the key has a record at offset ${actual}${more.partition === undefined ? '' : ` of partition ${more.partition}`}, but none was expected${after < 0 ? '' : ` behind ${after}`}`
+    : `the key has a record at offset ${actual}${more.partition === undefined ? '' : ` of partition ${more.partition}`}, but none was expected${after < 0 || more.partition !== undefined ? '' : ` behind ${after}`}`
   return new MillraceError('EXPECTATION_FAILED', `append to ${where}: ${why}`, {
     details: { expected, ...(actual !== undefined && { actual }), ...more },
   })

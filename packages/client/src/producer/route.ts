@@ -42,6 +42,8 @@ export interface KeyCondition {
   readonly after: number
   /** The timeline of the record at `after`. The condition fails if that record is lost. Undefined skips this check. */
   readonly timeline?: number | undefined
+  /** When the record at `after` was appended. The condition fails if another record has that offset. Undefined skips this check. */
+  readonly timestamp?: number | undefined
   /** The other partitions must not have the key either. */
   readonly isEverywhere: boolean
   /** Of the topic in which the offset counts; 0: not known. */

@@ -132,6 +132,14 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
       ages,
       level,
       keys: this.#keys,
+      siblingKeys: {
+        exist: () => (this.#topicOf(replica)?.partitions.length ?? 0) > 1,
+        find: async keys => {
+          const info = this.#topicOf(replica)
+          const others = info?.partitions.flatMap(other => (other.partition === partition ? [] : other.partition))
+          return others === undefined ? [] : await peers.findKeys(topic, others, keys)
+        },
+      },
       memory: this.#memory,
       nodes: () => this.#topicOf(replica)?.partitions[partition]?.replicas.map(({ node }) => node) ?? [],
       timelines: () => timelinesOf(this.#topicOf(replica) ?? {}, partition),

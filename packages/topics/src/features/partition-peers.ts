@@ -1,4 +1,5 @@
 /** The calls that features make from one partition to the leader of another, wherever it runs. */
+
 import type {
   CloseJobsRequest,
   CloseJobsResponse,
@@ -11,6 +12,7 @@ import type { ConsumerGroupInfo } from '../catalogue/consumer-group-info.ts'
 import type { AppendBatch, Appended } from '../partition/partition.ts'
 import type { KeyAnswer, KeyQuestion } from './groups/dispatch/moved-keys.ts'
 import type { IdAnswer, IdQuestion } from './ids/identified-appends.ts'
+import type { KeyPlace } from './keys/condition-bases.ts'
 import type { UnfinishedQuestion } from './schedules/leader/overlaps.ts'
 
 /**
@@ -22,6 +24,12 @@ export interface PartitionPeers {
   append(topic: string, partition: number, batch: AppendBatch): Promise<Appended>
   /** Answered by `Partition.findIds`. */
   findIds(topic: string, question: IdQuestion): Promise<IdAnswer>
+  /** For each key, its newest record in these partitions. Answered by `Partition.latest`. */
+  findKeys(
+    topic: string,
+    partitions: readonly number[],
+    keys: readonly Uint8Array[],
+  ): Promise<readonly (KeyPlace | undefined)[]>
   /** Answered by `ScheduleHost.findUnfinished`. */
   findUnfinished(topic: string, question: UnfinishedQuestion): Promise<readonly number[]>
   /** Answered by `ConsumerHost.openKeys`. */

@@ -22,6 +22,7 @@ export function noPeers(): TopicsOptions['peers'] {
   return {
     append: unreachable,
     findIds: unreachable,
+    findKeys: unreachable,
     findUnfinished: unreachable,
     openKeys: unreachable,
     transfer: unreachable,

@@ -32,21 +32,28 @@ function expectedAfter(expect: WireExpectation | undefined): number | undefined 
   return condition?.case === 'keyAbsent' ? NO_RECORD : undefined
 }
 
-function conditionOf({ record, count, after, timeline }: WireCondition): KeyCondition {
-  return { record, count: Math.max(1, count), after: after === undefined ? NO_RECORD : Number(after), timeline }
+function conditionOf({ record, count, after, timeline, timestamp }: WireCondition): KeyCondition {
+  return {
+    record,
+    count: Math.max(1, count),
+    after: after === undefined ? NO_RECORD : Number(after),
+    timeline,
+    ...(timestamp !== undefined && { timestamp: Number(timestamp) }),
+  }
 }
 
-export function conditionMessage({ record, count, after, timeline }: KeyCondition): WireCondition {
+export function conditionMessage({ record, count, after, timeline, timestamp }: KeyCondition): WireCondition {
   return create(KeyConditionSchema, {
     record,
     count,
     ...(after !== NO_RECORD && { after: BigInt(after) }),
     ...(timeline !== undefined && { timeline }),
+    ...(timestamp !== undefined && { timestamp: BigInt(timestamp) }),
   })
 }
 
 /** Details of a refusal that list numbers, an item for each condition that does not hold. */
-const LISTS = ['records', 'offsets', 'partlyKnown'] as const
+const LISTS = ['records', 'offsets', 'partitions', 'partlyKnown'] as const
 /** Of these lists together. Longer details would be cut on their way to the client, in the middle of a number. */
 const LIST_CHARS_MAX = 3_840
 

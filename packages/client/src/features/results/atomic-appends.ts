@@ -9,7 +9,7 @@ import { cancelled, untilAborted } from '../../base/cancellation.ts'
 import { CallQueues } from '../../cluster/call-queues.ts'
 import type { TopicView } from '../../cluster/cluster-directory.ts'
 import type { Attempt } from '../../cluster/retry.ts'
-import { checkAbsentElsewhere } from '../../producer/absent-key.ts'
+import { checkAbsentElsewhere, checksElsewhere } from '../../producer/absent-key.ts'
 import { AppendMany, AppendManyError, refusalOf } from '../../producer/append-call.ts'
 import type { Appended, AppendInput } from '../../producer/append-input.ts'
 import { type AppendManyOptions, type AppendTarget, encodeOne, misplacedCondition } from '../../producer/append-many.ts'
@@ -170,7 +170,7 @@ export class AtomicAppends {
     const shares = placement.place(records, views)
     const request = appendAllRequest(records, shares, placement)
     const { view, partition } = shares[0]!
-    const absent = view.partitions > 1 ? records.filter(({ route }) => route.condition?.isEverywhere) : []
+    const absent = records.filter(({ route }) => checksElsewhere(route.condition, view))
     const checks = absent.map(({ record }) => checkAbsentElsewhere(this.#context, view, partition, record.key!))
     if (checks.length > 0) await untilAborted(Promise.all(checks), signal)
     const name = `${view.name}/${partition}`

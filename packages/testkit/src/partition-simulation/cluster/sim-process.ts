@@ -166,6 +166,8 @@ export class SimProcess {
     return {
       append: (_, partition, batch) => peers.callLeader(partition, to => appendTo(to.replica, batch)),
       findIds: (_, question) => peers.callLeader(question.partition, to => to.replica.findIds(question)),
+      // The workloads keep each key with conditions in one partition.
+      findKeys: (_, [partition = 0]) => peers.callLeader(partition, async () => []),
       findUnfinished: (_, question) =>
         peers.callLeader(question.partition, to => to.schedules.findUnfinished(question)),
       openKeys: (group, question) => peers.callLeader(question.partition, to => to.consumers.openKeys(group, question)),

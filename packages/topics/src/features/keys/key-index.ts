@@ -118,6 +118,11 @@ export class KeyIndex {
     return this.#newestInMemory(hash, from, below) >= 0 || this.#tablesWith(hash, from, below).length > 0
   }
 
+  /** Whether the record at `offset` is recent and has the hash. Reads nothing. */
+  hasInMemory(hash: number, offset: number): boolean {
+    return this.#newestInMemory(hash, offset, offset + 1) >= 0
+  }
+
   /** @returns the newest record with this hash in `from` ≤ offset < `below`; −1: none. @throws DamagedTable */
   newest(hash: number, from: number, below: number): Promise<number> {
     return this.#search(async () => {

@@ -1,0 +1,84 @@
+/**
+ * Checks that conditions can guard their keys in this partition. "No record behind offset n" also holds when n means another
+ * partition, an earlier topic, or a part of the log that a restore has lost.
+ *
+ * Other partitions are asked only for a key without a record here, so programs with their own partitioner do not depend on them.
+ * Their answer is not atomic with the append.
+ */
+import { MillraceError } from '@millrace/record'
+import type { Refusal } from '../../partition/append-decision.ts'
+import type { KeyCondition } from '../../partition/partition.ts'
+import type { KeyIndex } from './key-index.ts'
+import type { PartitionKeys } from './partition-keys.ts'
+
+export interface KeyPlace {
+  readonly partition: number
+  readonly offset: number
+}
+
+/** The other partitions of the topic. */
+export interface SiblingKeys {
+  exist(): boolean
+  /** @returns for each key its newest record there. @throws MillraceError */
+  find(keys: readonly Uint8Array[]): Promise<readonly (KeyPlace | undefined)[]>
+}
+
+export interface BasedCondition extends KeyCondition {
+  readonly key: Uint8Array
+  readonly hash: number
+  /** `lost`: another record has the offset. A place: only another partition has the key. Undefined: not examined yet. */
+  basis?: 'sound' | 'lost' | KeyPlace
+}
+
+export class ConditionBases {
+  readonly #name: string
+  readonly #keys: PartitionKeys
+  readonly #siblings: SiblingKeys | undefined
+
+  constructor(name: string, keys: PartitionKeys, siblings: SiblingKeys | undefined) {
+    this.#name = name
+    this.#keys = keys
+    this.#siblings = siblings
+  }
+
+  /** The conditions that need {@link examine}. Most follow a recent record of their key, which the index has in memory. */
+  unexamined(conditions: readonly BasedCondition[], index: KeyIndex): readonly BasedCondition[] {
+    const hasSiblings = this.#siblings?.exist() === true
+    return conditions.filter(
+      ({ basis, timestamp, hash, after }) =>
+        basis === undefined && (timestamp !== undefined || (hasSiblings && !index.hasInMemory(hash, after))),
+    )
+  }
+
+  /** Sets the basis of each condition. @throws MillraceError, never with an unknown outcome */
+  async examine(conditions: readonly BasedCondition[]): Promise<void> {
+    const absent: BasedCondition[] = []
+    for (const condition of conditions) {
+      const { key, after, timestamp } = condition
+      const set = timestamp === undefined ? undefined : await this.#keys.storedAt(after)
+      if (set !== undefined && set.timestamp !== timestamp) condition.basis = 'lost'
+      else if (this.#siblings?.exist() && !(await this.#keys.latest(key, { withControl: false })))
+        absent.push(condition)
+      else condition.basis = 'sound'
+    }
+    if (absent.length === 0) return
+    const places = await this.#siblings!.find(absent.map(({ key }) => key)).catch((cause: unknown) => {
+      if (!(cause instanceof MillraceError)) throw cause
+      const message = `${this.#name} has no record of the key, and cannot ask the other partitions: ${cause.message}`
+      throw new MillraceError('LEADER_STARTING', message, { cause })
+    })
+    for (const [at, condition] of absent.entries()) condition.basis = places[at] ?? 'sound'
+  }
+
+  /** Refuses the conditions whose keys are elsewhere. A newer leader may have a record of them, so this one has to confirm. */
+  refuseMisplaced(conditions: readonly BasedCondition[]): Refusal | undefined {
+    const found = conditions.flatMap(({ record, basis }) => (typeof basis === 'object' ? { record, ...basis } : []))
+    if (found.length === 0) return undefined
+    const { partition, offset } = found[0]!
+    const message = `the key has no record in ${this.#name}, but one at offset ${offset} of partition ${partition}: name that partition`
+    const listOf = (member: keyof (typeof found)[number]): string => found.map(item => item[member]).join()
+    const lists = { records: listOf('record'), offsets: listOf('offset'), partitions: listOf('partition') }
+    const error = new MillraceError('EXPECTATION_FAILED', message, { details: { actual: offset, partition, ...lists } })
+    return { type: 'refuse', error, confirm: true }
+  }
+}
