@@ -50,6 +50,7 @@ export function exitCodeOf(error: unknown): ExitCode {
   if (code !== undefined && isStartError(error, code)) return START_EXIT[code]
   if (code === 'UNREACHABLE') return EXIT.unreachable
   if (code === 'INVALID_ARGUMENT' || code === 'INVALID_NAME') return EXIT.usage
+  if (code === 'EXPECTATION_FAILED') return EXIT.conditionFailed
   if (code === 'EADDRINUSE') return EXIT.inUse
   return EXIT.failed
 }

@@ -79,7 +79,7 @@ export class DamageAbandonment {
    * @param includesApplied as for `GroupHandle.giveUpDamage`
    * @throws MillraceError INVALID_ARGUMENT, NOT_LEADER, REPLICA_BEHIND
    */
-  async examine(without: readonly number[], includesApplied: boolean): Promise<GivenUp> {
+  async examine(without: readonly number[], includesApplied = false): Promise<GivenUp> {
     const { obstacle: obstacleNow, leads, peers } = this.#options
     if (!leads()) throw new MillraceError('NOT_LEADER', 'only the leader can give up entries')
     const obstacle = obstacleNow() ?? (includesApplied ? await this.#appliedHole() : undefined)
@@ -107,7 +107,7 @@ export class DamageAbandonment {
    *
    * @throws as {@link examine}; MillraceError LEADERSHIP_LOST where the outcome of the entry is not known
    */
-  async giveUp(without: readonly number[], includesApplied: boolean): Promise<GivenUp> {
+  async giveUp(without: readonly number[], includesApplied = false): Promise<GivenUp> {
     const range = await this.examine(without, includesApplied)
     const { propose, applied, obstacle, clock, patienceMs } = this.#options
     const proposed = propose(encodeLostRange(range))

@@ -53,7 +53,7 @@ function conditionsOf(records: readonly RoutedRecord[], { view, indexes }: Parti
     checkTopicOf(condition, view)
     if (keys.has(condition.key)) throw invalid('expect: only one record of a key may have a condition')
     keys.add(condition.key)
-    return wireCondition({ record, count: 1, after: condition.after, timeline: condition.timeline })
+    return wireCondition({ ...condition, record, count: 1 })
   })
   if (expect === undefined) return { keyConditions }
   if (keys.size > 0) throw invalid('expect: a call has either a partitionOffset or conditions on keys')
