@@ -24,8 +24,6 @@ export interface Cell {
   /** What the event may do to the program. Default: nothing. */
   readonly allows?: readonly Allowance[]
   readonly asks?: Question
-  /** The question is expected to get a wrong answer, because of this fault. The cell fails if it gets the right one. */
-  readonly knownFault?: string
   /** Why the event cannot happen to this feature. */
   readonly cannotOccur?: string
 }
@@ -47,10 +45,6 @@ export function runs(...allows: readonly Allowance[]): Cell {
 
 export function asks(question: Question, ...allows: readonly Allowance[]): Cell {
   return { allows, asks: question }
-}
-
-export function expectedToFail(knownFault: string, question: Question, ...allows: readonly Allowance[]): Cell {
-  return { allows, asks: question, knownFault }
 }
 
 /** @param question shows that it is so */

@@ -119,8 +119,8 @@ async function violationsOf({ program, check, excuses, violations }: Running): P
   }
 }
 
-function askedOf({ asks, knownFault }: Cell, { violations }: Running): Asked[] {
-  return asks === undefined ? [] : [new Asked(asks, knownFault, violations)]
+function askedOf({ asks }: Cell, { violations }: Running): Asked[] {
+  return asks === undefined ? [] : [new Asked(asks, violations)]
 }
 
 /** In UTC, like the logs of the nodes. */

@@ -7,9 +7,8 @@ import { TABLE } from './table.ts'
 /** Several waits may use up their limits before a meeting can say what is wrong. */
 const MEETING_MS = 420_000
 
-function titleOf({ cannotOccur, knownFault, asks }: Cell): string {
+function titleOf({ cannotOccur, asks }: Cell): string {
   if (cannotOccur !== undefined) return `cannot occur: ${cannotOccur}`
-  if (knownFault !== undefined) return `expected to fail: ${knownFault}`
   return asks === undefined ? 'runs' : `runs, and ${asks.name}`
 }
 

@@ -1,21 +1,18 @@
 /** Takes a question through its steps. The first step that fails ends it. */
-import { AssertionError } from 'node:assert'
 import { inspect } from 'node:util'
 import type { Question } from './parts.ts'
 import type { Stage } from './stage.ts'
 
 export class Asked {
   readonly #question: Question
-  readonly #knownFault: string | undefined
   readonly #violations: string[]
   #steps: Awaited<ReturnType<Question>> = {}
   #wasHeldOpen = false
   #error: unknown
 
   /** @param violations gets what is wrong with the answer */
-  constructor(question: Question, knownFault: string | undefined, violations: string[]) {
+  constructor(question: Question, violations: string[]) {
     this.#question = question
-    this.#knownFault = knownFault
     this.#violations = violations
   }
 
@@ -33,10 +30,7 @@ export class Asked {
   async after(): Promise<void> {
     if (this.#steps.during !== undefined && !this.#wasHeldOpen) this.#error = new Error('the event never calls ask()')
     await this.#step(this.#steps.after)
-    if (this.#knownFault !== undefined && this.#error instanceof AssertionError) return
     if (this.#error !== undefined) this.#violations.push(`${this.#question.name}: ${inspect(this.#error)}`)
-    else if (this.#knownFault !== undefined)
-      this.#violations.push(`${this.#knownFault} no longer fails: remove its mark`)
   }
 
   async #step(step: (() => Promise<void>) | undefined): Promise<void> {
