@@ -1,8 +1,10 @@
 /** Copies of records. A view would keep the whole batch of its record in memory, which nothing counts. */
+
 import type { RecordData } from '@millrace/record'
+import { retainable } from '@millrace/topics'
 
 /**
- * Returns a record that shares no bytes with its batch.
+ * Returns a record that keeps little more memory alive than its own.
  *
  * @param key the record's key, if the caller already has a copy of it
  */
@@ -11,7 +13,7 @@ export function copyOf(data: RecordData, key: Uint8Array | null = data.key && Bu
   return {
     ...data,
     key,
-    value: value && Buffer.from(value),
+    value: value && retainable(value),
     headers: headers.map(header => ({ ...header, value: Buffer.from(header.value) })),
   }
 }

@@ -10,7 +10,7 @@ import { parseStreamOffset, type ReadStart, type StreamState, unknownStream } fr
 import type { Hold } from '../../access/allowance.ts'
 import { chunkBytes } from './chunk-bytes.ts'
 import type { FeedListener, HeardRecord, StreamFeed } from './stream-feed.ts'
-import { chunkOf, type FoundChunks, pageOf } from './stream-pages.ts'
+import { chunkOf, type FoundChunks, neededBytesIn, pageOf } from './stream-pages.ts'
 import { offsetIn } from './stream-timelines.ts'
 import type { FollowOptions, StreamChunk, StreamFollower, StreamPage, StreamRef } from './streams.ts'
 
@@ -18,6 +18,7 @@ export interface LiveReadOptions extends FollowOptions {
   readonly stream: StreamRef
   readonly from: string
   readonly feed: StreamFeed
+  /** A strict read; see `PageLimit`. */
   readonly findChunks: (from: ReadStart, bytesMax: number) => Promise<FoundChunks>
   /** Hears of the chunks of each page, and their size. */
   readonly count: (chunks: number, bytes: number) => void
@@ -47,6 +48,8 @@ export class LiveRead implements StreamFollower, FeedListener {
   #chunks: StreamChunk[] = []
   #bytes = 0
   #hold: Hold | undefined
+  /** The memory that is reserved for a page. It grows to the size of the largest chunk, until the reader has caught up. */
+  #pageBytes = PAGE_BYTES
   #idleAtMs = 0
   /** When the leader has to hear of this reader, or be asked whether the stream has expired. */
   #checkAtMs = Number.POSITIVE_INFINITY
@@ -100,14 +103,14 @@ export class LiveRead implements StreamFollower, FeedListener {
     this.#heard = offset
     if (offset <= this.#taken) return
     const isNext = note.id === state.id && note.previous === state.end && note.state?.isDeleted !== true
-    if (!isNext || (value !== null && !this.#hasRoomFor(value.length))) {
+    if (!isNext || (value !== null && !this.#reserve(value.length))) {
       this.#fallBehind()
       return
     }
     this.#taken = offset
     this.#state = note.state ?? (value === null ? state : { ...state, end: offset })
     if (value !== null) {
-      this.#chunks.push(chunkOf(this.#options.stream, state, { offset, timestamp, data: Buffer.from(value), isPacked }))
+      this.#chunks.push(chunkOf(this.#options.stream, state, { offset, timestamp, data: value, isPacked }))
       this.#bytes += value.length
       // A write is a use.
       this.#checkLater(state)
@@ -134,11 +137,20 @@ export class LiveRead implements StreamFollower, FeedListener {
     return this.#chunks.length > 0 || this.#state?.isClosed === true
   }
 
-  #hasRoomFor(bytes: number): boolean {
+  /** Counts the bytes at once, because all readers of the stream hear of a record in the same turn. */
+  #reserve(bytes: number): boolean {
     if (this.#chunks.length >= PAGE_CHUNKS_MAX) return false
     const total = this.#bytes + bytes
     if (total <= KEPT_BYTES_MAX) return true
-    return this.#wake !== undefined && total <= PAGE_BYTES && this.#options.held.hasRoom('answer', total)
+    if (this.#wake === undefined || this.#bytes >= PAGE_BYTES || !this.#options.held.hasRoom('answer', total))
+      return false
+    this.#holdBytes(total)
+    return true
+  }
+
+  #holdBytes(bytes: number): void {
+    if (bytes > 0) this.#hold ??= this.#options.held.count('answer', bytes)
+    this.#hold?.resize(bytes)
   }
 
   /** Undefined: there is nothing to say yet. */
@@ -164,15 +176,20 @@ export class LiveRead implements StreamFollower, FeedListener {
     const { feed, findChunks, stream } = this.#options
     const before = this.#state
     this.#wake = undefined
+    this.#holdBytes(0)
     await feed.started
     const hold = await this.#room()
     if (hold === undefined) return undefined
     this.#hasMissed = false
     let found: FoundChunks
     try {
-      found = await findChunks(parseStreamOffset(this.#offset), PAGE_BYTES)
+      found = await findChunks(parseStreamOffset(this.#offset), this.#pageBytes)
+      // Before the reservation ends, or a waiting reader would take its place.
+      if (!this.#isOver) this.#holdBytes(chunkBytes(found.chunks))
     } catch (error) {
-      if (this.#isOver) return undefined
+      const neededBytes = neededBytesIn(error)
+      this.#pageBytes = neededBytes ?? PAGE_BYTES
+      if (this.#isOver || neededBytes !== undefined) return undefined
       // Its offset was valid, so another stream has the name now.
       const isReplaced = before !== undefined && error instanceof MillraceError && error.code === 'INVALID_ARGUMENT'
       throw isReplaced ? unknownStream(stream.name) : error
@@ -182,6 +199,7 @@ export class LiveRead implements StreamFollower, FeedListener {
     const { state, newest } = found.view
     if (before !== undefined && before.id !== state.id) throw unknownStream(stream.name)
     const page = pageOf(found)
+    if (page.isUpToDate) this.#pageBytes = PAGE_BYTES
     this.#state = state
     this.#taken = newest
     this.isBehind = !page.isUpToDate || this.#heard > newest || this.#hasMissed
@@ -194,11 +212,11 @@ export class LiveRead implements StreamFollower, FeedListener {
   async #room(): Promise<Hold | undefined> {
     const { held } = this.#options
     if (this.#isOver || this.#failure !== undefined) return undefined
-    if (held.hasRoom('answer', PAGE_BYTES)) return held.count('answer', PAGE_BYTES)
+    if (held.hasRoom('answer', this.#pageBytes)) return held.count('answer', this.#pageBytes)
     this.#waitForRoom = new AbortController()
     const { signal } = this.#waitForRoom
     try {
-      return await held.waitToHold('answer', PAGE_BYTES, { ms: ROOM_MS, signal })
+      return await held.waitToHold('answer', this.#pageBytes, { ms: ROOM_MS, signal })
     } catch (error) {
       if (signal.aborted) return undefined
       throw error
@@ -209,7 +227,7 @@ export class LiveRead implements StreamFollower, FeedListener {
 
   #deliver(page: StreamPage): StreamPage {
     const bytes = chunkBytes(page.chunks)
-    if (bytes > 0) this.#hold = this.#options.held.count('answer', bytes)
+    this.#holdBytes(bytes)
     this.#options.count(page.chunks.length, bytes)
     this.#offset = page.offset
     this.#isOver = page.isClosed

@@ -1,9 +1,11 @@
 /** Runs steps of streams in the partitions that this node leads, for itself and for other nodes. */
+
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import type { RunStepsRequest, RunStepsResponseSchema, StreamStep as StepMessage } from '@millrace/proto'
 import { keyHash, MillraceError, partitionOf } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { Partition, StepAnswer, StreamStep, TopicInfo } from '@millrace/topics'
+import type { Allowance } from '../../access/allowance.ts'
 import { errorDetail, toMillraceError } from '../../base/support/connect-error.ts'
 import { requireKeys } from '../../core/catalogue/keyed-topic.ts'
 import { findTopic, localPartition } from '../../core/catalogue/topic-lookup.ts'
@@ -39,8 +41,12 @@ export async function* runSteps(
   context: BrokerContext,
   requests: AsyncIterable<RunStepsRequest>,
   signal: AbortSignal,
+  held: Allowance,
 ): AsyncGenerator<MessageInitShape<typeof RunStepsResponseSchema>> {
-  const outbox = new Outbox<AnswerInit>()
+  const outbox = new Outbox<{ readonly answer: AnswerInit; readonly bytes: number }>()
+  // The asking node has reserved memory for each page. Waiting for it here too could deadlock two nodes.
+  const hold = held.count('answer', 0)
+  let unsentBytes = 0
   let open = 0
   let isReceiving = true
   let failure: { readonly error: unknown } | undefined
@@ -52,11 +58,14 @@ export async function* runSteps(
     open++
     try {
       const found = await runStep(context, message)
-      outbox.add(answerMessage(number, found), chunkBytes(found.chunks ?? []))
+      const bytes = chunkBytes(found.chunks ?? [])
+      unsentBytes += bytes
+      hold.resize(unsentBytes)
+      outbox.add({ answer: answerMessage(number, found), bytes }, bytes)
     } catch (cause) {
       const error = toMillraceError(cause)
       if (error.code === 'INTERNAL') context.log.error({ err: cause }, 'a step of a stream failed')
-      outbox.add({ number, error: errorDetail(error) }, 0)
+      outbox.add({ answer: { number, error: errorDetail(error) }, bytes: 0 }, 0)
     }
     open--
     endIfDone()
@@ -73,7 +82,15 @@ export async function* runSteps(
   signal.addEventListener('abort', endIfDone, { once: true })
   void receive()
   endIfDone()
-  for (let answers = await outbox.take(); answers.length > 0; answers = await outbox.take()) yield { answers }
+  try {
+    for (let items = await outbox.take(); items.length > 0; items = await outbox.take()) {
+      yield { answers: items.map(item => item.answer) }
+      for (const { bytes } of items) unsentBytes -= bytes
+      hold.resize(unsentBytes)
+    }
+  } finally {
+    hold.release()
+  }
   if (failure !== undefined) throw failure.error
 }
 

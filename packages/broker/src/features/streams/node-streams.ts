@@ -134,8 +134,8 @@ export class NodeStreams implements Streams {
     return infoOf(stream, (await this.#run(stream, { type: 'describe', streamId })).stream!)
   }
 
-  async read(stream: StreamRef, from: string, bytesMax: number): Promise<StreamPage> {
-    const page = pageOf(await this.#findChunks(stream, parseStreamOffset(from), bytesMax))
+  async read(stream: StreamRef, from: string, bytesMax: number, isStrict = false): Promise<StreamPage> {
+    const page = pageOf(await this.#findChunks(stream, parseStreamOffset(from), bytesMax, isStrict))
     this.#count(page.chunks.length, chunkBytes(page.chunks))
     return page
   }
@@ -145,7 +145,7 @@ export class NodeStreams implements Streams {
       held,
       idleMs,
       from,
-      findChunks: (start, bytesMax) => this.#findChunks(stream, start, bytesMax),
+      findChunks: (start, bytesMax) => this.#findChunks(stream, start, bytesMax, true),
       count: this.#count,
     })
   }
@@ -155,8 +155,8 @@ export class NodeStreams implements Streams {
     this.#context.counters.bytesRead += bytes
   }
 
-  #findChunks(stream: StreamRef, from: ReadStart, bytesMax: number): Promise<FoundChunks> {
-    return this.#unlessReleased(stream, () => findChunks(this.#router, stream, from, bytesMax))
+  #findChunks(stream: StreamRef, from: ReadStart, bytesMax: number, isStrict: boolean): Promise<FoundChunks> {
+    return this.#unlessReleased(stream, () => findChunks(this.#router, stream, from, bytesMax, isStrict))
   }
 
   #run(stream: StreamRef, step: StreamStep): Promise<StepAnswer> {

@@ -1,4 +1,5 @@
 /** Steps of streams and their answers, as they travel between nodes. */
+
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import type {
   StepAnswer as AnswerMessage,
@@ -7,6 +8,7 @@ import type {
   StreamStepSchema,
 } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
+import type { PageLimit } from '@millrace/topics'
 import {
   forkMessage,
   forkOf,
@@ -19,6 +21,7 @@ import {
   producerMessage,
   producerOf,
   type ReadStart,
+  retainable,
   type StepAnswer,
   type StreamStep,
   type StreamView,
@@ -47,9 +50,9 @@ function stepMessage(step: StreamStep): NonNullable<StepInit['step']> {
       return { case: 'append', value }
     }
     case 'read':
-      return { case: 'read', value: { from: startText(step.from), bytesMax: step.bytesMax } }
+      return { case: 'read', value: { from: startText(step.from), ...limitOf(step) } }
     case 'part':
-      return { case: 'part', value: { from: startText(step.from), bytesMax: step.bytesMax, end: BigInt(step.end) } }
+      return { case: 'part', value: { from: startText(step.from), ...limitOf(step), end: BigInt(step.end) } }
     case 'fork':
       return { case: 'fork', value: { id: BigInt(step.id), fork: forkMessage({ ...step.fork, previous: undefined }) } }
     case 'release':
@@ -84,11 +87,11 @@ export function stepOf(message: StepMessage): StreamStep {
       return { type: 'append', contentType, body, closes, producer: producer && producerOf(producer), order, streamId }
     }
     case 'read':
-      return { type: 'read', from: parseStreamOffset(step.value.from), bytesMax: step.value.bytesMax }
+      return { type: 'read', from: parseStreamOffset(step.value.from), ...limitOf(step.value) }
     case 'part': {
       const from = parseStreamOffset(step.value.from)
       if (typeof from === 'string') break
-      return { type: 'part', from, end: Number(step.value.end), bytesMax: step.value.bytesMax }
+      return { type: 'part', from, end: Number(step.value.end), ...limitOf(step.value) }
     }
     case 'fork': {
       if (step.value.fork === undefined) break
@@ -127,7 +130,7 @@ export function answerOf(message: AnswerMessage): StepAnswer {
     offset: Number(offset),
     timestamp: Number(timestamp),
     // The message may have the pages of many readers.
-    data: Buffer.from(data),
+    data: retainable(data),
     isPacked,
     continues,
   }))
@@ -162,4 +165,8 @@ function viewOf(message: AnswerMessage): StreamView | undefined {
 function startText(start: ReadStart): string {
   if (typeof start !== 'string') return streamOffset(start, start.offset)
   return start === 'now' ? 'now' : '-1'
+}
+
+function limitOf({ bytesMax, isStrict = false }: PageLimit): Required<PageLimit> {
+  return { bytesMax, isStrict }
 }

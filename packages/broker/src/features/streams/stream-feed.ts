@@ -7,7 +7,7 @@
  */
 import { type Frame, framePayload, MillraceError, RecordSetReader } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
-import { decodeStreamState, isPacked, type StreamNote, type TopicInfo } from '@millrace/topics'
+import { decodeStreamState, isPacked, retainable, type StreamNote, type TopicInfo } from '@millrace/topics'
 import { isPlacedHere } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import { confirmLeadership } from '../../core/read/leader-confirmation.ts'
@@ -16,7 +16,7 @@ import { openRead } from '../../core/read/leader-read.ts'
 export interface HeardRecord {
   readonly offset: number
   readonly timestamp: number
-  /** Null: a control record. A view of its record set. */
+  /** Null: a control record. Shared by all listeners, which may keep it. */
   readonly value: Uint8Array | null
   readonly isPacked: boolean
   readonly note: StreamNote
@@ -158,7 +158,7 @@ export class StreamFeed {
         record ??= {
           offset,
           timestamp,
-          value: reader.value(i),
+          value: index.isControl(i) ? null : retainable(reader.value(i)!),
           isPacked: !index.isControl(i) && isPacked(reader.headers(i)),
           note: decodeStreamState(index.streamState(i)!, offset, index.isControl(i)),
         }

@@ -37,8 +37,9 @@ export async function findChunks(
   stream: StreamRef,
   from: ReadStart,
   bytesMax: number,
+  isStrict = false,
 ): Promise<FoundChunks> {
-  const own = await router.run(stream, { type: 'read', from, bytesMax })
+  const own = await router.run(stream, { type: 'read', from, bytesMax, isStrict })
   const view = own.stream!
   const { generation, id, end } = view.state
   const ownChunks = (chunks: readonly StoredChunk[]): FoundChunks => {
@@ -56,7 +57,7 @@ export async function findChunks(
     const part = parts[at]!
     const place = at === start.generation ? start : { generation: at, id: part.id, offset: part.created }
     if (place.offset === part.end) continue
-    const step = { type: 'part', from: place, end: part.end, bytesMax } as const
+    const step = { type: 'part', from: place, end: part.end, bytesMax, isStrict } as const
     const owner = siblingOf(stream, part.name)
     const { chunks = [] } = await router.run(owner, step).catch((error: unknown) => {
       throw asErrorOf(stream.name, place, error)
@@ -66,6 +67,11 @@ export async function findChunks(
     return { stream, view, chunks, of: place, owner, next: isAll ? { generation, id, offset: end } : next }
   }
   return ownChunks([])
+}
+
+/** The size of the chunk that a strict read has refused. Undefined for any other error. */
+export function neededBytesIn(error: unknown): number | undefined {
+  return error instanceof MillraceError && error.code === 'RECORD_TOO_LARGE' ? Number(error.details.size) : undefined
 }
 
 /** The reader of a fork may have no permission for its source, so errors about an inherited part name the fork. */

@@ -158,9 +158,10 @@ export interface Streams {
    *
    * @param from an offset of the stream, `-1` for its beginning, or `now`
    * @param bytesMax of its chunks; one more chunk may come
+   * @param isStrict as in `PageLimit`, for a caller that has reserved memory for the page
    * @throws MillraceError UNKNOWN_STREAM, STREAM_GONE; INVALID_ARGUMENT for an offset that is none of this stream
    */
-  read(stream: StreamRef, from: string, bytesMax: number): Promise<StreamPage>
+  read(stream: StreamRef, from: string, bytesMax: number, isStrict?: boolean): Promise<StreamPage>
 
   /**
    * Counts as an open read of the node until it is closed.

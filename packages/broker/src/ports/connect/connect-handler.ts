@@ -176,7 +176,9 @@ function addMethods(router: ConnectRouter, context: BrokerContext, roundRobin: R
     .rpc(StreamService.method.readStream, (request, call) =>
       serveStreamRead(context, request, until(call), accessOf(call)),
     )
-    .rpc(StreamLeaderService.method.runSteps, (requests, call) => runSteps(context, requests, until(call)))
+    .rpc(StreamLeaderService.method.runSteps, (requests, call) =>
+      runSteps(context, requests, until(call), accessOf(call).held),
+    )
     .rpc(ClusterService.method.backUpGroup, (request, call) => backUpGroup(context, request, until(call)))
 }
 

@@ -169,7 +169,7 @@ async function* streamSteps(
   { requests, signal, access }: DirectCall,
 ): AsyncGenerator<MessageParts> {
   const steps = requestsIn(messages(StreamLeaderService.method.runSteps, requests, access, signal))
-  for await (const response of runSteps(context, steps, signal))
+  for await (const response of runSteps(context, steps, signal, access.held))
     yield [toBinary(RunStepsResponseSchema, create(RunStepsResponseSchema, response))]
 }
 

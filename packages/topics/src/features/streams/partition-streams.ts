@@ -45,7 +45,7 @@ export class PartitionStreams {
     if (step.type === 'forks') return { stream, stored, forks: await readForks(partition, stream?.state.lastFork) }
     if (step.type !== 'read') return { stream, stored, producerSequence }
     const from = ownPlace(stream!, step)
-    const range = from && { from, end: stream!.state.end, bytesMax: step.bytesMax }
+    const range = from && { ...step, from, end: stream!.state.end }
     return { stream, stored, chunks: range && (await readChunks(partition, name, range)) }
   }
 

@@ -1,10 +1,12 @@
 /** Reads what the applied records of a partition say about a stream. Records of its key that have no state are no part of it. */
+
 import { MillraceError, type RecordData } from '@millrace/record'
+import { retainable } from '../../base/retained-bytes.ts'
 import { isPacked, type Stream } from './stream-change.ts'
-import { foreignOffset, type StreamPlace, streamOffset } from './stream-offset.ts'
+import { foreignOffset, streamOffset } from './stream-offset.ts'
 import { NO_PRODUCERS, producersOf, type StreamProducers } from './stream-producers.ts'
 import { decodeStreamState, type StreamFork, type StreamNote, type StreamProducer } from './stream-state.ts'
-import type { StoredChunk } from './stream-step.ts'
+import type { PartStep, StoredChunk } from './stream-step.ts'
 
 export interface LoggedRecord {
   readonly offset: number
@@ -78,7 +80,7 @@ export async function readForks(log: StreamLog, last: number | undefined): Promi
 export async function readChunks(
   log: StreamLog,
   name: string,
-  { from, end, bytesMax }: { readonly from: StreamPlace; readonly end: number; readonly bytesMax: number },
+  { from, end, bytesMax, isStrict }: Omit<PartStep, 'type'>,
 ): Promise<readonly StoredChunk[]> {
   if (from.offset > end) throw foreignOffset(name, from)
   const chunks: StoredChunk[] = []
@@ -93,15 +95,26 @@ export async function readChunks(
       if (chunks.length > 0) return chunks
       throw note.previous < last ? foreignOffset(name, from) : removed(name, streamOffset(from, note.previous))
     }
-    // A copy, or a slow reader would keep the whole record set in memory.
-    const copy = Buffer.from(data.value)
-    chunks.push({ offset, timestamp, data: copy, isPacked: isPacked(data.headers), continues: !note.state })
+    const size = data.value.length
+    if (isStrict && size > bytesMax) return unlessEmpty(chunks, size)
+    chunks.push({
+      offset,
+      timestamp,
+      data: retainable(data.value),
+      isPacked: isPacked(data.headers),
+      continues: !note.state,
+    })
     last = offset
-    bytes += copy.length
+    bytes += size
     if (last === end || bytes >= bytesMax || chunks.length >= CHUNKS_MAX) break
   }
   if (chunks.length === 0) throw removed(name, streamOffset(from, end))
   return chunks
+}
+
+function unlessEmpty(chunks: readonly StoredChunk[], size: number): readonly StoredChunk[] {
+  if (chunks.length > 0) return chunks
+  throw new MillraceError('RECORD_TOO_LARGE', `the next chunk has ${size} bytes`, { details: { size } })
 }
 
 /** The records of a key from `first` to `last`, as far as the log still has them. */

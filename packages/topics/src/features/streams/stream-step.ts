@@ -46,19 +46,24 @@ export interface ReleaseStep {
   readonly to: number | undefined
 }
 
+export interface PageLimit {
+  /** A page ends with the chunk that reaches this size. */
+  readonly bytesMax: number
+  /** A chunk above `bytesMax` is not read. If it is the first one, the read fails with RECORD_TOO_LARGE and the detail `size`. */
+  readonly isStrict?: boolean
+}
+
 /** Counts as a use. The answer has chunks only where `from` is no inherited place. */
-export interface ReadStep {
+export interface ReadStep extends PageLimit {
   readonly type: 'read'
   readonly from: ReadStart
-  readonly bytesMax: number
 }
 
 /** Reads what a fork has inherited, whatever has become of the stream since. The answer has no `stream`. */
-export interface PartStep {
+export interface PartStep extends PageLimit {
   readonly type: 'part'
   readonly from: StreamPlace
   readonly end: number
-  readonly bytesMax: number
 }
 
 export type StreamStep =

@@ -2,12 +2,14 @@
  * A read that is not live. Its answer has all that the stream has, since the protocol's client with `live: false` takes
  * the first answer for everything. A long stream is sent page by page, as the client takes it.
  */
+
 import { MillraceError } from '@millrace/record'
 import { isJsonType } from '@millrace/topics'
 import type { Hold } from '../../../access/allowance.ts'
 import { giveWay } from '../../../base/support/give-way.ts'
 import { closedSignal, isClosed } from '../../../base/support/node-http.ts'
 import { chunkBytes } from '../../../features/streams/chunk-bytes.ts'
+import { neededBytesIn } from '../../../features/streams/stream-pages.ts'
 import type { StreamPage, StreamRef } from '../../../features/streams/streams.ts'
 import { type AnswerEnd, beginAnswer, type StreamRead, sendBytes } from './page-answer.ts'
 import { joinMessages, pageBody } from './page-body.ts'
@@ -75,6 +77,8 @@ function replaced({ name }: StreamRef): MillraceError {
 class Pages {
   readonly #read: StreamRead
   #hold: Hold | undefined
+  /** Grows to the size of the largest chunk. */
+  #pageBytes = PAGE_BYTES
   #gone: AbortSignal | undefined
 
   constructor(read: StreamRead) {
@@ -82,15 +86,26 @@ class Pages {
   }
 
   async read(from: string): Promise<StreamPage> {
+    try {
+      return await this.#readReserved(from, this.#pageBytes)
+    } catch (error) {
+      const bytes = neededBytesIn(error)
+      if (bytes === undefined) throw error
+      this.#pageBytes = bytes
+      return await this.read(from)
+    }
+  }
+
+  async #readReserved(from: string, bytes: number): Promise<StreamPage> {
     const { call, stream } = this.#read
     const { held } = call.access
     this.#hold?.release()
-    if (held.hasRoom('answer', PAGE_BYTES)) this.#hold = held.count('answer', PAGE_BYTES)
+    if (held.hasRoom('answer', bytes)) this.#hold = held.count('answer', bytes)
     else {
       this.#gone ??= closedSignal(call.response)
-      this.#hold = await held.waitToHold('answer', PAGE_BYTES, { signal: this.#gone })
+      this.#hold = await held.waitToHold('answer', bytes, { signal: this.#gone })
     }
-    const page = await call.context.features.streams.read(stream, from, PAGE_BYTES)
+    const page = await call.context.features.streams.read(stream, from, bytes, true)
     this.#hold.resize(chunkBytes(page.chunks))
     call.access.recheck()
     return page
