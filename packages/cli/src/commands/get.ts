@@ -1,10 +1,11 @@
 /** `millrace get`: the newest record of a key on stdout. */
+import type { Topic } from '@millrace/client'
 import { Command, Option } from 'commander'
 import { describeTopic } from '../cluster/topic-api.ts'
 import { addClusterOptions, clusterOf, type JsonFlags, jsonOption } from '../options/common-options.ts'
 import { stopSignal } from '../process/stop-signal.ts'
 import { placeText } from '../records/key-condition.ts'
-import { jsonLine, plainLine, type ShownRecord } from '../records/record-text.ts'
+import { jsonLine, plainLine } from '../records/record-text.ts'
 import { CliError, Interrupted } from '../terminal/cli-error.ts'
 import { noteConnectionProblems } from '../terminal/connection-notes.ts'
 import { EXIT } from '../terminal/exit-code.ts'
@@ -32,7 +33,7 @@ export function getCommand(terminal: Terminal): Command {
         `\nThe exit code is ${EXIT.unknownKey} if the key has no record, and ${EXIT.tombstone} if its newest one is a tombstone.`,
       ),
   ).action(async (topic: string, key: string, flags: GetFlags) => {
-    const record = await latest(terminal, topic, key, flags)
+    const record = await withTopic(terminal, topic, flags, (handle, signal) => handle.latest(key, { signal }))
     if (flags.position === true) await terminal.write(`${placeText(record)}\n`)
     const named = `the key ${JSON.stringify(key)}`
     if (record === undefined) throw new CliError(`${topic} has no record with ${named}`, EXIT.unknownKey)
@@ -43,21 +44,22 @@ export function getCommand(terminal: Terminal): Command {
   })
 }
 
-async function latest(
+/** Connects for one piece of work, whose signal fires at Ctrl-C. */
+export async function withTopic<T>(
   terminal: Terminal,
   name: string,
-  key: string,
-  flags: GetFlags,
-): Promise<ShownRecord | undefined> {
+  flags: JsonFlags,
+  work: (topic: Topic<Uint8Array | null>, signal: AbortSignal) => Promise<T>,
+): Promise<T> {
   const cluster = clusterOf(flags)
   using stop = stopSignal()
   // The SDK would wait for a cluster to come up; a person would rather know at once.
   await describeTopic(cluster, name)
-  const { bytes, connect } = await import('@millrace/client')
+  const { bytes, connect, nullable } = await import('@millrace/client')
   await using client = connect(cluster.urls, cluster.clientOptions)
   using _notes = noteConnectionProblems(client.status$, line => terminal.note(line))
   try {
-    return await client.topic(name, { value: bytes }).latest(key, { signal: stop.signal })
+    return await work(client.topic(name, { value: nullable(bytes) }), stop.signal)
   } catch (error) {
     throw stop.signal.aborted ? new Interrupted() : error
   }

@@ -227,3 +227,13 @@ test('tail and get leave out the control records of a stream, unless tail is ask
   ])
   expect(await run(['tail', 'orders', '--streams', 'all'])).toMatchObject(failure(2, '--streams all needs --json'))
 })
+
+test('unset appends one tombstone, where the key is', async () => {
+  const partition = (partitionOf(keyHash(Buffer.from('leaving')), PARTITIONS) + 1) % PARTITIONS
+  const unset = () => run(['unset', 'orders', 'leaving', '--json'])
+  expect(await unset()).toMatchObject({ exitCode: 5 })
+  const { offset } = await orders.append({ key: 'leaving', value: 'a', partition })
+  for (const { stdout } of [await unset(), await unset()])
+    expect(JSON.parse(stdout)).toMatchObject({ partition, offset: offset + 1 })
+  expect(await get('leaving')).toMatchObject({ exitCode: 6 })
+})

@@ -1,0 +1,27 @@
+/** `millrace unset`: deletes a key by appending a tombstone. */
+import { Command } from 'commander'
+import { addClusterOptions, type JsonFlags, jsonOption } from '../options/common-options.ts'
+import { placeText } from '../records/key-condition.ts'
+import { CliError } from '../terminal/cli-error.ts'
+import { EXIT } from '../terminal/exit-code.ts'
+import type { Terminal } from '../terminal/terminal.ts'
+import { withTopic } from './get.ts'
+
+export function unsetCommand(terminal: Terminal): Command {
+  return addClusterOptions(
+    new Command('unset')
+      .description('delete a key by appending a tombstone; its older records stay in the topic')
+      .argument('<TOPIC>')
+      .argument('<KEY>')
+      .addOption(jsonOption()),
+  ).action(async (name: string, key: string, flags: JsonFlags) => {
+    const named = `the key ${JSON.stringify(key)}`
+    const { partition, offset } = await withTopic(terminal, name, flags, async (topic, signal) => {
+      const last = await topic.latest(key, { signal })
+      if (last === undefined) throw new CliError(`${name} has no record with ${named}`, EXIT.unknownKey)
+      return last.isTombstone ? last : await topic.append({ key, value: null, partition: last.partition, signal })
+    })
+    if (flags.json === true) terminal.print(JSON.stringify({ topic: name, key, partition, offset }))
+    else terminal.print(`${named} is deleted by the tombstone at ${placeText({ partition, offset })}`)
+  })
+}
