@@ -88,7 +88,7 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
     for (const [kind, bytesOf] of Object.entries(REPLICA_MEMORY))
       memory.count(kind, () => replicas().reduce((sum, replica) => sum + bytesOf(replica), 0))
     memory.count('flowJobs', () => flowJobBytes(replicas()))
-    this.#keys = new NodeKeys(options.keys, clock, log)
+    this.#keys = new NodeKeys(options.keys, clock, log, hasSpace)
     this.consumers = new ConsumerGroups({
       ...shared,
       timeMs,

@@ -210,3 +210,17 @@ test('the search for a stream asks the index once for each ordinary batch of its
   await Promise.all([expect(answer).rejects.toMatchObject({ code: 'UNKNOWN_STREAM' }), at.pass(0)])
   expect(newest).toHaveBeenCalledTimes(3)
 })
+
+test('a large index is not built while the disk is at its reserve', async () => {
+  useSmallKeyTables()
+  const at = await KeyedPartition.create()
+  at.replica.indexKeys(false)
+  await at.stored(...Array.from({ length: 30 }, () => 'a b c'))
+  at.hasSpace = false
+  at.replica.indexKeys(true)
+  await expect(at.latest('a', 1_000)).rejects.toThrow('the disk is at its reserve')
+  expect((await at.store.list(5)).size).toBe(0)
+  at.hasSpace = true
+  await at.pass(1_000)
+  expect(await at.latest('a')).toBe(87)
+})
