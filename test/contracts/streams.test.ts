@@ -3,7 +3,7 @@ import { type Broker, startBroker } from '@millrace/broker'
 import * as sdk from '@millrace/client'
 import * as web from '@millrace/client/web'
 import { firstValueFrom, from, lastValueFrom, toArray } from 'rxjs'
-import { afterAll, beforeAll, describe, expect, expectTypeOf, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, expectTypeOf, test, vi } from 'vitest'
 
 let broker: Broker
 let made = 0
@@ -45,6 +45,13 @@ describe.for([
   const streamOf = <T>(value: sdk.Codec<T>, name = `chat/${made++}`, own = client) =>
     own.topic('chats', { value }).stream(name)
   const newStream = (name?: string, own?: sdk.Client) => streamOf(entry.json<unknown>(), name, own)
+
+  test('a text may be cut inside a surrogate pair', async () => {
+    const chat = streamOf(entry.text)
+    for (const unit of 'a😀😀\ud83d'.split('')) await chat.append(unit)
+    await chat.close()
+    expect((await valuesOf(chat)).join('')).toBe('a😀😀\ufffd')
+  })
 
   test('each value is one message, and a read goes on behind each', async () => {
     const chat = newStream()
@@ -334,4 +341,15 @@ test('a client writes to more streams at once than a connection takes calls', { 
   const chats = client.topic('chats', { value: sdk.json<number>() })
   await Promise.all(range(1_500).map(i => chats.stream(`many/${i}`).append(i)))
   expect(await valuesOf(chats.stream('many/1499'))).toEqual([1_499])
+})
+
+test('a time to live above the retention of the topic is warned of', async () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+  await using client = sdk.connect(broker)
+  await client.topics.create('brief', { keys: true, retentionMs: 60_000 })
+  const brief = client.topic('brief', { value: sdk.text })
+  await brief.stream('a').create({ ttlMs: 60_000 })
+  expect(warn).not.toHaveBeenCalled()
+  await brief.stream('b').create({ ttlMs: 61_000 })
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining('retentionMs (60000)'), 'MillraceWarning')
 })

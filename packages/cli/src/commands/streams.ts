@@ -68,7 +68,7 @@ async function describe(terminal: Terminal, topic: string, name: string, flags: 
   if (flags.json === true) return terminal.print(JSON.stringify(found))
   const { ttlMs, expireTime } = found
   const time = (ms: number): string => new Date(ms).toISOString()
-  const fixedEnd = expireTime === undefined ? 'never' : time(expireTime)
+  const fixedEnd = expireTime === undefined ? "with the topic's retention" : time(expireTime)
   const rows = {
     state: found.closed ? 'closed' : 'open',
     type: printable(found.contentType),

@@ -5,7 +5,10 @@ import type { Answer } from '../base/wire.ts'
 
 export type StreamInfo = Answer<'StreamService', 'listStreams'>['streams'][number]
 
-export function expiryText({ ttlSeconds, expireTime }: StreamInfo): string {
-  if (ttlSeconds !== undefined) return `${duration(Number(ttlSeconds) * 1_000)} after its last use`
+export function expiryText({ ttlSeconds, expireTime, createTime, retentionMs }: StreamInfo): string {
+  const [ttlMs, keptMs] = [Number(ttlSeconds ?? Infinity) * 1_000, Number(retentionMs) || Infinity]
+  const lifeMs = expireTime === undefined ? ttlMs : Number(expireTime) - Number(createTime)
+  if (keptMs < lifeMs) return `with the topic’s retention of ${duration(keptMs)}`
+  if (ttlSeconds !== undefined) return `${duration(ttlMs)} after its last use`
   return expireTime === undefined ? 'never' : clock(expireTime)
 }

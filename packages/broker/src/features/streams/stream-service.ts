@@ -148,7 +148,7 @@ function pageFields({ chunks, offset, isUpToDate, isClosed }: StreamPage) {
 }
 
 export function streamInfoMessage(
-  { name, partition }: StreamRef,
+  { topic, name, partition }: StreamRef,
   info: StreamInfo,
 ): MessageInitShape<typeof StreamInfoSchema> {
   const { contentType, offset, isClosed, ttlSeconds, expireTimeMs } = info
@@ -160,6 +160,7 @@ export function streamInfoMessage(
     isClosed,
     ...(ttlSeconds !== undefined && { ttlSeconds: BigInt(ttlSeconds) }),
     ...(expireTimeMs !== undefined && { expireTime: BigInt(expireTimeMs) }),
+    retentionMs: BigInt(topic.config.retentionMs),
     createTime: BigInt(info.createTimeMs),
     updateTime: BigInt(info.updateTimeMs),
   }

@@ -6,7 +6,7 @@ import type { ClusterDirectory } from '../../cluster/cluster-directory.ts'
 import type { CallOptions } from '../../cluster/topic-admin.ts'
 
 export interface ListStreamsOptions extends CallOptions {
-  /** Only streams whose names begin with it. */
+  /** Only streams whose names begin with this text. End it with a slash for a path: `user-7` also matches `user-70/…`. */
   readonly prefix?: string | undefined
   /** Only streams that were created at this time or later, in milliseconds since 1970. */
   readonly since?: number | Date | undefined

@@ -1,6 +1,8 @@
 /** Options and results of the calls of a stream, and how they stand in messages. */
+
 import { type CreateStreamRequest, type StreamDescription, type StreamInfo, streamDescription } from '@millrace/proto'
 import { checkNumber, MillraceError } from '@millrace/record'
+import { warnOnce } from '../../base/warning.ts'
 import type { CallOptions } from '../../cluster/topic-admin.ts'
 import { placeOf, type StreamPlace } from './stream-items.ts'
 
@@ -96,4 +98,12 @@ export function wireExpiry({
 export function descriptionOf({ info }: { readonly info?: StreamInfo | undefined }): StreamDescription {
   if (info === undefined) throw new MillraceError('INTERNAL', 'a broker describes a stream with nothing')
   return streamDescription(info)
+}
+
+export function warnOfRetention(topic: string, { retentionMs, ttlSeconds, expireTime, createTime }: StreamInfo): void {
+  const lifeMs = expireTime === undefined ? (ttlSeconds ?? 0n) * 1_000n : expireTime - createTime
+  if (retentionMs > 0n && lifeMs > retentionMs)
+    warnOnce(
+      `streams of ${topic} lose their records before they expire: raise the topic's retentionMs (${retentionMs})`,
+    )
 }

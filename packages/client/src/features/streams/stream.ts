@@ -3,7 +3,7 @@ import type { CreateStreamResponse, StreamDescription } from '@millrace/proto'
 import { checkOptions, MillraceError, validateStreamName } from '@millrace/record'
 import { Observable } from 'rxjs'
 import { callSite, toCaller } from '../../base/caller-error.ts'
-import type { Codec } from '../../base/codec.ts'
+import { type Codec, text } from '../../base/codec.ts'
 import type { Tracing } from '../../base/tracing.ts'
 import type { CallOptions } from '../../cluster/topic-admin.ts'
 import type { ReaderContext } from '../../reader/reader-context.ts'
@@ -22,6 +22,7 @@ import {
   type StreamEnd,
   type StreamObserveOptions,
   type StreamReadOptions,
+  warnOfRetention,
   wireExpiry,
 } from './stream-options.ts'
 import { StreamRead } from './stream-read.ts'
@@ -41,7 +42,7 @@ export interface StreamContext {
  *
  * - With `json()`, each value is one message, also an array.
  * - With `text` and `bytes`, the stream is one long sequence. Readers get it in pieces that need not be those that were appended.
- *   Each text is encoded on its own, so do not cut one between the two halves of a surrogate pair.
+ *   If a text ends with the first half of a surrogate pair, the handle stores that half with its next value.
  * - With any other codec, each value is stored by a call of its own and read as one item. Readers over HTTP get the bytes without
  *   boundaries.
  *
@@ -59,6 +60,8 @@ export class Stream<T> {
   readonly #name: StreamName
   readonly #codec: Codec<T>
   readonly #handle: StreamHandle
+  /** The first half of a surrogate pair, with which the last text has ended. */
+  #halfPair = ''
 
   /** Use `topic.stream(name)`. */
   constructor(context: StreamContext, name: StreamName, codec: Codec<T>) {
@@ -80,9 +83,11 @@ export class Stream<T> {
   async create(options: CreateStreamOptions = {}): Promise<StreamDescription> {
     checkOptions('create()', options, ['ttlMs', 'expireTime', 'signal'])
     const request = { ...this.#name, contentType: this.#handle.contentType, ...wireExpiry(options) }
+    this.#halfPair = ''
     const send: OtherChange['send'] = async (streams, limits) => {
       const answer = await streams.createStream(request, limits)
       this.#handle.streamId = streamIdOf(descriptionOf(answer))
+      warnOfRetention(this.topic, answer.info!)
       return answer
     }
     return descriptionOf(await this.#change<CreateStreamResponse>({ type: 'create', send }, options))
@@ -105,7 +110,7 @@ export class Stream<T> {
    */
   async append(value: T, options: CallOptions = {}): Promise<StreamEnd> {
     checkOptions('append()', options, ['signal'])
-    return await this.#append(encodeValue(this.#codec, this.#handle.framing, value), false, options)
+    return await this.#append(this.#encode(value, false), false, options)
   }
 
   /**
@@ -120,7 +125,8 @@ export class Stream<T> {
     // Otherwise options in its place would be stored as a value.
     if (last instanceof Object && 'signal' in last && last.signal instanceof AbortSignal)
       throw new MillraceError('INVALID_ARGUMENT', 'option signal: close() takes it in its second argument')
-    const data = last === undefined ? undefined : encodeValue(this.#codec, this.#handle.framing, last)
+    const data =
+      last !== undefined ? this.#encode(last, true) : this.#halfPair ? this.#encode('' as T, true) : undefined
     return await this.#append(data, true, options)
   }
 
@@ -184,6 +190,7 @@ export class Stream<T> {
       const answer = await streams.createStream({ ...request, fork: { ...point, sourceId } }, limits)
       this.#handle.streamId ??= answer.sourceId
       fork.#handle.streamId = streamIdOf(descriptionOf(answer))
+      warnOfRetention(this.topic, answer.info!)
       return answer
     }
     await this.#change({ type: 'fork', send }, options)
@@ -228,6 +235,16 @@ export class Stream<T> {
       )
       return () => void read.return()
     })
+  }
+
+  #encode(value: T, isLast: boolean): Uint8Array {
+    const { framing } = this.#handle
+    if (this.#codec !== text || typeof value !== 'string') return encodeValue(this.#codec, framing, value)
+    const all = this.#halfPair + value
+    const end = !isLast && /[\ud800-\udbff]/.test(all.slice(-1)) ? -1 : all.length
+    const data = encodeValue(text, framing, all.slice(0, end))
+    this.#halfPair = all.slice(end)
+    return data
   }
 
   #read(plan: ReadPlan): StreamRead<T> {
