@@ -46,6 +46,24 @@ const builtConsole = {
 }
 
 /**
+ * Generated code has its protobuf descriptors in base64, which hides their repeated names from gzip. Browsers get them as text.
+ *
+ * @type {import('rolldown').Plugin}
+ */
+const textDescriptors = {
+  name: 'text-descriptors',
+  transform: {
+    filter: { id: /_pb\.ts$/ },
+    handler: code =>
+      code.replace(/(?<=fileDesc\()"([\w+/=]+)"/, (_, base64) => {
+        // Only ASCII, so that the character set of a page cannot change it.
+        const text = JSON.stringify(atob(base64).replace(/[%\x7f-\xff]/g, encodeURIComponent))
+        return `/*@__PURE__*/ btoa(/*@__PURE__*/ decodeURIComponent(${text}))`
+      }),
+  },
+}
+
+/**
  * Writes bundles into `dir`, and the licences of the packages in them beside it.
  *
  * @param {import('rolldown').InputOptions} input
@@ -55,7 +73,7 @@ const builtConsole = {
 export async function bundle(input, output) {
   const build = await rolldown({
     ...input,
-    plugins: [builtConsole, workspaceSources, input.plugins],
+    plugins: [builtConsole, workspaceSources, input.platform === 'browser' && textDescriptors, input.plugins],
     resolve: { conditionNames: ['millrace-source', input.platform === 'browser' ? 'browser' : 'node'] },
     // It finds nothing wrong, and times itself.
     checks: { pluginTimings: false },
