@@ -116,6 +116,7 @@ function callsOf(own: string): Calls {
     ['StreamService/ListStreams', { topic: stream.topic }],
     ['StreamService/FindCreations', { topic: stream.topic, ends: [{}], creationsMax: 1, bytesMax: 1 }, forNodes],
     ['ConsoleService/ViewStream', stream],
+    ['StreamService/RenewLeases', stream],
     ['StreamService/DeleteStream', stream],
     ['ClusterService/DescribeCluster', {}],
     ['ClusterService/NodeStatus', {}],

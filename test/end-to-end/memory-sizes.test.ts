@@ -66,8 +66,10 @@ const readers: Fill = (client, names) =>
     await read[Symbol.asyncIterator]().next()
   })
 
-const streams: Fill = (client, names) =>
-  inPortions(names, name => client.topic('chats', { value: text }).stream(name).create())
+const streams =
+  (leaseMs?: number): Fill =>
+  (client, names) =>
+    inPortions(names, name => client.topic('chats', { value: text }).stream(name).create({ leaseMs }))
 
 const KINDS: readonly (readonly [name: string, count: number, fill: Step])[] = [
   ['a scheduled record', 40_000, scheduleRecords],
@@ -79,7 +81,8 @@ const KINDS: readonly (readonly [name: string, count: number, fill: Step])[] = [
   ['a member in 16 partitions', 300, members(() => 'work')],
   ['a group with a member in 16 partitions', 100, members(name => name)],
   ['a reader', 500, readers],
-  ['a stream', 8_000, streams],
+  ['a stream', 8_000, streams()],
+  ['a stream with a lease', 4_000, streams(600_000)],
 ]
 
 it.for(KINDS)('the account has about the real size of %s', async ([name, count, fill]) => {

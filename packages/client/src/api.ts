@@ -70,6 +70,7 @@ export type { Stream } from './features/streams/stream.ts'
 export type { StreamItem } from './features/streams/stream-items.ts'
 export type { ListStreamsOptions } from './features/streams/stream-list.ts'
 export type {
+  CreatedStream,
   CreateStreamOptions,
   ForkStreamOptions,
   StreamEnd,

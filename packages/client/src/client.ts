@@ -2,6 +2,7 @@
  * A client of a cluster: owns its connections, producers and status. Closing it settles every append and ends every
  * read; a closed client refuses everything.
  */
+
 import { checkOptions, LIMITS, MillraceError, validateTopicName } from '@millrace/record'
 import { distinctUntilChanged, type Observable } from 'rxjs'
 import { toCaller } from './base/caller-error.ts'
@@ -26,6 +27,7 @@ import { RepeatedCalls } from './features/results/repeated-calls.ts'
 import type { ResultsContext } from './features/results/results-context.ts'
 import { TargetTopics } from './features/results/target-topics.ts'
 import { StreamCalls } from './features/streams/stream-calls.ts'
+import { StreamLeases } from './features/streams/stream-leases.ts'
 import { StreamWriters } from './features/streams/stream-writers.ts'
 import { LinkPool, type LinkPoolOptions } from './links/link-pool.ts'
 import { AppendBuffer } from './producer/append-buffer.ts'
@@ -83,6 +85,7 @@ export class Client {
   readonly #appends: AppenderContext
   readonly #reads: ReaderContext
   readonly #streamCalls: StreamCalls
+  readonly #streamLeases: StreamLeases
   readonly #streamWriters: StreamWriters
   readonly #results: ResultsContext
   readonly #atomic: AtomicAppends
@@ -141,6 +144,7 @@ export class Client {
       now: runningMs,
     }
     this.#streamCalls = new StreamCalls(this.#reads, attemptTimeoutMs)
+    this.#streamLeases = new StreamLeases(this.#reads, this.#streamCalls)
     this.#streamWriters = new StreamWriters(this.#streamCalls, this.#buffer, options.appendTimeoutMs)
     this.#results = {
       directory: this.#directory,
@@ -184,6 +188,7 @@ export class Client {
     const streams = {
       reader: this.#reads,
       calls: this.#streamCalls,
+      leases: this.#streamLeases,
       writers: this.#streamWriters,
       tracing: this.#platform.tracing,
     }
@@ -293,6 +298,7 @@ export class Client {
     await Promise.all(this.#consumers.leaving)
     for (const producer of this.#producers.values()) producer.close(error)
     this.#streamWriters.close(error)
+    this.#streamLeases.close(error)
     this.#results.calls.close(error)
     this.#directory.close(error)
     this.#links.close()

@@ -8,6 +8,10 @@ export interface StreamDescription {
   /** Its end. */
   readonly offset: string
   readonly closed: boolean
+  /** It is closed because its writer has lost its lease. */
+  readonly abandoned: boolean
+  /** The size of its data, without what a fork inherits. Undefined for streams from before feature level 17. */
+  readonly bytes: number | undefined
   readonly ttlMs: number | undefined
   /** All times are milliseconds since 1970. */
   readonly expireTime: number | undefined
@@ -24,6 +28,8 @@ export function streamDescription(info: StreamInfo): StreamDescription {
     contentType,
     offset,
     closed: info.isClosed,
+    abandoned: info.isAbandoned,
+    bytes: info.bytes === undefined ? undefined : Number(info.bytes),
     ttlMs: ttlSeconds === undefined ? undefined : Number(ttlSeconds) * 1_000,
     expireTime: expireTime === undefined ? undefined : Number(expireTime),
     createTime: Number(info.createTime),

@@ -70,7 +70,7 @@ async function describe(terminal: Terminal, topic: string, name: string, flags: 
   const time = (ms: number): string => new Date(ms).toISOString()
   const fixedEnd = expireTime === undefined ? "with the topic's retention" : time(expireTime)
   const rows = {
-    state: found.closed ? 'closed' : 'open',
+    state: found.abandoned ? 'abandoned' : found.closed ? 'closed' : 'open',
     type: printable(found.contentType),
     created: time(found.createTime),
     updated: time(found.updateTime),

@@ -490,6 +490,10 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     end_offset: 12,
     timestamp: 12,
   },
+  'millrace.v1alpha1.LeaseRow': {
+    id: 17,
+    lease_ms: 17,
+  },
   'millrace.v1alpha1.LeavingRecords': {
     partition: 6,
     numbers: 6,
@@ -775,6 +779,9 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     is_fork: 11,
     origin: 11,
     fork: 11,
+    lease_ms: 17,
+    is_abandoned: 17,
+    bytes: 17,
   },
   'millrace.v1alpha1.TopicConfig': {
     partitions: 1,

@@ -23,6 +23,7 @@ export const ERROR_MEANINGS: Readonly<Record<ErrorCode, string>> = {
   UNKNOWN_STREAM: 'The topic has no stream with this name: it was never created, was deleted, or has expired.',
   STREAM_GONE:
     'The stream was deleted and still has forks, or retention or a restore has removed the part that was asked for.',
+  STREAM_ABANDONED: 'A read has reached the end of a stream whose writer lost its lease before closing it.',
   STREAM_CLOSED: 'The stream is closed and takes no more data; the detail `offset` is its end.',
   STREAM_CONFLICT:
     'The stream exists with other settings or another content type, or `Stream-Seq` has not risen; the message says which.',

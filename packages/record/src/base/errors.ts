@@ -37,6 +37,7 @@ export type ErrorCode =
   | 'RECORD_TAKEN_BACK'
   | 'UNKNOWN_STREAM'
   | 'STREAM_GONE'
+  | 'STREAM_ABANDONED'
   | 'STREAM_CLOSED'
   | 'STREAM_CONFLICT'
   | 'OFFSET_OUT_OF_RANGE'
@@ -187,6 +188,13 @@ export const ERRORS: Readonly<Record<ErrorCode, ErrorRow>> = {
     retryable: false,
     otherNodeMayHelp: false,
     status: 410,
+    connect: 'failed_precondition',
+  },
+  STREAM_ABANDONED: {
+    outcome: 'not_stored',
+    retryable: false,
+    otherNodeMayHelp: false,
+    status: 409,
     connect: 'failed_precondition',
   },
   STREAM_CLOSED: {

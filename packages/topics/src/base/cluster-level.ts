@@ -51,6 +51,7 @@ const USER_NAMES: Readonly<Record<string, string>> = {
   'RecordSet.stream_states': 'streams',
   'ReleasedRecords.waiting': 'early retries',
   'Schedule.partition': 'scheduled records with a partitioner',
+  'StreamState.lease_ms': 'streams with leaseMs',
   'TopicConfig.cleanup_policy': 'topics with the cleanup policy compact',
   'TopicConfig.keys': 'topics with an index by key',
   'TopicConfig.until_consumed': 'consumer groups',

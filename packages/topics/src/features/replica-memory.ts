@@ -20,7 +20,7 @@ export const REPLICA_MEMORY: Readonly<Record<string, Measure>> = {
   openRecords: ({ machine }) => machine.consumers.openBytes,
   members: ({ groups }) => groups.startedHost?.memberBytes ?? 0,
   keyIndexes: replica => replica.keyIndexBytes,
-  streams: replica => replica.streamsInMemory * MEMORY_SIZES.stream,
+  streams: replica => replica.streamsInMemory * MEMORY_SIZES.stream + replica.machine.leases.bytes,
 }
 
 /**

@@ -9,6 +9,7 @@ import type { BrokerFeature } from '../contract/broker-feature.ts'
 import { findCreations } from './find-creations.ts'
 import { listStreams } from './list-streams.ts'
 import { NodeStreams } from './node-streams.ts'
+import { renewLeases } from './renew-leases.ts'
 import { appendToStream, createStream, deleteStream, describeStream } from './stream-service.ts'
 import type { Streams } from './streams.ts'
 import { viewStream } from './view-stream.ts'
@@ -27,6 +28,7 @@ export const STREAMS: BrokerFeature<'streams'> = {
     onThisNode(streams.createStream, createStream),
     onThisNode(streams.appendToStream, appendToStream),
     onThisNode(streams.deleteStream, deleteStream),
+    onThisNode(streams.renewLeases, renewLeases),
     onThisNode(streams.describeStream, describeStream),
     onThisNode(streams.listStreams, listStreams),
     onLeadingNodes(streams.findCreations, findCreations),
@@ -35,6 +37,9 @@ export const STREAMS: BrokerFeature<'streams'> = {
   requestLimits: {
     lists: {
       'RunStepsRequest.steps': 256,
+      'RenewLeasesRequest.ids': LIMITS.leasesPerCallMax,
+      'RenewLeasesRequest.partitions': LIMITS.leasesPerCallMax,
+      'RenewStep.ids': LIMITS.leasesPerCallMax,
       'StreamOrigin.parts': LIMITS.streamSourcesMax,
       'FindCreationsRequest.ends': PARTITION_ITEMS_MAX,
     },

@@ -169,6 +169,7 @@ export class LiveRead implements StreamFollower, FeedListener {
       offset: offsetIn(this.#options.stream, state, state.end),
       isUpToDate: true,
       isClosed,
+      ...(state.isAbandoned && { isAbandoned: true }),
     }
   }
 

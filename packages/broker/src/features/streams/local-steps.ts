@@ -8,7 +8,7 @@ import type { Partition, StepAnswer, StreamStep, TopicInfo } from '@millrace/top
 import type { Allowance } from '../../access/allowance.ts'
 import { errorDetail, toMillraceError } from '../../base/support/connect-error.ts'
 import { requireKeys } from '../../core/catalogue/keyed-topic.ts'
-import { findTopic, localPartition } from '../../core/catalogue/topic-lookup.ts'
+import { checkPartition, findTopic, localPartition } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import { notLeader } from '../../core/cluster/not-leader.ts'
 import { chunkBytes } from './chunk-bytes.ts'
@@ -98,7 +98,8 @@ async function runStep(context: BrokerContext, message: StepMessage): Promise<St
   if (context.stopping.aborted) throw new MillraceError('SHUTTING_DOWN', `node ${context.nodeId} is stopping`)
   const topic = await findTopic(context, message.topic, message.topicId)
   await requireKeys(context, topic)
-  const index = partitionOfStream(topic, message.stream)
+  const index = message.step.case === 'renew' ? message.step.value.partition : partitionOfStream(topic, message.stream)
+  checkPartition(topic, index)
   const partition = await localPartition(context, topic, index)
   if (partition?.leading) return runLocally(context, partition, message.stream, stepOf(message))
   const leadership = { leaderNode: partition?.leaderNode ?? 0, term: partition?.term ?? 0 }

@@ -1,6 +1,6 @@
 /** Makes the calls of users out of steps on the leaders of partitions. */
-import { randomBytes } from 'node:crypto'
-import { RecordSetSchema } from '@millrace/proto'
+import { createHash, randomBytes } from 'node:crypto'
+import { RecordSetSchema, type StoredPart, StreamStateSchema } from '@millrace/proto'
 import { MillraceError, validateStreamName } from '@millrace/record'
 import {
   type CreateStep,
@@ -55,7 +55,6 @@ export class NodeStreams implements Streams {
 
   async find(topicName: string, name: string): Promise<StreamRef> {
     const context = this.#context
-    const { level } = context.topics
     validateStreamName(name)
     let topic = await findTopic(context, topicName).catch((error: unknown) => {
       throw withAdvice(error, topicName)
@@ -64,19 +63,20 @@ export class NodeStreams implements Streams {
       await requireKeys(context, topic)
       topic = await findTopic(context, topicName, BigInt(topic.id))
     }
-    if (!level.allows(RecordSetSchema.field.streamStates)) {
-      await catchUp(context)
-      level.assert(RecordSetSchema.field.streamStates)
-    }
+    await this.#requireLevel(RecordSetSchema.field.streamStates)
     return { topic, name, partition: partitionOfStream(topic, name) }
   }
 
   async create(stream: StreamRef, request: NewStream): Promise<CreatedStream> {
     checkKeepsRecords(stream.topic)
-    const id = newStreamId(randomBytes(6).readUIntLE(0, 6), this.#context.topics.level.current)
+    const { leaseMs, nonce = randomBytes(16) } = request
+    if (leaseMs !== undefined) await this.#requireLevel(StreamStateSchema.field.leaseMs)
+    // Hashed, so that a caller cannot choose the id of another stream.
+    const hash = createHash('sha256').update(`${stream.name}\0`).update(nonce).digest()
+    const id = newStreamId(hash.readUIntLE(0, 6), this.#context.topics.level.current)
     const { contentType = DEFAULT_TYPE, ttlSeconds, expireTimeMs, isClosed = false, body = NO_BYTES, fork } = request
     const origin = fork && askedOrigin(fork)
-    const step = { type: 'create', id, contentType, ttlSeconds, expireTimeMs, isClosed, body } as const
+    const step = { type: 'create', id, contentType, ttlSeconds, expireTimeMs, isClosed, body, leaseMs } as const
     checkStep(stream.name, { ...step, origin: origin && { ...origin, parts: [] } })
     try {
       const view: CreatedView = await (origin === undefined
@@ -130,6 +130,14 @@ export class NodeStreams implements Streams {
     await this.#run(stream, { type: 'delete', streamId })
   }
 
+  async abandon(stream: StreamRef, streamId: number): Promise<StreamInfo> {
+    return infoOf(stream, (await this.#run(stream, { type: 'abandon', streamId })).stream!)
+  }
+
+  async renew(topic: TopicInfo, partition: number, ids: number[]): Promise<readonly number[]> {
+    return (await this.#router.run({ topic, name: '', partition }, { type: 'renew', partition, ids })).ended ?? []
+  }
+
   async describe(stream: StreamRef, streamId?: number): Promise<StreamInfo> {
     return infoOf(stream, (await this.#run(stream, { type: 'describe', streamId })).stream!)
   }
@@ -148,6 +156,12 @@ export class NodeStreams implements Streams {
       findChunks: (start, bytesMax) => this.#findChunks(stream, start, bytesMax, true),
       count: this.#count,
     })
+  }
+
+  async #requireLevel(part: StoredPart): Promise<void> {
+    const { level } = this.#context.topics
+    if (!level.allows(part)) await catchUp(this.#context)
+    level.assert(part)
   }
 
   readonly #count = (chunks: number, bytes: number): void => {
@@ -190,7 +204,7 @@ function checkKeepsRecords({ name, config }: TopicInfo): void {
 function differenceOf(
   stream: StreamRef,
   { state, origin }: StreamView,
-  { contentType, ttlSeconds, expireTimeMs, isClosed = false }: NewStream,
+  { contentType, ttlSeconds, expireTimeMs, isClosed = false, leaseMs }: NewStream,
   asked: Omit<StreamOrigin, 'parts'> | undefined,
 ): string | undefined {
   if (state.isFork !== (asked !== undefined)) return state.isFork ? 'as a fork' : 'and is no fork'
@@ -204,7 +218,9 @@ function differenceOf(
   const isInherited = asked !== undefined && (ttlSeconds ?? expireTimeMs) === undefined
   if (!isInherited && (ttlSeconds !== state.ttlSeconds || expireTimeMs !== state.expireTimeMs))
     return 'with another time to live or expiry'
-  if (isClosed !== state.isClosed) return state.isClosed ? 'and is closed' : 'and is not closed'
+  // A caller with a lease asks whether it is the writer. The other one may have finished already.
+  if (leaseMs === undefined && isClosed !== state.isClosed)
+    return state.isClosed ? 'and is closed' : 'and is not closed'
   return undefined
 }
 
@@ -214,13 +230,16 @@ function endOf(fork: StreamRef, { parts }: StreamOrigin): string | undefined {
 }
 
 function infoOf(stream: StreamRef, { state, origin, updateTimeMs }: StreamView): StreamInfo {
-  const { id, contentType, isClosed, ttlSeconds, expireTimeMs, createTimeMs } = state
+  const { id, contentType, isClosed, isAbandoned, leaseMs, bytes, ttlSeconds, expireTimeMs, createTimeMs } = state
   const offset = offsetIn(stream, state, state.end)
   return {
     id,
     contentType,
     offset,
     isClosed,
+    isAbandoned,
+    leaseMs,
+    bytes,
     ttlSeconds,
     expireTimeMs,
     createTimeMs,

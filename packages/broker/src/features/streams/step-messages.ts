@@ -39,9 +39,17 @@ export function stepFields(step: StreamStep): { step: NonNullable<StepInit['step
 function stepMessage(step: StreamStep): NonNullable<StepInit['step']> {
   switch (step.type) {
     case 'create': {
-      const { id, contentType, ttlSeconds, expireTimeMs, isClosed, body, origin } = step
+      const { id, contentType, ttlSeconds, expireTimeMs, isClosed, body, origin, leaseMs } = step
       const expiry = { ttlSeconds: optionalBigInt(ttlSeconds), expireTime: optionalBigInt(expireTimeMs) }
-      const value = { id: BigInt(id), contentType, ...expiry, isClosed, body, origin: origin && originMessage(origin) }
+      const value = {
+        id: BigInt(id),
+        contentType,
+        ...expiry,
+        isClosed,
+        body,
+        leaseMs,
+        origin: origin && originMessage(origin),
+      }
       return { case: 'create', value }
     }
     case 'append': {
@@ -57,6 +65,9 @@ function stepMessage(step: StreamStep): NonNullable<StepInit['step']> {
       return { case: 'fork', value: { id: BigInt(step.id), fork: forkMessage({ ...step.fork, previous: undefined }) } }
     case 'release':
       return { case: 'release', value: { from: BigInt(step.from), to: optionalBigInt(step.to) } }
+    case 'renew':
+      return { case: 'renew', value: { partition: step.partition, ids: step.ids } }
+    case 'abandon':
     case 'delete':
     case 'describe':
     case 'forks':
@@ -70,7 +81,7 @@ export function stepOf(message: StepMessage): StreamStep {
   const streamId = Number(message.streamId) || undefined
   switch (step.case) {
     case 'create': {
-      const { id, contentType, ttlSeconds, expireTime, isClosed, body, origin } = step.value
+      const { id, contentType, ttlSeconds, expireTime, isClosed, body, origin, leaseMs } = step.value
       const expiry = { ttlSeconds: optionalNumber(ttlSeconds), expireTimeMs: optionalNumber(expireTime) }
       return {
         type: 'create',
@@ -79,6 +90,7 @@ export function stepOf(message: StepMessage): StreamStep {
         ...expiry,
         isClosed,
         body,
+        leaseMs,
         origin: origin && originOf(origin),
       }
     }
@@ -105,6 +117,10 @@ export function stepOf(message: StepMessage): StreamStep {
       return { type: step.case, streamId }
     case 'forks':
       return { type: step.case }
+    case 'abandon':
+      return { type: 'abandon', streamId: streamId ?? 0 }
+    case 'renew':
+      return { type: 'renew', partition: step.value.partition, ids: step.value.ids }
     case undefined:
       break
   }
@@ -112,7 +128,7 @@ export function stepOf(message: StepMessage): StreamStep {
 }
 
 export function answerMessage(number: number, answer: StepAnswer): AnswerInit {
-  const { stream, stored, producerSequence, chunks, forks } = answer
+  const { stream, stored, producerSequence, chunks, forks, ended = [] } = answer
   return {
     number,
     ...(stream !== undefined && viewFields(stream)),
@@ -122,6 +138,7 @@ export function answerMessage(number: number, answer: StepAnswer): AnswerInit {
     chunks:
       chunks?.map(chunk => ({ ...chunk, offset: BigInt(chunk.offset), timestamp: BigInt(chunk.timestamp) })) ?? [],
     forks: forks?.map(forkMessage) ?? [],
+    ended,
   }
 }
 
@@ -140,6 +157,7 @@ export function answerOf(message: AnswerMessage): StepAnswer {
     producerSequence: optionalNumber(message.producerSequence),
     chunks: message.hasChunks ? chunks : undefined,
     forks: message.forks.map(forkOf),
+    ended: message.ended,
   }
 }
 

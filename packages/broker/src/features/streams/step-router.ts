@@ -158,7 +158,7 @@ export class StepRouter {
 
 /** The other steps store nothing that their caller has to know of. */
 function isWrite({ type }: StreamStep): boolean {
-  return type === 'create' || type === 'append' || type === 'delete'
+  return type === 'create' || type === 'append' || type === 'delete' || type === 'abandon'
 }
 
 /** An earlier attempt may have been stored before the producer was fenced, the stream deleted, or the partition halted. */

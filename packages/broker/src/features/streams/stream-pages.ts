@@ -112,6 +112,7 @@ export function pageOf({ stream, view: { state }, chunks, next, of, owner }: Fou
     offset: offsetIn(next.id === state.id ? stream : owner, next, next.offset),
     isUpToDate,
     isClosed: isUpToDate && state.isClosed,
+    ...(isUpToDate && state.isAbandoned && { isAbandoned: true }),
   }
 }
 

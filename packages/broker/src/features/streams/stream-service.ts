@@ -2,6 +2,7 @@
  * The methods of the StreamService: converts between their messages and calls of {@link Streams}. The permission for the stream
  * that a request names was checked before (`checkRequest`), and is checked again with each message of a read.
  */
+
 import { create, type MessageInitShape } from '@bufbuild/protobuf'
 import {
   Permission,
@@ -12,6 +13,7 @@ import {
   type StreamService,
 } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
+import { optionalBigInt } from '@millrace/topics'
 import type { CallRights } from '../../access/call-rights.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import type { Handler } from '../../core/cluster/node-call.ts'
@@ -34,6 +36,8 @@ export const createStream: Handler<Methods['createStream']> = async (context, re
     ttlSeconds: numberOf(request.ttlSeconds),
     expireTimeMs: numberOf(request.expireTime),
     isClosed: request.isClosed,
+    leaseMs: request.leaseMs,
+    nonce: request.nonce.length > 0 ? request.nonce : undefined,
     body: body.length > 0 ? body : undefined,
     fork: fork && {
       source: fork.source,
@@ -52,6 +56,11 @@ export const appendToStream: Handler<Methods['appendToStream']> = async (context
   access?.count(body.length)
   const { streams } = context.features
   const stream = await streams.find(request.topic, request.stream)
+  if (request.abandons) {
+    if (body.length > 0) throw new MillraceError('INVALID_ARGUMENT', 'abandons: the call must have no body')
+    const { offset, isClosed } = await streams.abandon(stream, Number(request.streamId))
+    return { offset, isClosed }
+  }
   const append: StreamAppend = {
     streamId: Number(request.streamId) || undefined,
     contentType: request.contentType || undefined,
@@ -138,11 +147,12 @@ export async function* serveStreamRead(
   }
 }
 
-function pageFields({ chunks, offset, isUpToDate, isClosed }: StreamPage) {
+function pageFields({ chunks, offset, isUpToDate, isClosed, isAbandoned = false }: StreamPage) {
   return {
     chunks: chunks.map(chunk => ({ ...chunk, timestamp: BigInt(chunk.timestamp) })),
     offset,
     isUpToDate,
+    isAbandoned,
     isClosed,
   }
 }
@@ -160,6 +170,9 @@ export function streamInfoMessage(
     isClosed,
     ...(ttlSeconds !== undefined && { ttlSeconds: BigInt(ttlSeconds) }),
     ...(expireTimeMs !== undefined && { expireTime: BigInt(expireTimeMs) }),
+    isAbandoned: info.isAbandoned,
+    leaseMs: info.leaseMs,
+    bytes: optionalBigInt(info.bytes),
     retentionMs: BigInt(topic.config.retentionMs),
     createTime: BigInt(info.createTimeMs),
     updateTime: BigInt(info.updateTimeMs),
@@ -167,7 +180,7 @@ export function streamInfoMessage(
 }
 
 /** Tells a client whether to look for the leader. One that may not describe the topic would only be refused. */
-function leadership(
+export function leadership(
   { topics, nodeId }: BrokerContext,
   { topic, partition }: StreamRef,
   access: CallRights | undefined,

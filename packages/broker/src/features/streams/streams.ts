@@ -22,6 +22,11 @@ export interface StreamInfo {
   /** Its end. */
   readonly offset: string
   readonly isClosed: boolean
+  /** It is closed because its lease has ended. */
+  readonly isAbandoned: boolean
+  readonly leaseMs: number | undefined
+  /** The size of its own data. Undefined for streams from before feature level 17. */
+  readonly bytes: number | undefined
   readonly ttlSeconds: number | undefined
   /** All times are milliseconds since 1970. */
   readonly expireTimeMs: number | undefined
@@ -53,6 +58,9 @@ export interface NewStream {
   /** As in {@link StreamAppend}, but it may be an empty array. */
   readonly body?: Uint8Array | undefined
   readonly fork?: ForkPoint | undefined
+  /** These two are as in `CreateStreamRequest`. */
+  readonly leaseMs?: number | undefined
+  readonly nonce?: Uint8Array | undefined
 }
 
 export interface CreatedStream {
@@ -106,6 +114,8 @@ export interface StreamPage {
   readonly isUpToDate: boolean
   /** Up to date, and nothing more will come. */
   readonly isClosed: boolean
+  /** With `isClosed`: the lease of the stream has ended. */
+  readonly isAbandoned?: boolean
 }
 
 export interface FollowOptions {
@@ -149,6 +159,12 @@ export interface Streams {
 
   /** @throws MillraceError UNKNOWN_STREAM, STREAM_GONE */
   delete(stream: StreamRef, streamId?: number): Promise<void>
+
+  /** Closes the stream as abandoned if it is open and has a lease. @throws MillraceError UNKNOWN_STREAM, STREAM_GONE */
+  abandon(stream: StreamRef, streamId: number): Promise<StreamInfo>
+
+  /** Renews leases in one partition. @returns the ids that have none */
+  renew(topic: TopicInfo, partition: number, ids: number[]): Promise<readonly number[]>
 
   /** Does not count as a use. @throws MillraceError UNKNOWN_STREAM, STREAM_GONE */
   describe(stream: StreamRef, streamId?: number): Promise<StreamInfo>

@@ -77,12 +77,17 @@ function noneText(topic: string, { prefix, since }: ListFlags): string {
 
 /** The widths are fixed, so that pages line up. */
 function rowOf(created: string, updated: string, state: string, name: string): string {
-  return `${created.padEnd(24)}  ${updated.padEnd(24)}  ${state.padEnd(6)}  ${name}\n`
+  return `${created.padEnd(24)}  ${updated.padEnd(24)}  ${state.padEnd(9)}  ${name}\n`
 }
 
-function tableLine({ createTime, updateTime, isClosed, name }: StreamInfo): string {
+function tableLine({ createTime, updateTime, isClosed, isAbandoned, name }: StreamInfo): string {
   const time = (ms: bigint): string => new Date(Number(ms)).toISOString()
-  return rowOf(time(createTime), time(updateTime), isClosed ? 'closed' : 'open', printable(name))
+  return rowOf(
+    time(createTime),
+    time(updateTime),
+    isAbandoned ? 'abandoned' : isClosed ? 'closed' : 'open',
+    printable(name),
+  )
 }
 
 /** The same as `describe --json` prints. */

@@ -18,7 +18,7 @@ export interface AppendChange {
 
 /** Has a call of its own. */
 export interface OtherChange {
-  readonly type: 'create' | 'delete' | 'fork'
+  readonly type: 'create' | 'delete' | 'fork' | 'abandon'
   readonly send: StreamCall<unknown>['send']
 }
 

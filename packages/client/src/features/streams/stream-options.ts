@@ -11,10 +11,20 @@ export interface CreateStreamOptions extends CallOptions {
   readonly ttlMs?: number | undefined
   /** The stream expires at this time, in milliseconds since 1970. Not together with `ttlMs`. */
   readonly expireTime?: number | Date | undefined
+  /**
+   * If this call creates the stream, its handle holds a lease, which the client renews. When the cluster has heard nothing for so
+   * long, it closes the stream as abandoned. At least 1,000; choose more than the longest pause of the process. Needs feature level 17.
+   */
+  readonly leaseMs?: number | undefined
+}
+
+export interface CreatedStream extends StreamDescription {
+  /** Whether this call has made the stream. True for only one of several callers. */
+  readonly created: boolean
 }
 
 /** A fork with neither `ttlMs` nor `expireTime` has those of its source. */
-export interface ForkStreamOptions extends CreateStreamOptions {
+export interface ForkStreamOptions extends Omit<CreateStreamOptions, 'leaseMs'> {
   /** The fork inherits all before this offset, such as that of the last item to keep. Default `latest`: all that there is. */
   readonly at?: StreamFrom | undefined
 }

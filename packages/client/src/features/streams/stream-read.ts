@@ -85,7 +85,7 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
     const { signal } = this.#ended
     const stop = abortWith(this.#ended, [closed, this.#plan.signal])
     try {
-      for await (const { chunks, offset, isUpToDate, isClosed } of this.#pages()) {
+      for await (const { chunks, offset, isUpToDate, isClosed, isAbandoned } of this.#pages()) {
         for (const chunk of chunks) {
           for (const item of this.#items.of(chunk)) {
             if (signal.aborted) throw cancelled(signal)
@@ -94,6 +94,7 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
         }
         this.#items.offset = offset
         if (isUpToDate) this.#items.caughtUp()
+        if (isAbandoned) throw abandoned(this.#source.name, offset)
         if (isClosed) this.#items.end()
       }
     } catch (error) {
@@ -199,4 +200,9 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
     if (!isRenewal(error))
       reader.status.report(this, { state: 'reconnecting', what: `read of ${described(name)}`, reason: error.message })
   }
+}
+
+function abandoned(name: StreamName, offset: string): MillraceError {
+  const message = `${described(name)} is incomplete: its writer lost its lease before closing it`
+  return new MillraceError('STREAM_ABANDONED', message, { details: { ...name, offset } })
 }

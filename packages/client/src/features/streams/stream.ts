@@ -1,6 +1,7 @@
-/** A stream as callers hold it: a codec bound to a name. It owns nothing; what is under way belongs to the client. */
+/** A stream as callers hold it: a codec bound to a name. It owns a lease at most; calls in flight belong to the client. */
+
 import type { CreateStreamResponse, StreamDescription } from '@millrace/proto'
-import { checkOptions, MillraceError, validateStreamName } from '@millrace/record'
+import { checkNumber, checkOptions, MillraceError, validateStreamName } from '@millrace/record'
 import { Observable } from 'rxjs'
 import { callSite, toCaller } from '../../base/caller-error.ts'
 import { type Codec, text } from '../../base/codec.ts'
@@ -8,10 +9,13 @@ import type { Tracing } from '../../base/tracing.ts'
 import type { CallOptions } from '../../cluster/topic-admin.ts'
 import type { ReaderContext } from '../../reader/reader-context.ts'
 import { rpcError } from '../../transport/rpc-error.ts'
+import { HandleLease } from './handle-lease.ts'
 import type { OtherChange, StreamHandle } from './queued-changes.ts'
 import { type StreamCalls, type StreamName, unansweredError } from './stream-calls.ts'
 import { type StreamItem, streamIdOf } from './stream-items.ts'
+import type { StreamLeases } from './stream-leases.ts'
 import {
+  type CreatedStream,
   type CreateStreamOptions,
   checkedPlace,
   descriptionOf,
@@ -34,6 +38,7 @@ export interface StreamContext {
   readonly reader: ReaderContext
   readonly calls: StreamCalls
   readonly writers: StreamWriters
+  readonly leases: StreamLeases
   readonly tracing: Tracing | undefined
 }
 
@@ -60,6 +65,7 @@ export class Stream<T> {
   readonly #name: StreamName
   readonly #codec: Codec<T>
   readonly #handle: StreamHandle
+  readonly #lease: HandleLease
   /** The first half of a surrogate pair, with which the last text has ended. */
   #halfPair = ''
 
@@ -71,26 +77,51 @@ export class Stream<T> {
     this.#context = context
     this.#name = name
     this.#codec = codec
+    this.#lease = new HandleLease(context.leases)
     this.#handle = { ...formatOf(codec), streamId: undefined }
   }
 
   /**
-   * Creates the stream, empty. Only needed for one that is to expire, or to exist before its first value. Succeeds also if it
-   * exists with the same settings and is open.
+   * Fires when the handle loses its lease: within about a second after somebody else has closed or deleted the stream, and when the
+   * handle is disposed of or the client closed. Never fires without a lease.
+   */
+  get signal(): AbortSignal {
+    return this.#lease.signal
+  }
+
+  /**
+   * Creates the stream, empty, and binds the handle to it. Succeeds with `created: false` if it exists with the same settings and is
+   * open; with `leaseMs`, also if it is closed.
    *
+   * @example
+   * await using answer = chats.stream(name)
+   * if ((await answer.create({ leaseMs: 10_000 })).created) await write(answer, answer.signal)
    * @throws MillraceError STREAM_CONFLICT
    */
-  async create(options: CreateStreamOptions = {}): Promise<StreamDescription> {
-    checkOptions('create()', options, ['ttlMs', 'expireTime', 'signal'])
-    const request = { ...this.#name, contentType: this.#handle.contentType, ...wireExpiry(options) }
+  async create(options: CreateStreamOptions = {}): Promise<CreatedStream> {
+    checkOptions('create()', options, ['ttlMs', 'expireTime', 'leaseMs', 'signal'])
+    const { leaseMs } = options
+    if (leaseMs !== undefined) checkNumber('leaseMs', leaseMs)
+    const nonce = crypto.getRandomValues(new Uint8Array(16))
+    const request = { ...this.#name, contentType: this.#handle.contentType, ...wireExpiry(options), leaseMs, nonce }
     this.#halfPair = ''
     const send: OtherChange['send'] = async (streams, limits) => {
       const answer = await streams.createStream(request, limits)
       this.#handle.streamId = streamIdOf(descriptionOf(answer))
-      warnOfRetention(this.topic, answer.info!)
       return answer
     }
-    return descriptionOf(await this.#change<CreateStreamResponse>({ type: 'create', send }, options))
+    const { info, isCreated: created } = await this.#change<CreateStreamResponse>({ type: 'create', send }, options)
+    warnOfRetention(this.topic, info!)
+    if (created && leaseMs !== undefined) {
+      if (info!.leaseMs === undefined)
+        throw new MillraceError(
+          'UNSUPPORTED',
+          'leaseMs: a node of an earlier version has created the stream without a lease',
+          { outcome: 'unknown' },
+        )
+      this.#lease.take(this.#name, info!, leaseMs)
+    }
+    return { ...descriptionOf({ info }), created }
   }
 
   /**
@@ -110,7 +141,12 @@ export class Stream<T> {
    */
   async append(value: T, options: CallOptions = {}): Promise<StreamEnd> {
     checkOptions('append()', options, ['signal'])
-    return await this.#append(this.#encode(value, false), false, options)
+    try {
+      return await this.#append(this.#encode(value, false), false, options)
+    } catch (error) {
+      this.#lease.failed(error)
+      throw error
+    }
   }
 
   /**
@@ -127,7 +163,7 @@ export class Stream<T> {
       throw new MillraceError('INVALID_ARGUMENT', 'option signal: close() takes it in its second argument')
     const data =
       last !== undefined ? this.#encode(last, true) : this.#halfPair ? this.#encode('' as T, true) : undefined
-    return await this.#append(data, true, options)
+    return await this.#lease.until(this.#append(data, true, options))
   }
 
   /**
@@ -148,7 +184,7 @@ export class Stream<T> {
       })
       return {}
     }
-    await this.#change({ type: 'delete', send }, options)
+    await this.#lease.until(this.#change({ type: 'delete', send }, options))
   }
 
   /**
@@ -205,7 +241,8 @@ export class Stream<T> {
    * @example
    * for await (const { value, offset } of chat.read({ from: saved, live: true })) show(value, offset)
    * @throws INVALID_ARGUMENT at once. While reading: UNKNOWN_STREAM or STREAM_GONE, also when the stream is deleted or expires;
-   *   INVALID_ARGUMENT for an offset of another stream; UNDECODABLE, whose `details.offset` is behind the value; UNREACHABLE if
+   *   INVALID_ARGUMENT for an offset of another stream; STREAM_ABANDONED after the last item, if the writer has lost its lease;
+   *   UNDECODABLE, whose `details.offset` is behind the value; UNREACHABLE if
    *   no node answers at first; CANCELLED; SHUTTING_DOWN when the client is closed
    */
   read(options: StreamReadOptions = {}): AsyncIterableIterator<StreamItem<T>, undefined> {
@@ -235,6 +272,20 @@ export class Stream<T> {
       )
       return () => void read.return()
     })
+  }
+
+  /** Closes the stream as abandoned, after all earlier appends, if the handle still holds its lease. Otherwise does nothing. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    const id = this.#lease.release(new MillraceError('CANCELLED', `the handle of stream ${this.name} was disposed of`))
+    if (id === undefined) return
+    const send: OtherChange['send'] = (streams, limits) =>
+      streams.appendToStream({ ...this.#name, streamId: BigInt(id), abandons: true }, limits)
+    try {
+      await this.#change({ type: 'abandon', send }, {})
+    } catch (error) {
+      // The lease runs out anyway, and an error here would hide the one that has ended the writer.
+      if (!(error instanceof MillraceError)) throw error
+    }
   }
 
   #encode(value: T, isLast: boolean): Uint8Array {

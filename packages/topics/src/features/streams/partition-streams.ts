@@ -1,19 +1,30 @@
 /** The streams of one partition: checks a step, has the leader decide it, and reads what it asks for. */
+
 import { MillraceError } from '@millrace/record'
+import { LeaseWatch } from './lease-watch.ts'
+import type { Lease } from './open-leases.ts'
 import { dataOf, NO_DATA, type StreamData } from './stream-body.ts'
+import type { Decision, Question } from './stream-decision.ts'
 import { readChunks, readForks } from './stream-history.ts'
 import { type LedLog, StreamLeader } from './stream-leader.ts'
 import type { StreamPlace } from './stream-offset.ts'
+import { hasOpenLease } from './stream-state.ts'
 import { checkStep, type ReadStep, type StepAnswer, type StreamStep, type StreamView } from './stream-step.ts'
 
 export interface StreamPartition extends LedLog {
   term(): number
   highWatermark(): number
+  leases(): ReadonlyMap<string, Lease>
+  /** @returns a function to call when the lease is stored or refused. @throws MillraceError UNSUPPORTED, THROTTLED */
+  admitLease(name: string): () => void
+  warn(message: string): void
 }
 
 export class PartitionStreams {
   readonly #partition: StreamPartition
   #leader: StreamLeader | undefined
+  /** Exists together with the leader. */
+  #leases: LeaseWatch | undefined
 
   constructor(partition: StreamPartition) {
     this.#partition = partition
@@ -34,13 +45,15 @@ export class PartitionStreams {
     const partition = this.#partition
     checkStep(name, step)
     const leader = this.#currentLeader()
+    if (step.type === 'renew') return await this.#renew(leader, step.ids)
     if (step.type === 'part') {
       // The part was committed when the fork was made, so only a leader that was replaced can lack it.
       if (step.end >= partition.highWatermark())
         throw new MillraceError('LEADER_STARTING', `this node does not have offset ${step.end} yet`)
       return { stored: 0, chunks: await readChunks(partition, name, step) }
     }
-    const { stream, stored, refusal, producerSequence } = await leader.decide({ name, step, data: dataIn(name, step) })
+    const { stream, stored, refusal, producerSequence } = await this.#decide(leader, name, step)
+    if (hasOpenLease(stream?.state)) this.#watch(name, stream.state.id)
     if (refusal !== undefined) throw refusal
     if (step.type === 'forks') return { stream, stored, forks: await readForks(partition, stream?.state.lastFork) }
     if (step.type !== 'read') return { stream, stored, producerSequence }
@@ -49,11 +62,53 @@ export class PartitionStreams {
     return { stream, stored, chunks: range && (await readChunks(partition, name, range)) }
   }
 
-  /** Must be called when the replica may have stopped leading. */
+  /** Must be called when the replica may have begun or ceased to lead. */
   leaderChanged(): void {
-    if (this.#leader === undefined || this.#partition.notLeading(this.#leader.term) === undefined) return
-    this.#leader.end()
+    const partition = this.#partition
+    if (this.#leader !== undefined && partition.notLeading(this.#leader.term) !== undefined) this.#endLeader()
+    if (partition.leases().size > 0 && partition.notLeading(partition.term()) === undefined) this.#currentLeader()
+  }
+
+  #decide(leader: StreamLeader, name: string, step: Question['step']): Promise<Decision> {
+    const partition = this.#partition
+    const question = { name, step, data: dataIn(name, step) }
+    if (step.type !== 'create' || step.leaseMs === undefined || partition.leases().has(name))
+      return leader.decide(question)
+    const endRequest = partition.admitLease(name)
+    return leader.decide(question).finally(endRequest)
+  }
+
+  /** A deposed leader would renew in vain, and would call the leases of its successor ended. */
+  async #renew(leader: StreamLeader, ids: readonly number[]): Promise<StepAnswer> {
+    const ended = this.#leases!.renew(ids)
+    await this.#partition.confirm()
+    const refusal = this.#partition.notLeading(leader.term)
+    if (refusal !== undefined) throw refusal
+    return { stored: 0, ended }
+  }
+
+  /** An open stream is missing from the list after a loss of entries, or if a later step has just closed it. */
+  #watch(name: string, id: number): void {
+    if (this.#partition.leases().get(name)?.id === id) this.#leases?.add(name, id)
+    else void this.#abandon(name, id)
+  }
+
+  async #abandon(name: string, streamId: number): Promise<void> {
+    const isListed = this.#partition.leases().get(name)?.id === streamId
+    try {
+      await this.#currentLeader().decide({ name, step: { type: 'abandon', streamId, isListed }, data: NO_DATA })
+    } catch (error) {
+      // A new leader, a full disk and damage are reported elsewhere.
+      if (!(error instanceof MillraceError))
+        this.#partition.warn(`the lease of stream ${name} cannot be ended: ${String(error)}`)
+    }
+  }
+
+  #endLeader(): void {
+    this.#leader?.end()
+    this.#leases?.end()
     this.#leader = undefined
+    this.#leases = undefined
   }
 
   /** @throws MillraceError unless this replica leads */
@@ -62,8 +117,13 @@ export class PartitionStreams {
     const refusal = this.#partition.notLeading(term)
     if (refusal !== undefined) throw refusal
     if (this.#leader?.term === term && !this.#leader.isOver) return this.#leader
-    this.#leader?.end()
+    this.#endLeader()
     this.#leader = new StreamLeader(this.#partition, term)
+    this.#leases = new LeaseWatch({
+      clock: this.#partition.clock,
+      leases: () => this.#partition.leases(),
+      abandon: (name, id) => this.#abandon(name, id),
+    })
     return this.#leader
   }
 }

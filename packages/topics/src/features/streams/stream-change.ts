@@ -11,7 +11,7 @@ export interface Stream extends StreamView {
 }
 
 /** What a control record says. */
-export type StreamEvent = 'created' | 'closed' | 'deleted' | 'expired' | 'forked' | 'used' | 'released'
+export type StreamEvent = 'created' | 'closed' | 'abandoned' | 'deleted' | 'expired' | 'forked' | 'used' | 'released'
 
 export interface StreamRecord {
   /** Null: a control record. */
@@ -42,17 +42,18 @@ export function applyChange(before: Stream, change: Change, first: number, nowMs
   const { creates = false, data = NO_DATA, event, producer, fork } = change
   const { id, contentType } = before.state
   const records: StreamRecord[] = []
-  let { end } = before.state
+  let { end, bytes } = before.state
   if (creates)
     records.push({ value: null, label: 'created', contentType, note: { id, previous: end, origin: before.origin } })
   for (const value of data.values) {
     records.push({ value, label: data.isPacked ? 'messages' : undefined, contentType, note: { id, previous: end } })
     end = first + records.length - 1
+    if (bytes !== undefined) bytes += value.length
   }
   if (event !== undefined) records.push({ value: null, label: event, contentType, note: { id, previous: end, fork } })
   const last = records.pop()!
   const newest = first + records.length
-  const state = { ...before.state, ...change.state, end }
+  const state = { ...before.state, ...change.state, end, bytes }
   const { after, note } = noteProducer(before.producers, producer, newest)
   records.push({ ...last, note: { ...last.note, ...note, state } })
   return { stream: { state, origin: before.origin, newest, updateTimeMs: nowMs, producers: after }, records }

@@ -4,16 +4,16 @@
  * Expiry is a deletion that the first step after its time writes, so a stream that was called expired never comes back.
  */
 import { MillraceError } from '@millrace/record'
-import { mediaTypeOf, type StreamData } from './stream-body.ts'
+import { mediaTypeOf, NO_DATA, type StreamData } from './stream-body.ts'
 import { applyChange, type Change, type Stream, type StreamRecord } from './stream-change.ts'
-import { streamOffset } from './stream-offset.ts'
+import { streamOffset, WIDE_ID_MIN } from './stream-offset.ts'
 import { judgeProducer, NO_PRODUCERS } from './stream-producers.ts'
-import type { StreamState } from './stream-state.ts'
-import type { AppendStep, CreateStep, PartStep, StreamStep } from './stream-step.ts'
+import { hasOpenLease, type StreamState } from './stream-state.ts'
+import type { AppendStep, CreateStep, PartStep, RenewStep, StreamStep } from './stream-step.ts'
 
 export interface Question {
   readonly name: string
-  readonly step: Exclude<StreamStep, PartStep>
+  readonly step: Exclude<StreamStep, PartStep | RenewStep>
   /** The body of the step. */
   readonly data: StreamData
 }
@@ -91,6 +91,8 @@ function judge({ name, step, data }: Question, stream: Stream | undefined, offse
     const isCurrent = stream?.state.isDeleted === true && stream.state.lastFork === step.from
     return isCurrent ? { change: { event: 'released', state: { lastFork: step.to } } } : {}
   }
+  if (stream === undefined && step.type === 'abandon' && step.isListed)
+    return expireRemoved(step.streamId, offset, nowMs)
   if (stream === undefined)
     return step.type === 'create' ? create(step, data, offset, nowMs) : { refusal: unknownStream(name) }
   const { state } = stream
@@ -102,6 +104,8 @@ function judge({ name, step, data }: Question, stream: Stream | undefined, offse
   switch (step.type) {
     case 'append':
       return append(name, step, data, stream)
+    case 'abandon':
+      return hasOpenLease(state) ? { change: { event: 'abandoned', state: { isClosed: true, isAbandoned: true } } } : {}
     case 'delete':
       return { change: { event: 'deleted', state: { isDeleted: true } } }
     case 'fork': {
@@ -116,8 +120,8 @@ function judge({ name, step, data }: Question, stream: Stream | undefined, offse
   }
 }
 
-function create(step: CreateStep, data: StreamData, offset: number, nowMs: number): Verdict {
-  const { id, contentType, ttlSeconds, expireTimeMs, isClosed, origin } = step
+function create(step: Omit<CreateStep, 'type' | 'body'>, data: StreamData, offset: number, nowMs: number): Verdict {
+  const { id, contentType, ttlSeconds, expireTimeMs, isClosed, origin, leaseMs } = step
   const state: StreamState = {
     id,
     generation: origin?.parts.length ?? 0,
@@ -129,7 +133,10 @@ function create(step: CreateStep, data: StreamData, offset: number, nowMs: numbe
     created: offset,
     end: offset,
     isClosed,
+    isAbandoned: false,
     isDeleted: false,
+    leaseMs,
+    bytes: id < WIDE_ID_MIN ? undefined : 0,
     order: undefined,
     lastFork: undefined,
   }
@@ -137,6 +144,13 @@ function create(step: CreateStep, data: StreamData, offset: number, nowMs: numbe
     created: { state, origin, newest: offset, updateTimeMs: nowMs, producers: NO_PRODUCERS },
     change: { creates: true, data, event: isClosed ? 'closed' : undefined },
   }
+}
+
+/** Retention has removed all records of a stream with a lease. Only a further record takes it off the list of leases. */
+function expireRemoved(id: number, offset: number, nowMs: number): Verdict {
+  const settings = { contentType: '', ttlSeconds: undefined, expireTimeMs: undefined, origin: undefined }
+  const verdict = create({ ...settings, id, isClosed: false }, NO_DATA, offset, nowMs)
+  return { ...verdict, change: { event: 'expired', state: { isDeleted: true } } }
 }
 
 function append(name: string, step: AppendStep, data: StreamData, { state, producers }: Stream): Verdict {
@@ -149,7 +163,13 @@ function append(name: string, step: AppendStep, data: StreamData, { state, produ
   if (state.isClosed) {
     if (!hasData) return { producerSequence: producer?.sequence }
     const details = { stream: name, offset: streamOffset(state, state.end) }
-    return { refusal: new MillraceError('STREAM_CLOSED', `stream ${name} is closed`, { details }) }
+    return {
+      refusal: new MillraceError(
+        'STREAM_CLOSED',
+        `stream ${name} is closed${state.isAbandoned ? ', because its lease has ended' : ''}`,
+        { details },
+      ),
+    }
   }
   if (hasData && mediaTypeOf(step.contentType) !== mediaTypeOf(state.contentType))
     return conflict(name, `has the content type ${state.contentType}, not ${step.contentType}`)

@@ -21,7 +21,7 @@ export interface StreamPlace {
 export type ReadStart = StreamPlace | 'beginning' | 'now'
 
 export const STREAM_ID_MAX = 9_999_999_999_999
-const WIDE_ID_MIN = 1_000_000_000_000
+export const WIDE_ID_MIN = 1_000_000_000_000
 const WIDE_IDS_LEVEL = 17
 
 /** The id of a new stream. @param random a uniform whole number of 48 bits */

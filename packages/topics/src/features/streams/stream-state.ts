@@ -23,7 +23,12 @@ export interface StreamState {
   /** Its last record with data; `created` while it has none. */
   readonly end: number
   readonly isClosed: boolean
+  /** It is closed because its lease has ended. */
+  readonly isAbandoned: boolean
   readonly isDeleted: boolean
+  readonly leaseMs: number | undefined
+  /** The size of its own data. Undefined for streams from before feature level 17. */
+  readonly bytes: number | undefined
   /** The last value of `Stream-Seq`. */
   readonly order: string | undefined
   /** The record that notes the newest fork which may still exist. */
@@ -73,6 +78,10 @@ export interface StreamNote {
   readonly fork?: StreamFork | undefined
 }
 
+export function hasOpenLease(state: StreamState | undefined): state is StreamState & { readonly leaseMs: number } {
+  return state?.leaseMs !== undefined && !state.isClosed && !state.isDeleted
+}
+
 export function encodeStreamState(note: StreamNote, offset: number): Uint8Array {
   return toBinary(StreamStateSchema, stateMessage(note, offset))
 }
@@ -99,11 +108,14 @@ export function stateMessage(note: StreamNote, offset: number): StateMessage {
   message.age = BigInt(offset - state.created)
   message.createTime = BigInt(state.createTimeMs)
   message.isClosed = state.isClosed
+  message.isAbandoned = state.isAbandoned
   message.isDeleted = state.isDeleted
   message.generation = state.generation
   message.isFork = state.isFork
   if (state.ttlSeconds !== undefined) message.ttlSeconds = BigInt(state.ttlSeconds)
   if (state.expireTimeMs !== undefined) message.expireTime = BigInt(state.expireTimeMs)
+  if (state.leaseMs !== undefined) message.leaseMs = state.leaseMs
+  if (state.bytes !== undefined) message.bytes = BigInt(state.bytes)
   if (state.order !== undefined) message.order = state.order
   if (state.lastFork !== undefined) message.lastFork = BigInt(state.lastFork)
   if (note.earlierProducers !== undefined) message.earlierProducers = BigInt(note.earlierProducers)
@@ -128,6 +140,9 @@ export function noteOf(message: StateMessage, offset: number, isControl: boolean
     end: isControl ? previous : offset,
     isClosed: message.isClosed,
     isDeleted: message.isDeleted,
+    isAbandoned: message.isAbandoned,
+    leaseMs: message.leaseMs,
+    bytes: optionalNumber(message.bytes),
     order: message.order,
     lastFork: optionalNumber(message.lastFork),
   }

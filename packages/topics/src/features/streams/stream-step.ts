@@ -1,5 +1,5 @@
 /** What the leader of a partition is asked about a stream, and what it answers. Nodes make the calls of users out of these. */
-import { LIMITS, MillraceError, validateStreamName } from '@millrace/record'
+import { checkNumber, LIMITS, MillraceError, validateStreamName } from '@millrace/record'
 import { type ReadStart, STREAM_ID_MAX, type StreamPlace } from './stream-offset.ts'
 import type { StreamFork, StreamOrigin, StreamProducer, StreamState } from './stream-state.ts'
 
@@ -16,6 +16,22 @@ export interface CreateStep extends StreamSettings {
   readonly id: number
   readonly body: Uint8Array
   readonly origin: StreamOrigin | undefined
+  readonly leaseMs?: number | undefined
+}
+
+/** Closes the stream if it is open and has a lease. */
+export interface AbandonStep {
+  readonly type: 'abandon'
+  readonly streamId: number
+  /** Set by the leader: the partition lists the lease, even if the stream has no records any more. */
+  readonly isListed?: boolean
+}
+
+/** Renews the leases of streams in one partition, by their ids. It has no name of a stream, and stores nothing. */
+export interface RenewStep {
+  readonly type: 'renew'
+  readonly partition: number
+  readonly ids: number[]
 }
 
 export interface BoundStep {
@@ -73,6 +89,8 @@ export type StreamStep =
   | ReleaseStep
   | ReadStep
   | PartStep
+  | AbandonStep
+  | RenewStep
   | (BoundStep & { readonly type: 'delete' })
   | (BoundStep & { readonly type: 'describe' })
   /** The newest forks of a stream, also of a deleted one. */
@@ -106,6 +124,8 @@ export interface StepAnswer {
   readonly producerSequence?: number | undefined
   readonly chunks?: readonly StoredChunk[] | undefined
   readonly forks?: readonly StreamFork[] | undefined
+  /** The ids in a renewal that have no lease. */
+  readonly ended?: number[] | undefined
 }
 
 /** Whether a step may be sent again when it is not known what has become of it. */
@@ -116,13 +136,13 @@ export function isRepeatable(step: StreamStep): boolean {
 
 /** Checks all but the content of a body. @throws MillraceError INVALID_NAME, INVALID_ARGUMENT, RECORD_TOO_LARGE */
 export function checkStep(name: string, step: StreamStep): void {
-  validateStreamName(name)
+  if (step.type !== 'renew') validateStreamName(name)
   if (step.type === 'create') checkCreate(step)
   else if (step.type === 'append') checkAppend(step)
   else if (step.type === 'fork') validateStreamName(step.fork.name)
 }
 
-function checkCreate({ id, contentType, ttlSeconds, expireTimeMs, body, origin }: CreateStep): void {
+function checkCreate({ id, contentType, ttlSeconds, expireTimeMs, body, origin, leaseMs, isClosed }: CreateStep): void {
   if (!(Number.isInteger(id) && id >= 1 && id <= STREAM_ID_MAX)) throw invalid(`${id} is no id of a stream`)
   checkContentType(contentType)
   checkBody(body)
@@ -131,6 +151,9 @@ function checkCreate({ id, contentType, ttlSeconds, expireTimeMs, body, origin }
   if (ttlSeconds !== undefined) checkWhole('the time to live', ttlSeconds)
   if (expireTimeMs !== undefined && !(Number.isInteger(expireTimeMs) && Math.abs(expireTimeMs) <= 8.64e15))
     throw invalid(`the time at which the stream expires: ${expireTimeMs} is no whole number of ms since 1970`)
+  if (leaseMs !== undefined) checkNumber('leaseMs', leaseMs)
+  if (leaseMs !== undefined && (body.length > 0 || isClosed || origin !== undefined))
+    throw invalid('a stream with a lease begins empty and open, and is no fork')
   if (origin === undefined) return
   if (origin.parts.length > LIMITS.streamSourcesMax)
     throw invalid(`a fork can inherit from ${LIMITS.streamSourcesMax} streams at most (streamSourcesMax)`)

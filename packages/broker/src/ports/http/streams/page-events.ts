@@ -51,7 +51,8 @@ export class PageEvents {
     if (data === '' && !isClosed && offset === this.#offset && isUpToDate === this.#isUpToDate) return NO_NEWS
     this.#offset = offset
     this.#isUpToDate = isUpToDate
-    const state = isClosed ? '"streamClosed":true' : `"streamCursor":"${this.#cursor}"`
+    const end = page.isAbandoned ? '"streamClosed":true,"streamAbandoned":true' : '"streamClosed":true'
+    const state = isClosed ? end : `"streamCursor":"${this.#cursor}"`
     const control = `{"streamNextOffset":"${offset}",${state}${isUpToDate ? ',"upToDate":true' : ''}}`
     const first = data === '' ? '' : `event: data\ndata:${data}\nid:${offset}\n\n`
     const id = isClosed ? `id:${CLOSED_ID}\n` : data === '' ? `id:${offset}\n` : ''

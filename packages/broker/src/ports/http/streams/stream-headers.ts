@@ -1,4 +1,5 @@
 /** Headers of answers about streams. */
+import type { StreamPage } from '../../../features/streams/streams.ts'
 
 export type AnswerHeaders = Record<string, string>
 
@@ -10,12 +11,17 @@ export const STREAM_REQUEST_HEADERS: string =
 /** What they may read. */
 export const STREAM_ANSWER_HEADERS: string =
   'etag, location, stream-next-offset, stream-cursor, stream-up-to-date, stream-closed, stream-ttl, stream-expires-at, ' +
-  'stream-sse-data-encoding, producer-epoch, producer-seq, producer-expected-seq, producer-received-seq'
+  'stream-abandoned, stream-sse-data-encoding, producer-epoch, producer-seq, producer-expected-seq, producer-received-seq'
 
 /** What every answer about a stream has. */
-export function positionHeaders({ offset, isClosed }: { offset: string; isClosed: boolean }): AnswerHeaders {
+export function positionHeaders({
+  offset,
+  isClosed,
+  isAbandoned,
+}: Pick<StreamPage, 'offset' | 'isClosed' | 'isAbandoned'>): AnswerHeaders {
   const headers: AnswerHeaders = { 'stream-next-offset': offset, 'x-content-type-options': 'nosniff' }
   if (isClosed) headers['stream-closed'] = 'true'
+  if (isAbandoned) headers['stream-abandoned'] = 'true'
   return headers
 }
 

@@ -10,7 +10,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/stream_state.proto.
  */
 export const file_millrace_v1alpha1_stream_state: GenFile = /*@__PURE__*/
-  fileDesc("CiRtaWxscmFjZS92MWFscGhhMS9zdHJlYW1fc3RhdGUucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIp8ECgtTdHJlYW1TdGF0ZRIKCgJpZBgBIAEoBBILCgNnYXAYAiABKAQSEQoJY29udGludWVzGAMgASgIEhQKDGNvbnRlbnRfdHlwZRgEIAEoCRILCgNhZ2UYBSABKAQSEwoLY3JlYXRlX3RpbWUYBiABKAMSGAoLdHRsX3NlY29uZHMYByABKARIAIgBARIYCgtleHBpcmVfdGltZRgIIAEoA0gBiAEBEhEKCWlzX2Nsb3NlZBgJIAEoCBISCgppc19kZWxldGVkGAogASgIEhIKBW9yZGVyGAsgASgJSAKIAQESNAoJcHJvZHVjZXJzGAwgAygLMiEubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtUHJvZHVjZXISHgoRZWFybGllcl9wcm9kdWNlcnMYDSABKARIA4gBARIWCglsYXN0X2ZvcmsYDiABKARIBIgBARISCgpnZW5lcmF0aW9uGA8gASgNEg8KB2lzX2ZvcmsYECABKAgSLwoGb3JpZ2luGBEgASgLMh8ubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtT3JpZ2luEisKBGZvcmsYEiABKAsyHS5taWxscmFjZS52MWFscGhhMS5TdHJlYW1Gb3JrQg4KDF90dGxfc2Vjb25kc0IOCgxfZXhwaXJlX3RpbWVCCAoGX29yZGVyQhQKEl9lYXJsaWVyX3Byb2R1Y2Vyc0IMCgpfbGFzdF9mb3JrIj0KDlN0cmVhbVByb2R1Y2VyEgoKAmlkGAEgASgJEg0KBWVwb2NoGAIgASgEEhAKCHNlcXVlbmNlGAMgASgEInAKDFN0cmVhbU9yaWdpbhIOCgZzb3VyY2UYASABKAkSDgoGb2Zmc2V0GAIgASgJEhIKCnN1Yl9vZmZzZXQYAyABKA0SLAoFcGFydHMYBCADKAsyHS5taWxscmFjZS52MWFscGhhMS5TdHJlYW1QYXJ0IkQKClN0cmVhbVBhcnQSDAoEbmFtZRgBIAEoCRIKCgJpZBgCIAEoBBIPCgdjcmVhdGVkGAMgASgEEgsKA2VuZBgEIAEoBCJKCgpTdHJlYW1Gb3JrEgwKBG5hbWUYASABKAkSCgoCaWQYAiABKAQSFQoIcHJldmlvdXMYAyABKARIAIgBAUILCglfcHJldmlvdXNiBnByb3RvMw");
+  fileDesc("CiRtaWxscmFjZS92MWFscGhhMS9zdHJlYW1fc3RhdGUucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIvcECgtTdHJlYW1TdGF0ZRIKCgJpZBgBIAEoBBILCgNnYXAYAiABKAQSEQoJY29udGludWVzGAMgASgIEhQKDGNvbnRlbnRfdHlwZRgEIAEoCRILCgNhZ2UYBSABKAQSEwoLY3JlYXRlX3RpbWUYBiABKAMSGAoLdHRsX3NlY29uZHMYByABKARIAIgBARIYCgtleHBpcmVfdGltZRgIIAEoA0gBiAEBEhEKCWlzX2Nsb3NlZBgJIAEoCBISCgppc19kZWxldGVkGAogASgIEhIKBW9yZGVyGAsgASgJSAKIAQESNAoJcHJvZHVjZXJzGAwgAygLMiEubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtUHJvZHVjZXISHgoRZWFybGllcl9wcm9kdWNlcnMYDSABKARIA4gBARIWCglsYXN0X2ZvcmsYDiABKARIBIgBARISCgpnZW5lcmF0aW9uGA8gASgNEg8KB2lzX2ZvcmsYECABKAgSLwoGb3JpZ2luGBEgASgLMh8ubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtT3JpZ2luEisKBGZvcmsYEiABKAsyHS5taWxscmFjZS52MWFscGhhMS5TdHJlYW1Gb3JrEhUKCGxlYXNlX21zGBMgASgNSAWIAQESFAoMaXNfYWJhbmRvbmVkGBQgASgIEhIKBWJ5dGVzGBUgASgESAaIAQFCDgoMX3R0bF9zZWNvbmRzQg4KDF9leHBpcmVfdGltZUIICgZfb3JkZXJCFAoSX2VhcmxpZXJfcHJvZHVjZXJzQgwKCl9sYXN0X2ZvcmtCCwoJX2xlYXNlX21zQggKBl9ieXRlcyI9Cg5TdHJlYW1Qcm9kdWNlchIKCgJpZBgBIAEoCRINCgVlcG9jaBgCIAEoBBIQCghzZXF1ZW5jZRgDIAEoBCJwCgxTdHJlYW1PcmlnaW4SDgoGc291cmNlGAEgASgJEg4KBm9mZnNldBgCIAEoCRISCgpzdWJfb2Zmc2V0GAMgASgNEiwKBXBhcnRzGAQgAygLMh0ubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtUGFydCJECgpTdHJlYW1QYXJ0EgwKBG5hbWUYASABKAkSCgoCaWQYAiABKAQSDwoHY3JlYXRlZBgDIAEoBBILCgNlbmQYBCABKAQiSgoKU3RyZWFtRm9yaxIMCgRuYW1lGAEgASgJEgoKAmlkGAIgASgEEhUKCHByZXZpb3VzGAMgASgESACIAQFCCwoJX3ByZXZpb3VzIigKCExlYXNlUm93EgoKAmlkGAEgASgEEhAKCGxlYXNlX21zGAIgASgNYgZwcm90bzM");
 
 /**
  * What a record says about its stream, as of that record (docs/internals/streams.md). Offsets are those of the partition.
@@ -133,6 +133,27 @@ export type StreamState = Message<"millrace.v1alpha1.StreamState"> & {
    * @generated from field: millrace.v1alpha1.StreamFork fork = 18;
    */
   fork?: StreamFork | undefined;
+
+  /**
+   * The leader closes the stream when its creator has not renewed the lease for so long.
+   *
+   * @generated from field: optional uint32 lease_ms = 19;
+   */
+  leaseMs?: number | undefined;
+
+  /**
+   * The stream is closed because its lease has ended.
+   *
+   * @generated from field: bool is_abandoned = 20;
+   */
+  isAbandoned: boolean;
+
+  /**
+   * The size of its own data. Only streams with ids from 10^12 on have it.
+   *
+   * @generated from field: optional uint64 bytes = 21;
+   */
+  bytes?: bigint | undefined;
 };
 
 /**
@@ -267,4 +288,28 @@ export type StreamFork = Message<"millrace.v1alpha1.StreamFork"> & {
  */
 export const StreamForkSchema: GenMessage<StreamFork> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_stream_state, 4);
+
+/**
+ * An open stream with a lease, in a checkpoint. Its key is `L` and the name of the stream.
+ *
+ * @generated from message millrace.v1alpha1.LeaseRow
+ */
+export type LeaseRow = Message<"millrace.v1alpha1.LeaseRow"> & {
+  /**
+   * @generated from field: uint64 id = 1;
+   */
+  id: bigint;
+
+  /**
+   * @generated from field: uint32 lease_ms = 2;
+   */
+  leaseMs: number;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.LeaseRow.
+ * Use `create(LeaseRowSchema)` to create a new message.
+ */
+export const LeaseRowSchema: GenMessage<LeaseRow> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_stream_state, 5);
 

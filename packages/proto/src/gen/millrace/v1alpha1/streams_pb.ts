@@ -11,7 +11,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/streams.proto.
  */
 export const file_millrace_v1alpha1_streams: GenFile = /*@__PURE__*/
-  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9zdHJlYW1zLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSL6AQoKU3RyZWFtSW5mbxIMCgRuYW1lGAEgASgJEhQKDGNvbnRlbnRfdHlwZRgCIAEoCRIOCgZvZmZzZXQYAyABKAkSEQoJaXNfY2xvc2VkGAQgASgIEhgKC3R0bF9zZWNvbmRzGAUgASgESACIAQESGAoLZXhwaXJlX3RpbWUYBiABKANIAYgBARITCgtjcmVhdGVfdGltZRgHIAEoAxITCgt1cGRhdGVfdGltZRgIIAEoAxIRCglwYXJ0aXRpb24YCSABKA0SFAoMcmV0ZW50aW9uX21zGAogASgEQg4KDF90dGxfc2Vjb25kc0IOCgxfZXhwaXJlX3RpbWUi6wEKE0NyZWF0ZVN0cmVhbVJlcXVlc3QSDQoFdG9waWMYASABKAkSDgoGc3RyZWFtGAIgASgJEhQKDGNvbnRlbnRfdHlwZRgDIAEoCRIYCgt0dGxfc2Vjb25kcxgEIAEoBEgAiAEBEhgKC2V4cGlyZV90aW1lGAUgASgDSAGIAQESEQoJaXNfY2xvc2VkGAYgASgIEgwKBGJvZHkYByABKAwSKgoEZm9yaxgIIAEoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkZvcmtQb2ludEIOCgxfdHRsX3NlY29uZHNCDgoMX2V4cGlyZV90aW1lIlIKCUZvcmtQb2ludBIOCgZzb3VyY2UYASABKAkSDgoGb2Zmc2V0GAIgASgJEhIKCnN1Yl9vZmZzZXQYAyABKA0SEQoJc291cmNlX2lkGAQgASgEImoKFENyZWF0ZVN0cmVhbVJlc3BvbnNlEisKBGluZm8YASABKAsyHS5taWxscmFjZS52MWFscGhhMS5TdHJlYW1JbmZvEhIKCmlzX2NyZWF0ZWQYAiABKAgSEQoJc291cmNlX2lkGAMgASgEItYBChVBcHBlbmRUb1N0cmVhbVJlcXVlc3QSDQoFdG9waWMYASABKAkSDgoGc3RyZWFtGAIgASgJEhQKDGNvbnRlbnRfdHlwZRgDIAEoCRIMCgRib2R5GAQgASgMEg4KBmNsb3NlcxgFIAEoCBITCgtwcm9kdWNlcl9pZBgGIAEoCRIWCg5wcm9kdWNlcl9lcG9jaBgHIAEoBBIZChFwcm9kdWNlcl9zZXF1ZW5jZRgIIAEoBBIPCgdjcmVhdGVzGAkgASgIEhEKCXN0cmVhbV9pZBgKIAEoBCJ3ChZBcHBlbmRUb1N0cmVhbVJlc3BvbnNlEg4KBm9mZnNldBgBIAEoCRIRCglpc19jbG9zZWQYAiABKAgSFAoMaXNfZHVwbGljYXRlGAMgASgIEhYKCWlzX2xlYWRlchgEIAEoCEgAiAEBQgwKCl9pc19sZWFkZXIiRwoTRGVsZXRlU3RyZWFtUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIOCgZzdHJlYW0YAiABKAkSEQoJc3RyZWFtX2lkGAMgASgEIhYKFERlbGV0ZVN0cmVhbVJlc3BvbnNlIjYKFURlc2NyaWJlU3RyZWFtUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIOCgZzdHJlYW0YAiABKAkiRQoWRGVzY3JpYmVTdHJlYW1SZXNwb25zZRIrCgRpbmZvGAEgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtSW5mbyJOChFSZWFkU3RyZWFtUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIOCgZzdHJlYW0YAiABKAkSDAoEZnJvbRgDIAEoCRIMCgRsaXZlGAQgASgIIt4BChJSZWFkU3RyZWFtUmVzcG9uc2USLgoGY2h1bmtzGAEgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtQ2h1bmsSDgoGb2Zmc2V0GAIgASgJEhUKDWlzX3VwX3RvX2RhdGUYAyABKAgSEQoJaXNfY2xvc2VkGAQgASgIEhQKDGNvbnRlbnRfdHlwZRgFIAEoCRIPCgdpZGxlX21zGAYgASgNEhYKCWlzX2xlYWRlchgHIAEoCEgAiAEBEhEKCXN0cmVhbV9pZBgIIAEoBEIMCgpfaXNfbGVhZGVyIlEKC1N0cmVhbUNodW5rEgwKBGRhdGEYASABKAwSDgoGb2Zmc2V0GAIgASgJEhEKCXRpbWVzdGFtcBgDIAEoAxIRCglpc19wYWNrZWQYBCABKAgibwoSTGlzdFN0cmVhbXNSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg4KBnByZWZpeBgCIAEoCRISCgVzaW5jZRgDIAEoA0gAiAEBEg4KBmN1cnNvchgEIAEoDBIMCgRzaXplGAUgASgNQggKBl9zaW5jZSJ6ChNMaXN0U3RyZWFtc1Jlc3BvbnNlEi4KB3N0cmVhbXMYASADKAsyHS5taWxscmFjZS52MWFscGhhMS5TdHJlYW1JbmZvEg4KBmN1cnNvchgCIAEoDBIMCgRsZWZ0GAMgASgEEhUKDWlzX2luY29tcGxldGUYBCABKAgiUwoQU3RyZWFtTGlzdEN1cnNvchIQCgh0b3BpY19pZBgBIAEoBBItCgRlbmRzGAIgAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuUGFydGl0aW9uRW5kIjsKDFBhcnRpdGlvbkVuZBIRCglwYXJ0aXRpb24YASABKA0SEAoDZW5kGAIgASgESACIAQFCBgoEX2VuZCK+AQoURmluZENyZWF0aW9uc1JlcXVlc3QSDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQSLQoEZW5kcxgDIAMoCzIfLm1pbGxyYWNlLnYxYWxwaGExLlBhcnRpdGlvbkVuZBIOCgZwcmVmaXgYBCABKAkSEgoFc2luY2UYBSABKANIAIgBARIVCg1jcmVhdGlvbnNfbWF4GAYgASgNEhEKCWJ5dGVzX21heBgHIAEoDUIICgZfc2luY2UiUgoVRmluZENyZWF0aW9uc1Jlc3BvbnNlEjkKCnBhcnRpdGlvbnMYASADKAsyJS5taWxscmFjZS52MWFscGhhMS5QYXJ0aXRpb25DcmVhdGlvbnMiogEKElBhcnRpdGlvbkNyZWF0aW9ucxIRCglwYXJ0aXRpb24YASABKA0SNAoJY3JlYXRpb25zGAIgAygLMiEubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtQ3JlYXRpb24SDQoFZmlyc3QYAyABKAQSCwoDZW5kGAQgASgEEhAKCGVuZF90aW1lGAUgASgDEhUKDWlzX2luY29tcGxldGUYBiABKAgiTQoOU3RyZWFtQ3JlYXRpb24SDAoEbmFtZRgBIAEoCRIKCgJpZBgCIAEoBBIOCgZvZmZzZXQYAyABKAQSEQoJdGltZXN0YW1wGAQgASgDMugFCg1TdHJlYW1TZXJ2aWNlEmUKDENyZWF0ZVN0cmVhbRImLm1pbGxyYWNlLnYxYWxwaGExLkNyZWF0ZVN0cmVhbVJlcXVlc3QaJy5taWxscmFjZS52MWFscGhhMS5DcmVhdGVTdHJlYW1SZXNwb25zZSIE4OAYARJrCg5BcHBlbmRUb1N0cmVhbRIoLm1pbGxyYWNlLnYxYWxwaGExLkFwcGVuZFRvU3RyZWFtUmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLkFwcGVuZFRvU3RyZWFtUmVzcG9uc2UiBODgGAESZQoMRGVsZXRlU3RyZWFtEiYubWlsbHJhY2UudjFhbHBoYTEuRGVsZXRlU3RyZWFtUmVxdWVzdBonLm1pbGxyYWNlLnYxYWxwaGExLkRlbGV0ZVN0cmVhbVJlc3BvbnNlIgTg4BgBEmsKDkRlc2NyaWJlU3RyZWFtEigubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVTdHJlYW1SZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVTdHJlYW1SZXNwb25zZSIE4OAYAhJhCgpSZWFkU3RyZWFtEiQubWlsbHJhY2UudjFhbHBoYTEuUmVhZFN0cmVhbVJlcXVlc3QaJS5taWxscmFjZS52MWFscGhhMS5SZWFkU3RyZWFtUmVzcG9uc2UiBODgGAIwARJiCgtMaXN0U3RyZWFtcxIlLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RTdHJlYW1zUmVxdWVzdBomLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RTdHJlYW1zUmVzcG9uc2UiBODgGAISaAoNRmluZENyZWF0aW9ucxInLm1pbGxyYWNlLnYxYWxwaGExLkZpbmRDcmVhdGlvbnNSZXF1ZXN0GigubWlsbHJhY2UudjFhbHBoYTEuRmluZENyZWF0aW9uc1Jlc3BvbnNlIgTg4BhmYgZwcm90bzM", [file_millrace_v1alpha1_permissions]);
+  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9zdHJlYW1zLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSLSAgoKU3RyZWFtSW5mbxIMCgRuYW1lGAEgASgJEhQKDGNvbnRlbnRfdHlwZRgCIAEoCRIOCgZvZmZzZXQYAyABKAkSEQoJaXNfY2xvc2VkGAQgASgIEhgKC3R0bF9zZWNvbmRzGAUgASgESACIAQESGAoLZXhwaXJlX3RpbWUYBiABKANIAYgBARITCgtjcmVhdGVfdGltZRgHIAEoAxITCgt1cGRhdGVfdGltZRgIIAEoAxIRCglwYXJ0aXRpb24YCSABKA0SFAoMcmV0ZW50aW9uX21zGAogASgEEhQKDGlzX2FiYW5kb25lZBgLIAEoCBIVCghsZWFzZV9tcxgMIAEoDUgCiAEBEhIKBWJ5dGVzGA0gASgESAOIAQFCDgoMX3R0bF9zZWNvbmRzQg4KDF9leHBpcmVfdGltZUILCglfbGVhc2VfbXNCCAoGX2J5dGVzIp4CChNDcmVhdGVTdHJlYW1SZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg4KBnN0cmVhbRgCIAEoCRIUCgxjb250ZW50X3R5cGUYAyABKAkSGAoLdHRsX3NlY29uZHMYBCABKARIAIgBARIYCgtleHBpcmVfdGltZRgFIAEoA0gBiAEBEhEKCWlzX2Nsb3NlZBgGIAEoCBIMCgRib2R5GAcgASgMEioKBGZvcmsYCCABKAsyHC5taWxscmFjZS52MWFscGhhMS5Gb3JrUG9pbnQSFQoIbGVhc2VfbXMYCSABKA1IAogBARINCgVub25jZRgKIAEoDEIOCgxfdHRsX3NlY29uZHNCDgoMX2V4cGlyZV90aW1lQgsKCV9sZWFzZV9tcyJSCglGb3JrUG9pbnQSDgoGc291cmNlGAEgASgJEg4KBm9mZnNldBgCIAEoCRISCgpzdWJfb2Zmc2V0GAMgASgNEhEKCXNvdXJjZV9pZBgEIAEoBCJqChRDcmVhdGVTdHJlYW1SZXNwb25zZRIrCgRpbmZvGAEgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtSW5mbxISCgppc19jcmVhdGVkGAIgASgIEhEKCXNvdXJjZV9pZBgDIAEoBCLoAQoVQXBwZW5kVG9TdHJlYW1SZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg4KBnN0cmVhbRgCIAEoCRIUCgxjb250ZW50X3R5cGUYAyABKAkSDAoEYm9keRgEIAEoDBIOCgZjbG9zZXMYBSABKAgSEwoLcHJvZHVjZXJfaWQYBiABKAkSFgoOcHJvZHVjZXJfZXBvY2gYByABKAQSGQoRcHJvZHVjZXJfc2VxdWVuY2UYCCABKAQSDwoHY3JlYXRlcxgJIAEoCBIRCglzdHJlYW1faWQYCiABKAQSEAoIYWJhbmRvbnMYCyABKAgidwoWQXBwZW5kVG9TdHJlYW1SZXNwb25zZRIOCgZvZmZzZXQYASABKAkSEQoJaXNfY2xvc2VkGAIgASgIEhQKDGlzX2R1cGxpY2F0ZRgDIAEoCBIWCglpc19sZWFkZXIYBCABKAhIAIgBAUIMCgpfaXNfbGVhZGVyIlQKElJlbmV3TGVhc2VzUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIOCgZzdHJlYW0YAiABKAkSCwoDaWRzGAMgAygBEhIKCnBhcnRpdGlvbnMYBCADKA0iSgoTUmVuZXdMZWFzZXNSZXNwb25zZRINCgVlbmRlZBgBIAMoARIWCglpc19sZWFkZXIYAiABKAhIAIgBAUIMCgpfaXNfbGVhZGVyIkcKE0RlbGV0ZVN0cmVhbVJlcXVlc3QSDQoFdG9waWMYASABKAkSDgoGc3RyZWFtGAIgASgJEhEKCXN0cmVhbV9pZBgDIAEoBCIWChREZWxldGVTdHJlYW1SZXNwb25zZSI2ChVEZXNjcmliZVN0cmVhbVJlcXVlc3QSDQoFdG9waWMYASABKAkSDgoGc3RyZWFtGAIgASgJIkUKFkRlc2NyaWJlU3RyZWFtUmVzcG9uc2USKwoEaW5mbxgBIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLlN0cmVhbUluZm8iTgoRUmVhZFN0cmVhbVJlcXVlc3QSDQoFdG9waWMYASABKAkSDgoGc3RyZWFtGAIgASgJEgwKBGZyb20YAyABKAkSDAoEbGl2ZRgEIAEoCCL0AQoSUmVhZFN0cmVhbVJlc3BvbnNlEi4KBmNodW5rcxgBIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLlN0cmVhbUNodW5rEg4KBm9mZnNldBgCIAEoCRIVCg1pc191cF90b19kYXRlGAMgASgIEhEKCWlzX2Nsb3NlZBgEIAEoCBIUCgxjb250ZW50X3R5cGUYBSABKAkSDwoHaWRsZV9tcxgGIAEoDRIWCglpc19sZWFkZXIYByABKAhIAIgBARIRCglzdHJlYW1faWQYCCABKAQSFAoMaXNfYWJhbmRvbmVkGAkgASgIQgwKCl9pc19sZWFkZXIiUQoLU3RyZWFtQ2h1bmsSDAoEZGF0YRgBIAEoDBIOCgZvZmZzZXQYAiABKAkSEQoJdGltZXN0YW1wGAMgASgDEhEKCWlzX3BhY2tlZBgEIAEoCCJvChJMaXN0U3RyZWFtc1JlcXVlc3QSDQoFdG9waWMYASABKAkSDgoGcHJlZml4GAIgASgJEhIKBXNpbmNlGAMgASgDSACIAQESDgoGY3Vyc29yGAQgASgMEgwKBHNpemUYBSABKA1CCAoGX3NpbmNlInoKE0xpc3RTdHJlYW1zUmVzcG9uc2USLgoHc3RyZWFtcxgBIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLlN0cmVhbUluZm8SDgoGY3Vyc29yGAIgASgMEgwKBGxlZnQYAyABKAQSFQoNaXNfaW5jb21wbGV0ZRgEIAEoCCJTChBTdHJlYW1MaXN0Q3Vyc29yEhAKCHRvcGljX2lkGAEgASgEEi0KBGVuZHMYAiADKAsyHy5taWxscmFjZS52MWFscGhhMS5QYXJ0aXRpb25FbmQiOwoMUGFydGl0aW9uRW5kEhEKCXBhcnRpdGlvbhgBIAEoDRIQCgNlbmQYAiABKARIAIgBAUIGCgRfZW5kIr4BChRGaW5kQ3JlYXRpb25zUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIQCgh0b3BpY19pZBgCIAEoBBItCgRlbmRzGAMgAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuUGFydGl0aW9uRW5kEg4KBnByZWZpeBgEIAEoCRISCgVzaW5jZRgFIAEoA0gAiAEBEhUKDWNyZWF0aW9uc19tYXgYBiABKA0SEQoJYnl0ZXNfbWF4GAcgASgNQggKBl9zaW5jZSJSChVGaW5kQ3JlYXRpb25zUmVzcG9uc2USOQoKcGFydGl0aW9ucxgBIAMoCzIlLm1pbGxyYWNlLnYxYWxwaGExLlBhcnRpdGlvbkNyZWF0aW9ucyKiAQoSUGFydGl0aW9uQ3JlYXRpb25zEhEKCXBhcnRpdGlvbhgBIAEoDRI0CgljcmVhdGlvbnMYAiADKAsyIS5taWxscmFjZS52MWFscGhhMS5TdHJlYW1DcmVhdGlvbhINCgVmaXJzdBgDIAEoBBILCgNlbmQYBCABKAQSEAoIZW5kX3RpbWUYBSABKAMSFQoNaXNfaW5jb21wbGV0ZRgGIAEoCCJNCg5TdHJlYW1DcmVhdGlvbhIMCgRuYW1lGAEgASgJEgoKAmlkGAIgASgEEg4KBm9mZnNldBgDIAEoBBIRCgl0aW1lc3RhbXAYBCABKAMyzAYKDVN0cmVhbVNlcnZpY2USZQoMQ3JlYXRlU3RyZWFtEiYubWlsbHJhY2UudjFhbHBoYTEuQ3JlYXRlU3RyZWFtUmVxdWVzdBonLm1pbGxyYWNlLnYxYWxwaGExLkNyZWF0ZVN0cmVhbVJlc3BvbnNlIgTg4BgBEmsKDkFwcGVuZFRvU3RyZWFtEigubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kVG9TdHJlYW1SZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kVG9TdHJlYW1SZXNwb25zZSIE4OAYARJlCgxEZWxldGVTdHJlYW0SJi5taWxscmFjZS52MWFscGhhMS5EZWxldGVTdHJlYW1SZXF1ZXN0GicubWlsbHJhY2UudjFhbHBoYTEuRGVsZXRlU3RyZWFtUmVzcG9uc2UiBODgGAESYgoLUmVuZXdMZWFzZXMSJS5taWxscmFjZS52MWFscGhhMS5SZW5ld0xlYXNlc1JlcXVlc3QaJi5taWxscmFjZS52MWFscGhhMS5SZW5ld0xlYXNlc1Jlc3BvbnNlIgTg4BgBEmsKDkRlc2NyaWJlU3RyZWFtEigubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVTdHJlYW1SZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVTdHJlYW1SZXNwb25zZSIE4OAYAhJhCgpSZWFkU3RyZWFtEiQubWlsbHJhY2UudjFhbHBoYTEuUmVhZFN0cmVhbVJlcXVlc3QaJS5taWxscmFjZS52MWFscGhhMS5SZWFkU3RyZWFtUmVzcG9uc2UiBODgGAIwARJiCgtMaXN0U3RyZWFtcxIlLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RTdHJlYW1zUmVxdWVzdBomLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RTdHJlYW1zUmVzcG9uc2UiBODgGAISaAoNRmluZENyZWF0aW9ucxInLm1pbGxyYWNlLnYxYWxwaGExLkZpbmRDcmVhdGlvbnNSZXF1ZXN0GigubWlsbHJhY2UudjFhbHBoYTEuRmluZENyZWF0aW9uc1Jlc3BvbnNlIgTg4BhmYgZwcm90bzM", [file_millrace_v1alpha1_permissions]);
 
 /**
  * @generated from message millrace.v1alpha1.StreamInfo
@@ -74,6 +74,25 @@ export type StreamInfo = Message<"millrace.v1alpha1.StreamInfo"> & {
    * @generated from field: uint64 retention_ms = 10;
    */
   retentionMs: bigint;
+
+  /**
+   * It is closed because its lease has ended.
+   *
+   * @generated from field: bool is_abandoned = 11;
+   */
+  isAbandoned: boolean;
+
+  /**
+   * @generated from field: optional uint32 lease_ms = 12;
+   */
+  leaseMs?: number | undefined;
+
+  /**
+   * The size of its own data. Absent for streams from before feature level 17.
+   *
+   * @generated from field: optional uint64 bytes = 13;
+   */
+  bytes?: bigint | undefined;
 };
 
 /**
@@ -130,6 +149,21 @@ export type CreateStreamRequest = Message<"millrace.v1alpha1.CreateStreamRequest
    * @generated from field: millrace.v1alpha1.ForkPoint fork = 8;
    */
   fork?: ForkPoint | undefined;
+
+  /**
+   * The stream is closed as abandoned unless RenewLeases names it so often. It must begin empty and open, and not as a fork. The call
+   * succeeds also if the stream exists and is closed.
+   *
+   * @generated from field: optional uint32 lease_ms = 9;
+   */
+  leaseMs?: number | undefined;
+
+  /**
+   * Random, and the same in each attempt of a call, so that a retry has `is_created` too.
+   *
+   * @generated from field: bytes nonce = 10;
+   */
+  nonce: Uint8Array;
 };
 
 /**
@@ -271,6 +305,13 @@ export type AppendToStreamRequest = Message<"millrace.v1alpha1.AppendToStreamReq
    * @generated from field: uint64 stream_id = 10;
    */
   streamId: bigint;
+
+  /**
+   * Instead of an append: ends the lease of the stream `stream_id` at once.
+   *
+   * @generated from field: bool abandons = 11;
+   */
+  abandons: boolean;
 };
 
 /**
@@ -319,6 +360,68 @@ export const AppendToStreamResponseSchema: GenMessage<AppendToStreamResponse> = 
   messageDesc(file_millrace_v1alpha1_streams, 5);
 
 /**
+ * @generated from message millrace.v1alpha1.RenewLeasesRequest
+ */
+export type RenewLeasesRequest = Message<"millrace.v1alpha1.RenewLeasesRequest"> & {
+  /**
+   * @generated from field: string topic = 1;
+   */
+  topic: string;
+
+  /**
+   * One of the streams, for the permission. The others are named by their ids alone.
+   *
+   * @generated from field: string stream = 2;
+   */
+  stream: string;
+
+  /**
+   * The id of each stream, and its partition. Doubles are exact for ids, and much faster to decode than 64-bit integers.
+   *
+   * @generated from field: repeated double ids = 3;
+   */
+  ids: number[];
+
+  /**
+   * @generated from field: repeated uint32 partitions = 4;
+   */
+  partitions: number[];
+};
+
+/**
+ * Describes the message millrace.v1alpha1.RenewLeasesRequest.
+ * Use `create(RenewLeasesRequestSchema)` to create a new message.
+ */
+export const RenewLeasesRequestSchema: GenMessage<RenewLeasesRequest> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_streams, 6);
+
+/**
+ * @generated from message millrace.v1alpha1.RenewLeasesResponse
+ */
+export type RenewLeasesResponse = Message<"millrace.v1alpha1.RenewLeasesResponse"> & {
+  /**
+   * The streams that are closed or deleted. Those of a partition that has not answered in time are missing.
+   *
+   * @generated from field: repeated double ended = 1;
+   */
+  ended: number[];
+
+  /**
+   * As in AppendToStreamResponse.
+   *
+   * @generated from field: optional bool is_leader = 2;
+   */
+  isLeader?: boolean | undefined;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.RenewLeasesResponse.
+ * Use `create(RenewLeasesResponseSchema)` to create a new message.
+ */
+export const RenewLeasesResponseSchema: GenMessage<RenewLeasesResponse> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_streams, 7);
+
+/**
  * @generated from message millrace.v1alpha1.DeleteStreamRequest
  */
 export type DeleteStreamRequest = Message<"millrace.v1alpha1.DeleteStreamRequest"> & {
@@ -345,7 +448,7 @@ export type DeleteStreamRequest = Message<"millrace.v1alpha1.DeleteStreamRequest
  * Use `create(DeleteStreamRequestSchema)` to create a new message.
  */
 export const DeleteStreamRequestSchema: GenMessage<DeleteStreamRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 6);
+  messageDesc(file_millrace_v1alpha1_streams, 8);
 
 /**
  * @generated from message millrace.v1alpha1.DeleteStreamResponse
@@ -358,7 +461,7 @@ export type DeleteStreamResponse = Message<"millrace.v1alpha1.DeleteStreamRespon
  * Use `create(DeleteStreamResponseSchema)` to create a new message.
  */
 export const DeleteStreamResponseSchema: GenMessage<DeleteStreamResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 7);
+  messageDesc(file_millrace_v1alpha1_streams, 9);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeStreamRequest
@@ -380,7 +483,7 @@ export type DescribeStreamRequest = Message<"millrace.v1alpha1.DescribeStreamReq
  * Use `create(DescribeStreamRequestSchema)` to create a new message.
  */
 export const DescribeStreamRequestSchema: GenMessage<DescribeStreamRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 8);
+  messageDesc(file_millrace_v1alpha1_streams, 10);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeStreamResponse
@@ -397,7 +500,7 @@ export type DescribeStreamResponse = Message<"millrace.v1alpha1.DescribeStreamRe
  * Use `create(DescribeStreamResponseSchema)` to create a new message.
  */
 export const DescribeStreamResponseSchema: GenMessage<DescribeStreamResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 9);
+  messageDesc(file_millrace_v1alpha1_streams, 11);
 
 /**
  * @generated from message millrace.v1alpha1.ReadStreamRequest
@@ -433,7 +536,7 @@ export type ReadStreamRequest = Message<"millrace.v1alpha1.ReadStreamRequest"> &
  * Use `create(ReadStreamRequestSchema)` to create a new message.
  */
 export const ReadStreamRequestSchema: GenMessage<ReadStreamRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 10);
+  messageDesc(file_millrace_v1alpha1_streams, 12);
 
 /**
  * @generated from message millrace.v1alpha1.ReadStreamResponse
@@ -488,6 +591,13 @@ export type ReadStreamResponse = Message<"millrace.v1alpha1.ReadStreamResponse">
    * @generated from field: uint64 stream_id = 8;
    */
   streamId: bigint;
+
+  /**
+   * With `is_closed`: its lease has ended.
+   *
+   * @generated from field: bool is_abandoned = 9;
+   */
+  isAbandoned: boolean;
 };
 
 /**
@@ -495,7 +605,7 @@ export type ReadStreamResponse = Message<"millrace.v1alpha1.ReadStreamResponse">
  * Use `create(ReadStreamResponseSchema)` to create a new message.
  */
 export const ReadStreamResponseSchema: GenMessage<ReadStreamResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 11);
+  messageDesc(file_millrace_v1alpha1_streams, 13);
 
 /**
  * @generated from message millrace.v1alpha1.StreamChunk
@@ -533,7 +643,7 @@ export type StreamChunk = Message<"millrace.v1alpha1.StreamChunk"> & {
  * Use `create(StreamChunkSchema)` to create a new message.
  */
 export const StreamChunkSchema: GenMessage<StreamChunk> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 12);
+  messageDesc(file_millrace_v1alpha1_streams, 14);
 
 /**
  * @generated from message millrace.v1alpha1.ListStreamsRequest
@@ -578,7 +688,7 @@ export type ListStreamsRequest = Message<"millrace.v1alpha1.ListStreamsRequest">
  * Use `create(ListStreamsRequestSchema)` to create a new message.
  */
 export const ListStreamsRequestSchema: GenMessage<ListStreamsRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 13);
+  messageDesc(file_millrace_v1alpha1_streams, 15);
 
 /**
  * @generated from message millrace.v1alpha1.ListStreamsResponse
@@ -617,7 +727,7 @@ export type ListStreamsResponse = Message<"millrace.v1alpha1.ListStreamsResponse
  * Use `create(ListStreamsResponseSchema)` to create a new message.
  */
 export const ListStreamsResponseSchema: GenMessage<ListStreamsResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 14);
+  messageDesc(file_millrace_v1alpha1_streams, 16);
 
 /**
  * What `cursor` holds. Only nodes read it.
@@ -641,7 +751,7 @@ export type StreamListCursor = Message<"millrace.v1alpha1.StreamListCursor"> & {
  * Use `create(StreamListCursorSchema)` to create a new message.
  */
 export const StreamListCursorSchema: GenMessage<StreamListCursor> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 15);
+  messageDesc(file_millrace_v1alpha1_streams, 17);
 
 /**
  * The records of a partition below an offset.
@@ -667,7 +777,7 @@ export type PartitionEnd = Message<"millrace.v1alpha1.PartitionEnd"> & {
  * Use `create(PartitionEndSchema)` to create a new message.
  */
 export const PartitionEndSchema: GenMessage<PartitionEnd> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 16);
+  messageDesc(file_millrace_v1alpha1_streams, 18);
 
 /**
  * @generated from message millrace.v1alpha1.FindCreationsRequest
@@ -716,7 +826,7 @@ export type FindCreationsRequest = Message<"millrace.v1alpha1.FindCreationsReque
  * Use `create(FindCreationsRequestSchema)` to create a new message.
  */
 export const FindCreationsRequestSchema: GenMessage<FindCreationsRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 17);
+  messageDesc(file_millrace_v1alpha1_streams, 19);
 
 /**
  * @generated from message millrace.v1alpha1.FindCreationsResponse
@@ -733,7 +843,7 @@ export type FindCreationsResponse = Message<"millrace.v1alpha1.FindCreationsResp
  * Use `create(FindCreationsResponseSchema)` to create a new message.
  */
 export const FindCreationsResponseSchema: GenMessage<FindCreationsResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 18);
+  messageDesc(file_millrace_v1alpha1_streams, 20);
 
 /**
  * @generated from message millrace.v1alpha1.PartitionCreations
@@ -783,7 +893,7 @@ export type PartitionCreations = Message<"millrace.v1alpha1.PartitionCreations">
  * Use `create(PartitionCreationsSchema)` to create a new message.
  */
 export const PartitionCreationsSchema: GenMessage<PartitionCreations> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 19);
+  messageDesc(file_millrace_v1alpha1_streams, 21);
 
 /**
  * A record that created a stream.
@@ -817,7 +927,7 @@ export type StreamCreation = Message<"millrace.v1alpha1.StreamCreation"> & {
  * Use `create(StreamCreationSchema)` to create a new message.
  */
 export const StreamCreationSchema: GenMessage<StreamCreation> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 20);
+  messageDesc(file_millrace_v1alpha1_streams, 22);
 
 /**
  * Streams: one for each key of a topic with `keys` (docs/concepts/streams.md). Any node takes these calls. Each of them needs
@@ -854,6 +964,16 @@ export const StreamService: GenService<{
     methodKind: "unary";
     input: typeof DeleteStreamRequestSchema;
     output: typeof DeleteStreamResponseSchema;
+  },
+  /**
+   * Renews leases of streams, and stores nothing.
+   *
+   * @generated from rpc millrace.v1alpha1.StreamService.RenewLeases
+   */
+  renewLeases: {
+    methodKind: "unary";
+    input: typeof RenewLeasesRequestSchema;
+    output: typeof RenewLeasesResponseSchema;
   },
   /**
    * Does not count as a use of the stream.

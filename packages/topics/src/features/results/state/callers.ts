@@ -6,9 +6,9 @@ import { create } from '@bufbuild/protobuf'
 import { CallerRowSchema, type Decision } from '@millrace/proto'
 import type { FrameHeader } from '@millrace/record'
 import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
+import { messageCodec, type Row, type RowCodec, RowTable } from '../../../checkpoints/row-table.ts'
 import type { CallPart } from './outbox.ts'
 import { RESULT_LIMITS } from './result-limits.ts'
-import { messageCodec, type Row, type RowCodec, RowTable } from './row-table.ts'
 
 /** Offsets that are none. */
 export const ON_ITS_WAY = -1

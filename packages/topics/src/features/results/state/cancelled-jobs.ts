@@ -8,12 +8,12 @@ import { create } from '@bufbuild/protobuf'
 import { type ClosedFlow, ClosedFlowSchema, NumberListSchema } from '@millrace/proto'
 import type { FlowName } from '@millrace/record'
 import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
+import { messageCodec, type Row, type RowCodec, RowTable } from '../../../checkpoints/row-table.ts'
 import type { GroupChange } from '../../groups/state/consumer-change.ts'
 import type { ConsumerGroupState } from '../../groups/state/consumer-group-state.ts'
 import { flowKey } from './flow-names.ts'
 import { OffsetRanges } from './offset-ranges.ts'
 import { RESULT_LIMITS } from './result-limits.ts'
-import { messageCodec, type Row, type RowCodec, RowTable } from './row-table.ts'
 import { SettledRanges } from './settled-ranges.ts'
 
 export class CancelledJobs {

@@ -12,8 +12,8 @@ import {
   type JobsReport,
 } from '@millrace/proto'
 import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
+import { messageCodec, type Row, RowTable } from '../../../checkpoints/row-table.ts'
 import { RESULT_LIMITS } from './result-limits.ts'
-import { messageCodec, type Row, RowTable } from './row-table.ts'
 
 export function endedOf(counts: JobCounts | undefined): bigint {
   return counts === undefined ? 0n : counts.done + counts.dropped + counts.cancelled + counts.removed

@@ -8,6 +8,7 @@
 import type { AddedJobs, OutcomeName, SentJobs } from '@millrace/proto'
 import type { FlowName } from '@millrace/record'
 import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
+import { type Row, RowTable } from '../../../checkpoints/row-table.ts'
 import type { AcknowledgedJob } from '../../groups/state/consumer-change.ts'
 import type { ConsumerGroupState } from '../../groups/state/consumer-group-state.ts'
 import type { AppliedChange } from '../../groups/state/partition-consumers.ts'
@@ -16,7 +17,6 @@ import { JobIndex } from './job-index.ts'
 import { type EndedJobs, JOBS_CODEC, type JobsOfFlow, noEndedJobs, withAdded } from './jobs-of-flow.ts'
 import { OffsetRanges } from './offset-ranges.ts'
 import { RESULT_LIMITS } from './result-limits.ts'
-import { type Row, RowTable } from './row-table.ts'
 import { SettledRanges } from './settled-ranges.ts'
 
 /** A consumer group, right after an entry has changed it. */

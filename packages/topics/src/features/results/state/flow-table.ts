@@ -10,12 +10,12 @@ import {
 } from '@millrace/proto'
 import type { FrameHeader } from '@millrace/record'
 import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
+import { messageCodec, type Row, type RowChanges, type RowCodec, RowTable } from '../../../checkpoints/row-table.ts'
 import { FlowCounts } from './flow-counts.ts'
 import { flowKey } from './flow-names.ts'
 import { keyHashOf, outerFlowOf, withoutOuterFlow } from './last-record.ts'
 import { JOB_ENDS_LEVEL } from './result-levels.ts'
 import { RESULT_LIMITS } from './result-limits.ts'
-import { messageCodec, type Row, type RowChanges, type RowCodec, RowTable } from './row-table.ts'
 
 type Entry = Pick<FrameHeader, 'index' | 'timestamp' | 'level'>
 

@@ -2,9 +2,9 @@
 import { create } from '@bufbuild/protobuf'
 import { type AddedJobs, type JobCounts, JobCountsSchema, JobsRowSchema, type OutcomeName } from '@millrace/proto'
 import type { FlowName } from '@millrace/record'
+import { messageCodec, type RowCodec } from '../../../checkpoints/row-table.ts'
 import { flowOfKey } from './flow-names.ts'
 import { OffsetRanges } from './offset-ranges.ts'
-import { messageCodec, type RowCodec } from './row-table.ts'
 
 /** The jobs that one consumer group has settled. */
 export interface EndedJobs extends Record<OutcomeName, number> {

@@ -14,9 +14,9 @@ import {
 } from '@millrace/proto'
 import { Fifo, MillraceError, recordSetIndex } from '@millrace/record'
 import { MEMORY_SIZES } from '../../../base/memory-sizes.ts'
+import { messageCodec, type Row, type RowCodec, RowTable } from '../../../checkpoints/row-table.ts'
 import type { AcknowledgedJob } from '../../groups/state/consumer-change.ts'
 import { JobsInTransit } from '../../groups/state/jobs-in-transit.ts'
-import { messageCodec, type Row, type RowCodec, RowTable } from './row-table.ts'
 
 /** Which records of a call of `appendAll`. */
 export interface CallPart {

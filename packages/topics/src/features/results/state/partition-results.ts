@@ -15,6 +15,7 @@ import {
   type ResultsCommand,
 } from '@millrace/proto'
 import { type Frame, type FrameHeader, MillraceError } from '@millrace/record'
+import type { Row } from '../../../checkpoints/row-table.ts'
 import type { StateEntry } from '../../../checkpoints/state-store.ts'
 import { isMarked, readMark } from '../../../partition/frame-marks.ts'
 import type { AcknowledgedJob, GroupChange } from '../../groups/state/consumer-change.ts'
@@ -36,7 +37,6 @@ import { targetKey } from './outbox.ts'
 import { JOB_ENDS_LEVEL, RESULTS_LEVEL } from './result-levels.ts'
 import { RESULT_LIMITS } from './result-limits.ts'
 import { ResultTables } from './result-tables.ts'
-import type { Row } from './row-table.ts'
 
 const KIND = 0x52 // R
 

@@ -11,12 +11,12 @@ import {
   LastTransferSchema,
   ResultsRowSchema,
 } from '@millrace/proto'
+import { messageCodec, type Row, type RowChanges, RowTable } from '../../../checkpoints/row-table.ts'
 import { Callers } from './callers.ts'
 import { CancelledJobs } from './cancelled-jobs.ts'
 import { FlowJobs } from './flow-jobs.ts'
 import { FlowTable } from './flow-table.ts'
 import { Outbox } from './outbox.ts'
-import { messageCodec, type Row, type RowChanges, RowTable } from './row-table.ts'
 
 /** The key of the row that belongs to no table. */
 const COMMON = '*'

@@ -1,0 +1,66 @@
+/** The lease that one handle holds, if any, and the signal that tells of its loss. */
+import type { StreamInfo } from '@millrace/proto'
+import { type ErrorCode, MillraceError } from '@millrace/record'
+import type { StreamName } from './stream-calls.ts'
+import { streamIdOf } from './stream-items.ts'
+import type { HeldLease, StreamLeases } from './stream-leases.ts'
+
+const ENDS: readonly ErrorCode[] = ['STREAM_CLOSED', 'UNKNOWN_STREAM', 'STREAM_GONE']
+
+export class HandleLease {
+  readonly #leases: StreamLeases
+  #held: HeldLease | undefined
+  #controller: AbortController | undefined
+  /** Whether the handle itself is closing or deleting the stream. */
+  #isEnding = false
+
+  constructor(leases: StreamLeases) {
+    this.#leases = leases
+  }
+
+  get signal(): AbortSignal {
+    this.#controller ??= new AbortController()
+    return this.#controller.signal
+  }
+
+  /** Must be called when the handle has created a stream with a lease. */
+  take(name: StreamName, info: StreamInfo, leaseMs: number): void {
+    this.release(new MillraceError('UNKNOWN_STREAM', `stream ${name.stream} was created again`))
+    if (this.signal.aborted) this.#controller = new AbortController()
+    const controller = this.#controller!
+    const ended = (reason: unknown): void => {
+      if (!this.#isEnding) controller.abort(reason)
+    }
+    this.#held = { ...name, id: Number(streamIdOf(info)), partition: info.partition, leaseMs, ended }
+    this.#leases.add(this.#held)
+  }
+
+  /**
+   * Stops renewing the lease.
+   *
+   * @param reason fires the signal
+   * @returns the id of its stream; undefined if the handle had no lease
+   */
+  release(reason?: unknown): number | undefined {
+    const held = this.#held
+    this.#held = undefined
+    if (held !== undefined) this.#leases.remove(held, reason)
+    return held?.id
+  }
+
+  /** Fires the signal if an append has failed because its stream has ended. */
+  failed(error: unknown): void {
+    if (error instanceof MillraceError && ENDS.includes(error.code)) this.release(error)
+  }
+
+  /** Holds the lease until the stream is closed or deleted. If that fails, the lease runs out. */
+  async until<T>(end: Promise<T>): Promise<T> {
+    this.#isEnding = true
+    try {
+      return await end
+    } finally {
+      this.#isEnding = false
+      this.release()
+    }
+  }
+}

@@ -1,0 +1,93 @@
+/**
+ * The open streams of a partition that have a lease, so that a new leader can end them unasked. Replicas derive the list from
+ * control records; renewals are not replicated.
+ */
+import { create } from '@bufbuild/protobuf'
+import { LeaseRowSchema } from '@millrace/proto'
+import type { Frame } from '@millrace/record'
+import { MEMORY_SIZES } from '../../base/memory-sizes.ts'
+import { messageCodec, type Row, type RowCodec, RowTable } from '../../checkpoints/row-table.ts'
+import type { StateEntry } from '../../checkpoints/state-store.ts'
+import type { StatePart } from '../../partition/feature-state.ts'
+import { controlRecordsIn } from './control-records.ts'
+import { hasOpenLease } from './stream-state.ts'
+
+export interface Lease {
+  /** The id of the stream. */
+  readonly id: number
+  readonly leaseMs: number
+}
+
+const KIND = 'L'
+const LEASES_LEVEL = 17
+const ROW = messageCodec(LeaseRowSchema)
+const CODEC: RowCodec<Lease> = {
+  encode: ({ id, leaseMs }) => ROW.encode(create(LeaseRowSchema, { id: BigInt(id), leaseMs })),
+  decode: (bytes, key) => {
+    const { id, leaseMs } = ROW.decode(bytes, key)
+    return { id: Number(id), leaseMs }
+  },
+}
+
+export function isLeaseEntry(key: Uint8Array): boolean {
+  return key[0] === KIND.charCodeAt(0)
+}
+
+export function leaseBytes(name: string): number {
+  return MEMORY_SIZES.lease + 2 * name.length
+}
+
+export class OpenLeases implements StatePart {
+  /** In memory. */
+  bytes = 0
+  readonly #table: RowTable<Lease>
+
+  /** @param entries from a checkpoint */
+  constructor(entries: readonly StateEntry[]) {
+    this.#table = new RowTable(
+      KIND,
+      CODEC,
+      entries.map(({ key, value }) => [Buffer.from(key).toString(), value]),
+    )
+    for (const name of this.all.keys()) this.bytes += leaseBytes(name)
+  }
+
+  /** By the name of the stream. */
+  get all(): ReadonlyMap<string, Lease> {
+    return this.#table.all
+  }
+
+  /** A stream with a lease is created empty, so each of its control records has the whole state. */
+  stored(frame: Frame): void {
+    if (frame.header.level < LEASES_LEVEL) return
+    for (const { name, note } of controlRecordsIn(frame)) {
+      this.#remove(name)
+      if (!hasOpenLease(note.state)) continue
+      this.#table.set(name, { id: note.id, leaseMs: note.state.leaseMs })
+      this.bytes += leaseBytes(name)
+    }
+  }
+
+  /** The leader abandons a stream that has lost its row when it is next asked for it. */
+  interrupt(): void {
+    for (const name of this.all.keys()) this.#remove(name)
+  }
+
+  entries(): readonly StateEntry[] {
+    return this.#table.rows().map(entryOf)
+  }
+
+  takeChanges(): ReturnType<StatePart['takeChanges']> {
+    const { puts, deletes, retain } = this.#table.takeChanges()
+    return { puts: puts.map(entryOf), deletes: deletes.map(key => Buffer.from(key)), retain }
+  }
+
+  #remove(name: string): void {
+    if (this.all.has(name)) this.bytes -= leaseBytes(name)
+    this.#table.delete(name)
+  }
+}
+
+function entryOf([key, value]: Row): StateEntry {
+  return { key: Buffer.from(key), value }
+}
