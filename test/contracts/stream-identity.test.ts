@@ -54,3 +54,10 @@ test('an old writer does not fail the new one in the same client', async () => {
   expect(results.map(({ status }) => status)).toEqual(['rejected', 'fulfilled', 'rejected', 'fulfilled'])
   expect(await valuesOf(current)).toEqual(['word 1', 'word 3'])
 })
+
+test('the last items are those of the present stream', async () => {
+  const chat = handleOf('last')
+  await Promise.all([chat.append('old'), chat.delete(), chat.create(), chat.append('a'), chat.append('b')])
+  const lastOf = (last: number) => Array.fromAsync(chat.read({ from: { last } }), ({ value }) => value)
+  expect([await lastOf(1), await lastOf(3)]).toEqual([['b'], ['a', 'b']])
+})

@@ -46,6 +46,32 @@ describe.for([
     own.topic('chats', { value }).stream(name)
   const newStream = (name?: string, own?: sdk.Client) => streamOf(entry.json<unknown>(), name, own)
 
+  test('a read begins at the last items, also inherited and packed ones', async () => {
+    const chat = newStream()
+    await overHttp('PUT', chat, 'application/json', JSON.stringify(range(20_000)))
+    const fork = await chat.fork(`${chat.name}/fork`)
+    await Promise.all([fork.append('a'), fork.append('b'), chat.append('later')])
+    expect(await valuesOf(fork, { from: { last: 1 } })).toEqual(['b'])
+    const [first, ...rest] = await itemsOf(fork, { from: { last: 4 } })
+    expect([first!.value, ...rest.map(({ value }) => value)]).toEqual([19_998, 19_999, 'a', 'b'])
+    expect(await itemsOf(fork, { from: first!.offset })).toEqual(rest)
+    expect(() => fork.read({ from: { last: 0 } })).toThrow('from.last')
+  })
+
+  test('caughtUp follows the history of a live read, and rejects with its error', async () => {
+    const chat = newStream()
+    await Promise.all([chat.append(1), chat.append(2)])
+    const seen: unknown[] = []
+    const items = chat.observe({ from: { last: 10 } })
+    const subscription = items.subscribe(({ value }) => seen.push(value))
+    await items.caughtUp
+    subscription.unsubscribe()
+    expect(seen).toEqual([1, 2])
+    const read = newStream().read()
+    for (const failed of [read.next(), read.caughtUp])
+      await expect(failed).rejects.toMatchObject({ code: 'UNKNOWN_STREAM' })
+  })
+
   test('a text may be cut inside a surrogate pair', async () => {
     const chat = streamOf(entry.text)
     for (const unit of 'a😀😀\ud83d'.split('')) await chat.append(unit)

@@ -78,6 +78,7 @@ export type {
   StreamObserveOptions,
   StreamReadOptions,
 } from './features/streams/stream-options.ts'
+export type { StreamProgress } from './features/streams/stream-read.ts'
 export type { Delivery, Processable } from './observe/delivery.ts'
 export type { WindowLimits } from './observe/delivery-window.ts'
 export type { Observation } from './observe/observation.ts'

@@ -42,6 +42,8 @@ export const LIMITS = {
   streamProducersMax: 1_000,
   /** Streams from which one fork inherits. */
   streamSourcesMax: 256,
+  /** Items before the end of a stream at which a read may begin. The leader walks back over each. */
+  streamLastMax: 10_000,
   /** Leases of streams that one call renews. */
   leasesPerCallMax: 16_384,
   /** Partitions that get results of one job, or records of one `appendAll` beside the first partition. */

@@ -22,6 +22,7 @@ export type NumberName =
   | 'offset'
   | 'time'
   | 'last'
+  | 'streamLast'
   | 'readBatchBytesMax'
   | 'windowCount'
   | 'windowBytes'
@@ -79,6 +80,7 @@ export const NUMBER_RANGES: Readonly<Record<NumberName, NumberRange>> = {
   offset: { min: 0, max: EXACT_MAX },
   time: { min: 0, max: EXACT_MAX },
   last: { min: 1, max: EXACT_MAX },
+  streamLast: { min: 1, max: LIMITS.streamLastMax },
   // Reading.
   readBatchBytesMax: { min: 0, max: UINT32_MAX },
   windowCount: { min: 1, max: Number.POSITIVE_INFINITY, fractions: true },

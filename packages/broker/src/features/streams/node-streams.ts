@@ -1,7 +1,8 @@
 /** Makes the calls of users out of steps on the leaders of partitions. */
+
 import { createHash, randomBytes } from 'node:crypto'
 import { RecordSetSchema, type StoredPart, StreamStateSchema } from '@millrace/proto'
-import { MillraceError, validateStreamName } from '@millrace/record'
+import { checkNumber, MillraceError, validateStreamName } from '@millrace/record'
 import {
   type CreateStep,
   checkStep,
@@ -19,6 +20,7 @@ import { requireKeys } from '../../core/catalogue/keyed-topic.ts'
 import { catchUp, findTopic } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import { chunkBytes, NO_BYTES } from './chunk-bytes.ts'
+import { findLastItems } from './last-items.ts'
 import { LiveReads } from './live-reads.ts'
 import { partitionOfStream } from './local-steps.ts'
 import { StepRouter } from './step-router.ts'
@@ -29,6 +31,7 @@ import type {
   AppendedToStream,
   CreatedStream,
   FollowOptions,
+  LastItems,
   NewStream,
   StreamAppend,
   StreamFollower,
@@ -38,6 +41,7 @@ import type {
   Streams,
 } from './streams.ts'
 
+const LAST_ITEMS_LEVEL = 17
 const DEFAULT_TYPE = 'application/octet-stream'
 
 type CreatedView = StreamView & Pick<CreatedStream, 'sourceId'>
@@ -140,6 +144,14 @@ export class NodeStreams implements Streams {
 
   async describe(stream: StreamRef, streamId?: number): Promise<StreamInfo> {
     return infoOf(stream, (await this.#run(stream, { type: 'describe', streamId })).stream!)
+  }
+
+  async findLast(stream: StreamRef, count: number): Promise<LastItems> {
+    checkNumber('streamLast', count, 'last')
+    const { level } = this.#context.topics
+    if (level.current < LAST_ITEMS_LEVEL) await catchUp(this.#context)
+    level.assertReached(LAST_ITEMS_LEVEL, 'reads of the last items of a stream')
+    return await findLastItems(this.#router, stream, (await this.#run(stream, { type: 'describe' })).stream!, count)
   }
 
   async read(stream: StreamRef, from: string, bytesMax: number, isStrict = false): Promise<StreamPage> {

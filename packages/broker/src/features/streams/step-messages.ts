@@ -65,6 +65,8 @@ function stepMessage(step: StreamStep): NonNullable<StepInit['step']> {
       return { case: 'fork', value: { id: BigInt(step.id), fork: forkMessage({ ...step.fork, previous: undefined }) } }
     case 'release':
       return { case: 'release', value: { from: BigInt(step.from), to: optionalBigInt(step.to) } }
+    case 'back':
+      return { case: 'back', value: { created: BigInt(step.created), end: BigInt(step.end), items: step.items } }
     case 'renew':
       return { case: 'renew', value: { partition: step.partition, ids: step.ids } }
     case 'abandon':
@@ -121,6 +123,8 @@ export function stepOf(message: StepMessage): StreamStep {
       return { type: 'abandon', streamId: streamId ?? 0 }
     case 'renew':
       return { type: 'renew', partition: step.value.partition, ids: step.value.ids }
+    case 'back':
+      return { type: 'back', created: Number(step.value.created), end: Number(step.value.end), items: step.value.items }
     case undefined:
       break
   }
@@ -128,7 +132,7 @@ export function stepOf(message: StepMessage): StreamStep {
 }
 
 export function answerMessage(number: number, answer: StepAnswer): AnswerInit {
-  const { stream, stored, producerSequence, chunks, forks, ended = [] } = answer
+  const { stream, stored, producerSequence, chunks, forks, ended = [], reached = 0, items = 0 } = answer
   return {
     number,
     ...(stream !== undefined && viewFields(stream)),
@@ -139,6 +143,8 @@ export function answerMessage(number: number, answer: StepAnswer): AnswerInit {
       chunks?.map(chunk => ({ ...chunk, offset: BigInt(chunk.offset), timestamp: BigInt(chunk.timestamp) })) ?? [],
     forks: forks?.map(forkMessage) ?? [],
     ended,
+    reached: BigInt(reached),
+    items,
   }
 }
 
@@ -158,6 +164,8 @@ export function answerOf(message: AnswerMessage): StepAnswer {
     chunks: message.hasChunks ? chunks : undefined,
     forks: message.forks.map(forkOf),
     ended: message.ended,
+    reached: Number(message.reached),
+    items: message.items,
   }
 }
 

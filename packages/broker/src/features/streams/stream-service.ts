@@ -122,7 +122,8 @@ export async function* serveStreamRead(
   const { streams } = context.features
   const stream = await streams.find(request.topic, request.stream)
   const idleMs = context.settings.readIdleMs
-  const follower = streams.follow(stream, request.from || '-1', { held: access.held, idleMs })
+  const last = request.last > 0 ? await streams.findLast(stream, request.last) : undefined
+  const follower = streams.follow(stream, last?.start ?? (request.from || '-1'), { held: access.held, idleMs })
   const close = (): void => follower.close()
   signal.addEventListener('abort', close)
   try {
@@ -132,6 +133,7 @@ export async function* serveStreamRead(
       const opening = isFirst && {
         contentType: page.contentType,
         streamId: BigInt(page.id),
+        ...last,
         idleMs,
         ...leadership(context, stream, access),
       }

@@ -118,6 +118,13 @@ export interface StreamPage {
   readonly isAbandoned?: boolean
 }
 
+export interface LastItems {
+  /** The offset at which the read begins. */
+  readonly start: string
+  /** The first chunk has so many messages more than were asked for. */
+  readonly skipped: number
+}
+
 export interface FollowOptions {
   /** Where its pages are counted, until the next one is asked for. */
   readonly held: Allowance
@@ -168,6 +175,9 @@ export interface Streams {
 
   /** Does not count as a use. @throws MillraceError UNKNOWN_STREAM, STREAM_GONE */
   describe(stream: StreamRef, streamId?: number): Promise<StreamInfo>
+
+  /** @throws MillraceError as `describe`; INVALID_ARGUMENT above `streamLastMax`; UNSUPPORTED */
+  findLast(stream: StreamRef, count: number): Promise<LastItems>
 
   /**
    * One page. It has a chunk unless it is up to date.

@@ -134,7 +134,7 @@ export function described({ topic, stream }: StreamName): string {
 /** Any error of a call about a stream. */
 export function streamError(reason: unknown, { url }: StreamRoute): MillraceError {
   const error = rpcError(reason, 'sent')
-  if (error.code !== 'UNSUPPORTED' || isFromBroker(reason)) return error
+  if (error.code !== 'UNSUPPORTED' || isFromBroker(reason) || error.details.option !== undefined) return error
   const message = `${url} does not know streams: upgrade all nodes of the cluster, or check that this is the URL of a node`
   return new MillraceError('UNSUPPORTED', message, { cause: reason })
 }

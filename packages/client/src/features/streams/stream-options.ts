@@ -33,13 +33,13 @@ export interface ForkStreamOptions extends Omit<CreateStreamOptions, 'leaseMs'> 
 export type StreamFrom = 'earliest' | 'latest' | (string & {})
 
 export interface StreamObserveOptions {
-  /** Default `earliest`. */
-  readonly from?: StreamFrom | undefined
+  /** Default `earliest`. `{ last: n }`: so many items before the end, at most 10,000; needs feature level 17. */
+  readonly from?: StreamFrom | { readonly last: number } | undefined
   /** Go on until the stream is closed; otherwise end when caught up. Default: false for `read`, true for `observe`. */
   readonly live?: boolean | undefined
   /**
    * How long to wait for a stream that does not exist yet, before UNKNOWN_STREAM. Default: without limit for a live read from
-   * `earliest` or `latest`, otherwise 0. A stream that was deleted or has expired looks like one that does not exist yet.
+   * `earliest`, `latest` or `last`, otherwise 0. A stream that was deleted or has expired looks like one that does not exist yet.
    */
   readonly waitMs?: number | undefined
 }
@@ -58,6 +58,8 @@ export interface StreamEnd {
 /** The options of a read, checked and with their defaults. */
 export interface ReadPlan {
   readonly from: StreamPlace
+  /** Items before the end at which the read begins instead. 0: it begins at `from`. */
+  readonly last: number
   readonly live: boolean
   readonly waitMs: number
   readonly signal: AbortSignal | undefined
@@ -70,10 +72,12 @@ export const END = 'now'
 /** @throws INVALID_ARGUMENT */
 export function readPlan({ from = 'earliest', live = false, waitMs, signal }: StreamReadOptions): ReadPlan {
   if (typeof live !== 'boolean') throw new MillraceError('INVALID_ARGUMENT', `live: ${live} is neither true nor false`)
-  const place = checkedPlace('from', from)
+  const isLast = typeof from === 'object' && from !== null
+  const place = checkedPlace('from', isLast ? 'earliest' : from)
   const waits = live && (place.offset === BEGINNING || place.offset === END) && place.subOffset === 0
   return {
     from: place,
+    last: isLast ? checkNumber('streamLast', from.last, 'from.last') : 0,
     live,
     waitMs: checkNumber('timeoutMs', waitMs ?? (waits ? Number.POSITIVE_INFINITY : 0), 'waitMs'),
     signal,

@@ -9,6 +9,7 @@ import { backoffMs } from '../../base/backoff.ts'
 import { toCaller } from '../../base/caller-error.ts'
 import { abortWith, cancelled, sleep } from '../../base/cancellation.ts'
 import type { Codec } from '../../base/codec.ts'
+import { milestone } from '../../base/milestone.ts'
 import { within } from '../../base/running-clock.ts'
 import type { ReaderContext } from '../../reader/reader-context.ts'
 import { RepairWait } from '../../reader/repair-wait.ts'
@@ -38,10 +39,18 @@ export interface StreamSource<T> {
 /** How often the time limit for a message is doubled. */
 const SILENCES_MAX = 3
 
-export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undefined> {
+export interface StreamProgress {
+  /** Resolves when the reader has handled all items that the stream had at some moment of the read. Rejects if the read ends before. */
+  readonly caughtUp: Promise<void>
+}
+
+export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undefined>, StreamProgress {
   readonly #source: StreamSource<T>
   readonly #plan: ReadPlan
-  readonly #items: StreamItems<T>
+  readonly #caughtUp = milestone()
+  #items: StreamItems<T>
+  /** As in the plan, until a node has said where that is. */
+  #last: number
   readonly #values: AsyncGenerator<StreamItem<T>, undefined>
   /** Fires when the read ends, for whichever reason. */
   readonly #ended = new AbortController()
@@ -61,8 +70,13 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
   constructor(source: StreamSource<T>, plan: ReadPlan) {
     this.#source = source
     this.#plan = plan
+    this.#last = plan.last
     this.#items = new StreamItems(source.name, source.codec, plan.from)
     this.#values = this.#read()
+  }
+
+  get caughtUp(): Promise<void> {
+    return this.#caughtUp.promise
   }
 
   [Symbol.asyncIterator](): this {
@@ -77,6 +91,7 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
   return(): Promise<IteratorResult<StreamItem<T>, undefined>> {
     this.#isLeft = true
     this.#ended.abort()
+    this.#caughtUp.reject(cancelled(this.#ended.signal))
     return this.#values.return(undefined)
   }
 
@@ -93,11 +108,15 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
           }
         }
         this.#items.offset = offset
-        if (isUpToDate) this.#items.caughtUp()
+        if (isUpToDate) {
+          this.#items.caughtUp()
+          this.#caughtUp.resolve()
+        }
         if (isAbandoned) throw abandoned(this.#source.name, offset)
         if (isClosed) this.#items.end()
       }
     } catch (error) {
+      this.#caughtUp.reject(error)
       if (!this.#isLeft) throw error
     } finally {
       stop()
@@ -132,7 +151,7 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
     const call = new AbortController()
     const stop = abortWith(call, [this.#ended.signal])
     try {
-      const request = { ...name, from: this.#items.offset, live }
+      const request = { ...name, from: this.#items.offset, last: this.#last, live }
       const responses = connection.streams.readStream(request, { signal: call.signal })[Symbol.asyncIterator]()
       let idleMs = 0
       for (let isFirst = true; ; isFirst = false) {
@@ -160,9 +179,17 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
     }
   }
 
-  #opened(route: StreamRoute, { isLeader, streamId }: ReadStreamResponse): void {
+  #opened(route: StreamRoute, { isLeader, streamId, start, skipped }: ReadStreamResponse): void {
     // Another fork of the same source accepts inherited offsets.
     if (this.#streamId && streamId && streamId !== this.#streamId) throw this.#replaced()
+    if (this.#last > 0) {
+      if (start === '')
+        throw new MillraceError('UNSUPPORTED', `from.last: ${route.url} has an earlier version`, {
+          details: { option: 'from' },
+        })
+      this.#items = new StreamItems(this.#source.name, this.#source.codec, { offset: start, subOffset: skipped })
+      this.#last = 0
+    }
     this.#wasAnswered = true
     this.#streamId ||= streamId
     this.#source.handle.streamId ??= streamId
@@ -186,6 +213,8 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
       this.#wasAnswered = true
       // All that it will have is newer than this read.
       if (this.#items.offset === END) this.#items.offset = BEGINNING
+      this.#last = 0
+      this.#caughtUp.resolve()
       reader.status.clear(this)
       return
     }

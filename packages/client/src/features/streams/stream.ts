@@ -5,6 +5,7 @@ import { checkNumber, checkOptions, MillraceError, validateStreamName } from '@m
 import { Observable } from 'rxjs'
 import { callSite, toCaller } from '../../base/caller-error.ts'
 import { type Codec, text } from '../../base/codec.ts'
+import { LatestMilestone } from '../../base/milestone.ts'
 import type { Tracing } from '../../base/tracing.ts'
 import type { CallOptions } from '../../cluster/topic-admin.ts'
 import type { ReaderContext } from '../../reader/reader-context.ts'
@@ -29,7 +30,7 @@ import {
   warnOfRetention,
   wireExpiry,
 } from './stream-options.ts'
-import { StreamRead } from './stream-read.ts'
+import { type StreamProgress, StreamRead } from './stream-read.ts'
 import { encodeValue, formatOf } from './stream-values.ts'
 import type { StreamWriters } from './stream-writers.ts'
 
@@ -245,7 +246,7 @@ export class Stream<T> {
    *   UNDECODABLE, whose `details.offset` is behind the value; UNREACHABLE if
    *   no node answers at first; CANCELLED; SHUTTING_DOWN when the client is closed
    */
-  read(options: StreamReadOptions = {}): AsyncIterableIterator<StreamItem<T>, undefined> {
+  read(options: StreamReadOptions = {}): AsyncIterableIterator<StreamItem<T>, undefined> & StreamProgress {
     checkOptions('read()', options, ['from', 'live', 'waitMs', 'signal'])
     return this.#read(readPlan(options))
   }
@@ -256,13 +257,15 @@ export class Stream<T> {
    *
    * @throws INVALID_ARGUMENT at once
    */
-  observe(options: StreamObserveOptions = {}): Observable<StreamItem<T>> {
+  observe(options: StreamObserveOptions = {}): Observable<StreamItem<T>> & StreamProgress {
     checkOptions('observe()', options, ['from', 'live', 'waitMs'])
     const plan = readPlan({ ...options, live: options.live ?? true })
     const { closed } = this.#context.reader
     const fromCaller = callSite()
-    return new Observable(subscriber => {
+    const caughtUp = new LatestMilestone()
+    const items = new Observable<StreamItem<T>>(subscriber => {
       const read = this.#read(plan)
+      caughtUp.take().resolve(read.caughtUp)
       const deliver = async (): Promise<void> => {
         for await (const item of read) subscriber.next(item)
       }
@@ -272,6 +275,7 @@ export class Stream<T> {
       )
       return () => void read.return()
     })
+    return Object.defineProperty(items, 'caughtUp', { get: () => caughtUp.promise }) as typeof items & StreamProgress
   }
 
   /** Closes the stream as abandoned, after all earlier appends, if the handle still holds its lease. Otherwise does nothing. */

@@ -5,7 +5,7 @@ import { LeaseWatch } from './lease-watch.ts'
 import type { Lease } from './open-leases.ts'
 import { dataOf, NO_DATA, type StreamData } from './stream-body.ts'
 import type { Decision, Question } from './stream-decision.ts'
-import { readChunks, readForks } from './stream-history.ts'
+import { readChunks, readForks, walkBack } from './stream-history.ts'
 import { type LedLog, StreamLeader } from './stream-leader.ts'
 import type { StreamPlace } from './stream-offset.ts'
 import { hasOpenLease } from './stream-state.ts'
@@ -46,10 +46,11 @@ export class PartitionStreams {
     checkStep(name, step)
     const leader = this.#currentLeader()
     if (step.type === 'renew') return await this.#renew(leader, step.ids)
-    if (step.type === 'part') {
-      // The part was committed when the fork was made, so only a leader that was replaced can lack it.
+    if (step.type === 'part' || step.type === 'back') {
+      // The part was committed before this step was made, so only a leader that was replaced can lack it.
       if (step.end >= partition.highWatermark())
         throw new MillraceError('LEADER_STARTING', `this node does not have offset ${step.end} yet`)
+      if (step.type === 'back') return { stored: 0, ...(await walkBack(partition, step)) }
       return { stored: 0, chunks: await readChunks(partition, name, step) }
     }
     const { stream, stored, refusal, producerSequence } = await this.#decide(leader, name, step)

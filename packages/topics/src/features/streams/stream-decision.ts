@@ -9,11 +9,11 @@ import { applyChange, type Change, type Stream, type StreamRecord } from './stre
 import { streamOffset, WIDE_ID_MIN } from './stream-offset.ts'
 import { judgeProducer, NO_PRODUCERS } from './stream-producers.ts'
 import { hasOpenLease, type StreamState } from './stream-state.ts'
-import type { AppendStep, CreateStep, PartStep, RenewStep, StreamStep } from './stream-step.ts'
+import type { AppendStep, BackStep, CreateStep, PartStep, RenewStep, StreamStep } from './stream-step.ts'
 
 export interface Question {
   readonly name: string
-  readonly step: Exclude<StreamStep, PartStep | RenewStep>
+  readonly step: Exclude<StreamStep, PartStep | RenewStep | BackStep>
   /** The body of the step. */
   readonly data: StreamData
 }

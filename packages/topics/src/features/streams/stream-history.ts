@@ -2,11 +2,12 @@
 
 import { MillraceError, type RecordData } from '@millrace/record'
 import { retainable } from '../../base/retained-bytes.ts'
+import { jsonMessages, mediaTypeOf } from './stream-body.ts'
 import { isPacked, type Stream } from './stream-change.ts'
 import { foreignOffset, streamOffset } from './stream-offset.ts'
 import { NO_PRODUCERS, producersOf, type StreamProducers } from './stream-producers.ts'
 import { decodeStreamState, type StreamFork, type StreamNote, type StreamProducer } from './stream-state.ts'
-import type { PartStep, StoredChunk } from './stream-step.ts'
+import type { BackStep, PartStep, StoredChunk } from './stream-step.ts'
 
 export interface LoggedRecord {
   readonly offset: number
@@ -110,6 +111,28 @@ export async function readChunks(
   }
   if (chunks.length === 0) throw removed(name, streamOffset(from, end))
   return chunks
+}
+
+/** @see BackStep */
+export async function walkBack(log: StreamLog, step: BackStep): Promise<{ reached: number; items: number }> {
+  let reached = step.end
+  let items = 0
+  for (let passed = 1; items < step.items && reached > step.created; passed++) {
+    const record = await log.at(reached)
+    const previous = noteIn(record)?.previous ?? reached
+    if (record === undefined || previous >= reached) break
+    items += itemsIn(record.data)
+    reached = previous
+    if (passed % RECORDS_PER_TURN === 0) await log.giveWay()
+  }
+  return { reached, items }
+}
+
+function itemsIn({ value, headers, contentType }: RecordData): number {
+  if (value === null) return 0
+  if (isPacked(headers)) return jsonMessages(value).length
+  // A read of text cannot begin inside a character.
+  return mediaTypeOf(contentType).startsWith('text/') && (value[0]! & 0xc0) === 0x80 ? 0 : 1
 }
 
 function unlessEmpty(chunks: readonly StoredChunk[], size: number): readonly StoredChunk[] {

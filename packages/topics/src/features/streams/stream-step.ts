@@ -82,6 +82,14 @@ export interface PartStep extends PageLimit {
   readonly end: number
 }
 
+/** Walks back from the record `end` of a stream over at least so many items, or until `created` or the log start. */
+export interface BackStep {
+  readonly type: 'back'
+  readonly created: number
+  readonly end: number
+  readonly items: number
+}
+
 export type StreamStep =
   | CreateStep
   | AppendStep
@@ -91,6 +99,7 @@ export type StreamStep =
   | PartStep
   | AbandonStep
   | RenewStep
+  | BackStep
   | (BoundStep & { readonly type: 'delete' })
   | (BoundStep & { readonly type: 'describe' })
   /** The newest forks of a stream, also of a deleted one. */
@@ -126,6 +135,9 @@ export interface StepAnswer {
   readonly forks?: readonly StreamFork[] | undefined
   /** The ids in a renewal that have no lease. */
   readonly ended?: number[] | undefined
+  /** The record at which a walk back has stopped, and the items behind it. */
+  readonly reached?: number | undefined
+  readonly items?: number | undefined
 }
 
 /** Whether a step may be sent again when it is not known what has become of it. */

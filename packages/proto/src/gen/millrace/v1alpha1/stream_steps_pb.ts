@@ -15,7 +15,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/stream_steps.proto.
  */
 export const file_millrace_v1alpha1_stream_steps: GenFile = /*@__PURE__*/
-  fileDesc("CiRtaWxscmFjZS92MWFscGhhMS9zdHJlYW1fc3RlcHMucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIj8KD1J1blN0ZXBzUmVxdWVzdBIsCgVzdGVwcxgBIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLlN0cmVhbVN0ZXAi/QMKClN0cmVhbVN0ZXASDgoGbnVtYmVyGAEgASgNEg0KBXRvcGljGAIgASgJEhAKCHRvcGljX2lkGAMgASgEEg4KBnN0cmVhbRgEIAEoCRIvCgZjcmVhdGUYBSABKAsyHS5taWxscmFjZS52MWFscGhhMS5DcmVhdGVTdGVwSAASLwoGYXBwZW5kGAYgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kU3RlcEgAEisKBHJlYWQYByABKAsyGy5taWxscmFjZS52MWFscGhhMS5SZWFkU3RlcEgAEisKBHBhcnQYCCABKAsyGy5taWxscmFjZS52MWFscGhhMS5SZWFkU3RlcEgAEisKBGZvcmsYCSABKAsyGy5taWxscmFjZS52MWFscGhhMS5Gb3JrU3RlcEgAEjEKB3JlbGVhc2UYCiABKAsyHi5taWxscmFjZS52MWFscGhhMS5SZWxlYXNlU3RlcEgAEhAKBmRlbGV0ZRgLIAEoCEgAEhIKCGRlc2NyaWJlGAwgASgISAASDwoFZm9ya3MYDSABKAhIABIRCgdhYmFuZG9uGA8gASgISAASLQoFcmVuZXcYECABKAsyHC5taWxscmFjZS52MWFscGhhMS5SZW5ld1N0ZXBIABIRCglzdHJlYW1faWQYDiABKARCBgoEc3RlcCL4AQoKQ3JlYXRlU3RlcBIKCgJpZBgBIAEoBBIUCgxjb250ZW50X3R5cGUYAiABKAkSGAoLdHRsX3NlY29uZHMYAyABKARIAIgBARIYCgtleHBpcmVfdGltZRgEIAEoA0gBiAEBEhEKCWlzX2Nsb3NlZBgFIAEoCBIMCgRib2R5GAYgASgMEi8KBm9yaWdpbhgHIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLlN0cmVhbU9yaWdpbhIVCghsZWFzZV9tcxgIIAEoDUgCiAEBQg4KDF90dGxfc2Vjb25kc0IOCgxfZXhwaXJlX3RpbWVCCwoJX2xlYXNlX21zIpMBCgpBcHBlbmRTdGVwEhQKDGNvbnRlbnRfdHlwZRgBIAEoCRIMCgRib2R5GAIgASgMEg4KBmNsb3NlcxgDIAEoCBIzCghwcm9kdWNlchgEIAEoCzIhLm1pbGxyYWNlLnYxYWxwaGExLlN0cmVhbVByb2R1Y2VyEhIKBW9yZGVyGAUgASgJSACIAQFCCAoGX29yZGVyIksKCFJlYWRTdGVwEgwKBGZyb20YASABKAkSEQoJYnl0ZXNfbWF4GAIgASgNEgsKA2VuZBgDIAEoBBIRCglpc19zdHJpY3QYBCABKAgiQwoIRm9ya1N0ZXASCgoCaWQYASABKAQSKwoEZm9yaxgCIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLlN0cmVhbUZvcmsiMwoLUmVsZWFzZVN0ZXASDAoEZnJvbRgBIAEoBBIPCgJ0bxgCIAEoBEgAiAEBQgUKA190byIrCglSZW5ld1N0ZXASEQoJcGFydGl0aW9uGAEgASgNEgsKA2lkcxgCIAMoASJCChBSdW5TdGVwc1Jlc3BvbnNlEi4KB2Fuc3dlcnMYASADKAsyHS5taWxscmFjZS52MWFscGhhMS5TdGVwQW5zd2VyIuYCCgpTdGVwQW5zd2VyEg4KBm51bWJlchgBIAEoDRItCgVlcnJvchgCIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkVycm9yRGV0YWlsEi0KBXN0YXRlGAMgASgLMh4ubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtU3RhdGUSDgoGbmV3ZXN0GAQgASgEEhMKC3VwZGF0ZV90aW1lGAUgASgDEg4KBnN0b3JlZBgGIAEoDRIeChFwcm9kdWNlcl9zZXF1ZW5jZRgHIAEoBEgAiAEBEhIKCmhhc19jaHVua3MYCCABKAgSLgoGY2h1bmtzGAkgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuU3RvcmVkQ2h1bmsSLAoFZm9ya3MYCiADKAsyHS5taWxscmFjZS52MWFscGhhMS5TdHJlYW1Gb3JrEg0KBWVuZGVkGAsgAygBQhQKEl9wcm9kdWNlcl9zZXF1ZW5jZSJkCgtTdG9yZWRDaHVuaxIOCgZvZmZzZXQYASABKAQSEQoJdGltZXN0YW1wGAIgASgDEgwKBGRhdGEYAyABKAwSEQoJaXNfcGFja2VkGAQgASgIEhEKCWNvbnRpbnVlcxgFIAEoCDJ0ChNTdHJlYW1MZWFkZXJTZXJ2aWNlEl0KCFJ1blN0ZXBzEiIubWlsbHJhY2UudjFhbHBoYTEuUnVuU3RlcHNSZXF1ZXN0GiMubWlsbHJhY2UudjFhbHBoYTEuUnVuU3RlcHNSZXNwb25zZSIE4OAYZigBMAFiBnByb3RvMw", [file_millrace_v1alpha1_errors, file_millrace_v1alpha1_permissions, file_millrace_v1alpha1_stream_state]);
+  fileDesc("CiRtaWxscmFjZS92MWFscGhhMS9zdHJlYW1fc3RlcHMucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIj8KD1J1blN0ZXBzUmVxdWVzdBIsCgVzdGVwcxgBIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLlN0cmVhbVN0ZXAiqgQKClN0cmVhbVN0ZXASDgoGbnVtYmVyGAEgASgNEg0KBXRvcGljGAIgASgJEhAKCHRvcGljX2lkGAMgASgEEg4KBnN0cmVhbRgEIAEoCRIvCgZjcmVhdGUYBSABKAsyHS5taWxscmFjZS52MWFscGhhMS5DcmVhdGVTdGVwSAASLwoGYXBwZW5kGAYgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kU3RlcEgAEisKBHJlYWQYByABKAsyGy5taWxscmFjZS52MWFscGhhMS5SZWFkU3RlcEgAEisKBHBhcnQYCCABKAsyGy5taWxscmFjZS52MWFscGhhMS5SZWFkU3RlcEgAEisKBGZvcmsYCSABKAsyGy5taWxscmFjZS52MWFscGhhMS5Gb3JrU3RlcEgAEjEKB3JlbGVhc2UYCiABKAsyHi5taWxscmFjZS52MWFscGhhMS5SZWxlYXNlU3RlcEgAEhAKBmRlbGV0ZRgLIAEoCEgAEhIKCGRlc2NyaWJlGAwgASgISAASDwoFZm9ya3MYDSABKAhIABIRCgdhYmFuZG9uGA8gASgISAASLQoFcmVuZXcYECABKAsyHC5taWxscmFjZS52MWFscGhhMS5SZW5ld1N0ZXBIABIrCgRiYWNrGBEgASgLMhsubWlsbHJhY2UudjFhbHBoYTEuQmFja1N0ZXBIABIRCglzdHJlYW1faWQYDiABKARCBgoEc3RlcCL4AQoKQ3JlYXRlU3RlcBIKCgJpZBgBIAEoBBIUCgxjb250ZW50X3R5cGUYAiABKAkSGAoLdHRsX3NlY29uZHMYAyABKARIAIgBARIYCgtleHBpcmVfdGltZRgEIAEoA0gBiAEBEhEKCWlzX2Nsb3NlZBgFIAEoCBIMCgRib2R5GAYgASgMEi8KBm9yaWdpbhgHIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLlN0cmVhbU9yaWdpbhIVCghsZWFzZV9tcxgIIAEoDUgCiAEBQg4KDF90dGxfc2Vjb25kc0IOCgxfZXhwaXJlX3RpbWVCCwoJX2xlYXNlX21zIpMBCgpBcHBlbmRTdGVwEhQKDGNvbnRlbnRfdHlwZRgBIAEoCRIMCgRib2R5GAIgASgMEg4KBmNsb3NlcxgDIAEoCBIzCghwcm9kdWNlchgEIAEoCzIhLm1pbGxyYWNlLnYxYWxwaGExLlN0cmVhbVByb2R1Y2VyEhIKBW9yZGVyGAUgASgJSACIAQFCCAoGX29yZGVyIksKCFJlYWRTdGVwEgwKBGZyb20YASABKAkSEQoJYnl0ZXNfbWF4GAIgASgNEgsKA2VuZBgDIAEoBBIRCglpc19zdHJpY3QYBCABKAgiQwoIRm9ya1N0ZXASCgoCaWQYASABKAQSKwoEZm9yaxgCIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLlN0cmVhbUZvcmsiMwoLUmVsZWFzZVN0ZXASDAoEZnJvbRgBIAEoBBIPCgJ0bxgCIAEoBEgAiAEBQgUKA190byI3CghCYWNrU3RlcBIPCgdjcmVhdGVkGAEgASgEEgsKA2VuZBgCIAEoBBINCgVpdGVtcxgDIAEoDSIrCglSZW5ld1N0ZXASEQoJcGFydGl0aW9uGAEgASgNEgsKA2lkcxgCIAMoASJCChBSdW5TdGVwc1Jlc3BvbnNlEi4KB2Fuc3dlcnMYASADKAsyHS5taWxscmFjZS52MWFscGhhMS5TdGVwQW5zd2VyIoYDCgpTdGVwQW5zd2VyEg4KBm51bWJlchgBIAEoDRItCgVlcnJvchgCIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkVycm9yRGV0YWlsEi0KBXN0YXRlGAMgASgLMh4ubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtU3RhdGUSDgoGbmV3ZXN0GAQgASgEEhMKC3VwZGF0ZV90aW1lGAUgASgDEg4KBnN0b3JlZBgGIAEoDRIeChFwcm9kdWNlcl9zZXF1ZW5jZRgHIAEoBEgAiAEBEhIKCmhhc19jaHVua3MYCCABKAgSLgoGY2h1bmtzGAkgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuU3RvcmVkQ2h1bmsSLAoFZm9ya3MYCiADKAsyHS5taWxscmFjZS52MWFscGhhMS5TdHJlYW1Gb3JrEg0KBWVuZGVkGAsgAygBEg8KB3JlYWNoZWQYDCABKAQSDQoFaXRlbXMYDSABKA1CFAoSX3Byb2R1Y2VyX3NlcXVlbmNlImQKC1N0b3JlZENodW5rEg4KBm9mZnNldBgBIAEoBBIRCgl0aW1lc3RhbXAYAiABKAMSDAoEZGF0YRgDIAEoDBIRCglpc19wYWNrZWQYBCABKAgSEQoJY29udGludWVzGAUgASgIMnQKE1N0cmVhbUxlYWRlclNlcnZpY2USXQoIUnVuU3RlcHMSIi5taWxscmFjZS52MWFscGhhMS5SdW5TdGVwc1JlcXVlc3QaIy5taWxscmFjZS52MWFscGhhMS5SdW5TdGVwc1Jlc3BvbnNlIgTg4BhmKAEwAWIGcHJvdG8z", [file_millrace_v1alpha1_errors, file_millrace_v1alpha1_permissions, file_millrace_v1alpha1_stream_state]);
 
 /**
  * @generated from message millrace.v1alpha1.RunStepsRequest
@@ -133,6 +133,12 @@ export type StreamStep = Message<"millrace.v1alpha1.StreamStep"> & {
      */
     value: RenewStep;
     case: "renew";
+  } | {
+    /**
+     * @generated from field: millrace.v1alpha1.BackStep back = 17;
+     */
+    value: BackStep;
+    case: "back";
   } | { case: undefined; value?: undefined };
 
   /**
@@ -322,6 +328,35 @@ export const ReleaseStepSchema: GenMessage<ReleaseStep> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_stream_steps, 6);
 
 /**
+ * Walks back from the end of a part of a stream.
+ *
+ * @generated from message millrace.v1alpha1.BackStep
+ */
+export type BackStep = Message<"millrace.v1alpha1.BackStep"> & {
+  /**
+   * @generated from field: uint64 created = 1;
+   */
+  created: bigint;
+
+  /**
+   * @generated from field: uint64 end = 2;
+   */
+  end: bigint;
+
+  /**
+   * @generated from field: uint32 items = 3;
+   */
+  items: number;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.BackStep.
+ * Use `create(BackStepSchema)` to create a new message.
+ */
+export const BackStepSchema: GenMessage<BackStep> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_stream_steps, 7);
+
+/**
  * Names no stream.
  *
  * @generated from message millrace.v1alpha1.RenewStep
@@ -343,7 +378,7 @@ export type RenewStep = Message<"millrace.v1alpha1.RenewStep"> & {
  * Use `create(RenewStepSchema)` to create a new message.
  */
 export const RenewStepSchema: GenMessage<RenewStep> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_stream_steps, 7);
+  messageDesc(file_millrace_v1alpha1_stream_steps, 8);
 
 /**
  * @generated from message millrace.v1alpha1.RunStepsResponse
@@ -360,7 +395,7 @@ export type RunStepsResponse = Message<"millrace.v1alpha1.RunStepsResponse"> & {
  * Use `create(RunStepsResponseSchema)` to create a new message.
  */
 export const RunStepsResponseSchema: GenMessage<RunStepsResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_stream_steps, 8);
+  messageDesc(file_millrace_v1alpha1_stream_steps, 9);
 
 /**
  * @generated from message millrace.v1alpha1.StepAnswer
@@ -428,6 +463,18 @@ export type StepAnswer = Message<"millrace.v1alpha1.StepAnswer"> & {
    * @generated from field: repeated double ended = 11;
    */
   ended: number[];
+
+  /**
+   * The record at which a walk back has stopped, and the items behind it.
+   *
+   * @generated from field: uint64 reached = 12;
+   */
+  reached: bigint;
+
+  /**
+   * @generated from field: uint32 items = 13;
+   */
+  items: number;
 };
 
 /**
@@ -435,7 +482,7 @@ export type StepAnswer = Message<"millrace.v1alpha1.StepAnswer"> & {
  * Use `create(StepAnswerSchema)` to create a new message.
  */
 export const StepAnswerSchema: GenMessage<StepAnswer> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_stream_steps, 9);
+  messageDesc(file_millrace_v1alpha1_stream_steps, 10);
 
 /**
  * @generated from message millrace.v1alpha1.StoredChunk
@@ -472,7 +519,7 @@ export type StoredChunk = Message<"millrace.v1alpha1.StoredChunk"> & {
  * Use `create(StoredChunkSchema)` to create a new message.
  */
 export const StoredChunkSchema: GenMessage<StoredChunk> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_stream_steps, 10);
+  messageDesc(file_millrace_v1alpha1_stream_steps, 11);
 
 /**
  * How a node asks the leaders of partitions about streams (docs/internals/streams.md).
