@@ -3,11 +3,12 @@
  * the first answer for everything. A long stream is sent page by page, as the client takes it.
  */
 
+import { gzipped, wantsGzip } from './gzip-body.ts'
 import { MillraceError } from '@millrace/record'
 import { isJsonType } from '@millrace/topics'
 import type { Hold } from '../../../access/allowance.ts'
 import { giveWay } from '../../../base/support/give-way.ts'
-import { closedSignal, isClosed } from '../../../base/support/node-http.ts'
+import { closedSignal, header, isClosed } from '../../../base/support/node-http.ts'
 import { chunkBytes } from '../../../features/streams/chunk-bytes.ts'
 import { neededBytesIn } from '../../../features/streams/stream-pages.ts'
 import type { StreamPage, StreamRef } from '../../../features/streams/streams.ts'
@@ -16,22 +17,27 @@ import { joinMessages, pageBody } from './page-body.ts'
 import type { AnswerHeaders } from './stream-headers.ts'
 
 const PAGE_BYTES = 262_144
+const GZIP_BYTES_MIN = 2_048
 
 export async function answerCatchUp(read: StreamRead): Promise<void> {
   const { call } = read
   const pages = new Pages(read)
   const page = await pages.read(read.from)
   const isJson = isJsonType(page.contentType)
-  if (page.isUpToDate) {
+  const isLong = !page.isUpToDate || chunkBytes(page.chunks) >= GZIP_BYTES_MIN
+  // The length for HTTP/1.0 is counted in a first pass, whose pages may differ from those that are sent.
+  const isGzip = isLong && (page.isUpToDate || call.request.httpVersion !== '1.0') && wantsGzip(header(call.request, 'accept-encoding'), page.contentType)
+  if (page.isUpToDate && !isGzip) {
     const body = pageBody(page.chunks, isJson)
     if (!beginAnswer(read, page, { 'content-length': String(body.length) })) return
     await sendBytes(call, body)
   } else {
-    const end = await endOf(read, page)
-    const body = () => bodyUpTo(read, pages, page, end.offset)
+    const end = page.isUpToDate ? page : await endOf(read, page)
+    const plain = () => bodyUpTo(read, pages, page, end.offset)
+    const body = isGzip ? () => gzipped(plain()) : plain
     // HTTP/1.0, which some proxies speak, has no chunks: without a length, an answer that breaks would pass for a whole one.
     const length = call.request.httpVersion === '1.0' ? await lengthHeader(body()) : {}
-    if (!beginAnswer(read, end, length)) return
+    if (!beginAnswer(read, end, { ...length, ...(isGzip && { 'content-encoding': 'gzip' }) })) return
     for await (const bytes of body()) if (!(await sendBytes(call, bytes))) break
   }
   call.response.end()

@@ -20,12 +20,13 @@ export function beginAnswer(read: StreamRead, end: AnswerEnd, more: AnswerHeader
   const headers: AnswerHeaders = {
     ...positionHeaders(end),
     'cache-control': cacheControl(read, end),
-    vary: 'origin, authorization',
+    vary: 'origin, authorization, accept-encoding',
   }
   if (end.isUpToDate) headers['stream-up-to-date'] = 'true'
   if (read.from !== 'now') {
     const state = end.isClosed ? 'closed' : end.isUpToDate ? 'end' : 'more'
-    headers.etag = `"${read.stream.topic.id}:${end.id}:${read.from}:${end.offset}:${state}"`
+    const coding = 'content-encoding' in more ? ':gzip' : ''
+    headers.etag = `"${read.stream.topic.id}:${end.id}:${read.from}:${end.offset}:${state}${coding}"`
   }
   const isKnown = headers.etag !== undefined && matchesTag(header(request, 'if-none-match'), headers.etag)
   response.writeHead(isKnown ? 304 : 200, { ...headers, ...contentHeaders(end.contentType), ...more })

@@ -1,0 +1,32 @@
+/** Compresses the replay of a stream. Each piece is deflated on its own, so a slow reader holds no state of zlib. */
+import { constants, crc32, deflateRawSync } from 'node:zlib'
+import { isJsonType, mediaTypeOf } from '@millrace/topics'
+
+/** RFC 1952: deflate, no flags, no time, unknown system. */
+const HEAD = Uint8Array.of(0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff)
+/** A sync flush ends at a whole byte, and does not end the stream. */
+const PIECE = { level: constants.Z_BEST_SPEED, finishFlush: constants.Z_SYNC_FLUSH }
+const LAST_BLOCK = deflateRawSync('')
+
+/** Other types of data are often compressed already. */
+export function wantsGzip(acceptEncoding: string | undefined, contentType: string): boolean {
+  const isText = isJsonType(contentType) || mediaTypeOf(contentType).startsWith('text/')
+  const found = /(?:^|,)\s*gzip\s*(?:;\s*q=([\d.]+)\s*)?(?:,|$)/i.exec(acceptEncoding ?? '')
+  return isText && found !== null && Number(found[1] ?? 1) > 0
+}
+
+export async function* gzipped(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  let checksum = 0
+  let bytes = 0
+  yield HEAD
+  for await (const piece of pieces) {
+    if (piece.length === 0) continue
+    checksum = crc32(piece, checksum)
+    bytes += piece.length
+    yield deflateRawSync(piece, PIECE)
+  }
+  const trailer = Buffer.alloc(8)
+  trailer.writeUInt32LE(checksum, 0)
+  trailer.writeUInt32LE(bytes % 2 ** 32, 4)
+  yield Buffer.concat([LAST_BLOCK, trailer])
+}
