@@ -164,3 +164,25 @@ test('writers and readers go on when the leader stops', async () => {
   await stopped
   expect(await Promise.all(readers)).toEqual([sent, sent])
 }, 30_000)
+
+test.for([0, 1, 3])('readers at node %i take a large message only as their budget allows', async at => {
+  const writer = await on(nodes[0]!, `large/${at}`)
+  await writer.create()
+  const { streams } = nodes[at]!.context.features
+  const ref = await streams.find('chats', `large/${at}`)
+  const held = new HeldBytes(32 * 1_048_576).of('test')
+  const followers = Array.from({ length: 40 }, () => streams.follow(ref, '-1', { held, idleMs: 60_000 }))
+  await Promise.all(followers.map(follower => follower.next()))
+  const bytes = { now: 0, most: 0 }
+  const reads = followers.map(async follower => {
+    const { length } = (await follower.next())!.chunks[0]!.data
+    bytes.now += length
+    bytes.most = Math.max(bytes.most, bytes.now)
+    // This answer follows the pages that other readers have asked for.
+    await streams.describe(ref)
+    bytes.now -= length
+    follower.close()
+  })
+  await Promise.all([writer.append(JSON.stringify('x'.repeat(500_000))), ...reads])
+  expect(bytes.most).toBeLessThanOrEqual(held.bytesMax)
+})
