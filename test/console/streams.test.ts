@@ -71,6 +71,28 @@ describe.runIf(hasChromium)('streams in the console (needs Chromium)', () => {
     expect(seen.complaints).toEqual([])
   })
 
+  test('streams are listed by state and size, and closed by a button', async () => {
+    await client.topics.create('answers', { keys: true })
+    const [large, dead] = ['large', 'dead'].map(name => client.topic('answers', { value: json() }).stream(name))
+    await large!.append('x'.repeat(5_000))
+    await dead!.create({ leaseMs: 60_000 })
+    await dead![Symbol.asyncDispose]()
+    await using seen = await visit(browser, cluster, VIEWS.light)
+    const { page } = seen
+    const names = () => page.locator('[data-row]').allTextContents()
+    await seen.open('#/topics/answers/streams')
+    await page.getByRole('button', { name: 'Largest first' }).click()
+    await expect.poll(names).toEqual(['large', 'dead'])
+    await page.getByLabel('State', { exact: true }).selectOption('abandoned')
+    await expect.poll(names).toEqual(['dead'])
+    await page.getByLabel('State', { exact: true }).selectOption('open')
+    await page.getByRole('link', { name: 'large' }).click()
+    await page.getByRole('button', { name: 'Close the stream' }).click()
+    await page.getByRole('button', { name: 'Close it' }).click()
+    await page.getByRole('status').getByText('closed').waitFor()
+    expect(seen.complaints).toEqual([])
+  })
+
   test('searches show control records when asked, a record links to its stream, and text stays text', async () => {
     const name = `${HOSTILE[0]} ?#&%`
     const stream = client.topic('chats', { value: text }).stream(name)

@@ -1,15 +1,19 @@
 /** One stream: its state, and its records as a conversation. */
+
 import type { VNode } from 'preact'
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { oneLine } from '../base/bytes.ts'
+import { call } from '../base/call.ts'
 import { commandOf } from '../base/command.ts'
 import { link } from '../base/link.ts'
 import { go, type Place } from '../base/place.ts'
 import { counted, duration } from '../base/quantities.ts'
 import { clock } from '../base/time.ts'
 import { Button, CopyButton } from '../parts/button.tsx'
+import { FormDialog } from '../parts/dialog.tsx'
+import type { Missing } from '../parts/session.tsx'
 import { Freshness } from '../parts/sheet.tsx'
-import { expiryText } from './stream-text.ts'
+import { expiryText, STATE_TONES, stateOf } from './stream-text.ts'
 import { type Turn, turnsOf } from './turns.ts'
 import { type HeldStream, useStream } from './use-stream.ts'
 
@@ -20,13 +24,16 @@ interface ConversationProps {
   readonly topic: string
   readonly stream: string
   readonly place: Place
+  readonly missing: Missing
 }
 
-export function Conversation({ topic, stream, place }: ConversationProps): VNode {
+export function Conversation({ topic, stream, place, missing }: ConversationProps): VNode {
   const from = place.query.get('from') ?? ''
   const [turn, setTurn] = useState(0)
   const polled = useStream(topic, stream, from, turn)
   const [isRaw, setRaw] = useState(false)
+  // The id of the stream that was shown at the click. The name may mean another one by the confirmation.
+  const [closingId, setClosingId] = useState<string>()
   const held = polled.data
   const withQuery = (query: Readonly<Record<string, string | undefined>>): string =>
     link(place.path, { ...Object.fromEntries(place.query), from: undefined, ...query })
@@ -36,6 +43,11 @@ export function Conversation({ topic, stream, place }: ConversationProps): VNode
       <div class="head">
         <h2 class="code">{oneLine(stream)}</h2>
         <div class="end inline">
+          {held?.info?.isClosed === false && (
+            <Button missing={missing('append')} onClick={() => setClosingId(held.id)}>
+              Close the stream
+            </Button>
+          )}
           <Button pressed={isRaw} onClick={() => setRaw(!isRaw)}>
             As sent
           </Button>
@@ -45,6 +57,20 @@ export function Conversation({ topic, stream, place }: ConversationProps): VNode
           </a>
         </div>
       </div>
+      {closingId !== undefined && (
+        <FormDialog
+          title={`Close ${oneLine(stream)}`}
+          action="Close it"
+          isDangerous
+          command={['streams', 'close', topic, stream]}
+          onSubmit={async () =>
+            void (await call('StreamService', 'appendToStream', { topic, stream, streamId: closingId, closes: true }))
+          }
+          onClose={() => setClosingId(undefined)}
+        >
+          <p>Its readers end, and it takes no more data. A closed stream cannot be opened again.</p>
+        </FormDialog>
+      )}
       <Freshness {...polled} />
       {held !== undefined && (
         <>
@@ -80,7 +106,9 @@ function State({ held, sourceLink }: { readonly held: HeldStream; readonly sourc
     <dl>
       <dt>State</dt>
       <dd>
-        <span role="status">{info.isClosed ? 'closed' : <span class="ok">open</span>}</span>{' '}
+        <span role="status">
+          <span class={STATE_TONES[stateOf(info)]}>{stateOf(info)}</span>
+        </span>{' '}
         <span class="soft">
           · created {clock(info.createTime)} · last record {clock(info.updateTime)}
         </span>

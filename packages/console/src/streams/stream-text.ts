@@ -12,3 +12,10 @@ export function expiryText({ ttlSeconds, expireTime, createTime, retentionMs }: 
   if (ttlSeconds !== undefined) return `${duration(ttlMs)} after its last use`
   return expireTime === undefined ? 'never' : clock(expireTime)
 }
+
+/** Each state with its class of colour. */
+export const STATE_TONES = { open: 'ok', closed: 'soft', abandoned: 'warn' } as const
+
+export function stateOf({ isClosed, isAbandoned }: StreamInfo): keyof typeof STATE_TONES {
+  return isAbandoned ? 'abandoned' : isClosed ? 'closed' : 'open'
+}

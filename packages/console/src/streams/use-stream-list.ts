@@ -1,7 +1,7 @@
 /** Asks for pages of streams until it has enough, the list ends, or somebody stops it. */
 import { useEffect, useState } from 'preact/hooks'
 import { CallError, call } from '../base/call.ts'
-import type { StreamInfo } from './stream-text.ts'
+import { type StreamInfo, stateOf } from './stream-text.ts'
 
 interface ListState {
   /** The newest first. */
@@ -26,8 +26,8 @@ export const STREAMS_MAX = 2_000
 
 const NOTHING: ListState = { streams: [], cursor: '', left: undefined, isFinished: false, isIncomplete: false }
 
-/** For another topic or prefix, the component needs another key. */
-export function useStreamList(topic: string, prefix: string): StreamList {
+/** For another topic or filter, the component needs another key. @param wantedState empty: any */
+export function useStreamList(topic: string, prefix: string, wantedState: string): StreamList {
   const [state, setState] = useState(NOTHING)
   const [wanted, setWanted] = useState(ENOUGH)
   const [error, setError] = useState<CallError>()
@@ -39,7 +39,7 @@ export function useStreamList(topic: string, prefix: string): StreamList {
       ({ streams, cursor, left, isIncomplete }) => {
         if (stop.signal.aborted) return
         setState({
-          streams: [...state.streams, ...streams],
+          streams: [...state.streams, ...streams.filter(info => wantedState === '' || stateOf(info) === wantedState)],
           cursor,
           left: Number(left),
           isFinished: cursor === '',
