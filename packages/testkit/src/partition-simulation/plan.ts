@@ -1,4 +1,5 @@
 /** What a seed draws: the cluster, its faults and its clients. With everything on at once no mechanism gets far. */
+
 import { FEATURE_LEVEL } from '@millrace/record'
 import { CONSUMER_LIMITS } from '@millrace/topics/consumers'
 import { RESULT_LIMITS, TOPIC_LIMITS, WORK_SIZES } from '@millrace/topics/partitions'
@@ -15,6 +16,7 @@ import { Flows } from './workloads/flows.ts'
 import { KafkaPositions } from './workloads/kafka-positions.ts'
 import { KeyReaders } from './workloads/key-readers.ts'
 import { KeyedRecords } from './workloads/keyed-records.ts'
+import { LeasedStreams } from './workloads/leased-streams.ts'
 import { Outputs } from './workloads/outputs.ts'
 import { Reminders } from './workloads/reminders.ts'
 import { Repeats } from './workloads/repeats.ts'
@@ -289,7 +291,7 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
       faults: [...LEADER_FAULTS, 'deposed busy leader', ...others],
       faultsEndMs: 12_000,
       faultPauseMs: random.pick([800, 2_000]),
-      workloads: cluster => [new Sessions(cluster, plan)],
+      workloads: cluster => [new Sessions(cluster, plan), new LeasedStreams(cluster)],
     }
   },
 

@@ -20,7 +20,7 @@ export interface LeaseWatchOptions {
 interface Watched {
   readonly name: string
   renewedMs: number
-  isEnding: boolean
+  ending: Promise<void> | undefined
 }
 
 export class LeaseWatch {
@@ -39,17 +39,21 @@ export class LeaseWatch {
 
   /** Must be called when the creation of a stream with a lease is applied. Does not renew a known one. */
   add(name: string, id: number): void {
-    if (!this.#watched.has(id)) this.#watched.set(id, { name, renewedMs: this.#nowMs, isEnding: false })
+    if (!this.#watched.has(id)) this.#watched.set(id, { name, renewedMs: this.#nowMs, ending: undefined })
     this.#tickLater()
   }
 
-  /** @returns the ids that have no lease */
-  renew(ids: readonly number[]): number[] {
-    return ids.filter(id => {
+  /** Waits for leases that are being ended, so that no renewal is confirmed in vain. @returns the ids that have no lease */
+  async renew(ids: readonly number[]): Promise<number[]> {
+    const ending: Promise<void>[] = []
+    for (const id of ids) {
       const watched = this.#watched.get(id)
-      if (watched !== undefined) watched.renewedMs = this.#nowMs
-      return watched === undefined
-    })
+      if (watched === undefined) continue
+      watched.renewedMs = this.#nowMs
+      if (watched.ending !== undefined) ending.push(watched.ending)
+    }
+    await Promise.all(ending)
+    return ids.filter(id => !this.#watched.has(id))
   }
 
   end(): void {
@@ -76,11 +80,12 @@ export class LeaseWatch {
   }
 
   async #abandon(id: number, watched: Watched): Promise<void> {
-    if (watched.isEnding || this.#ending >= ENDING_MAX) return
-    watched.isEnding = true
+    if (watched.ending !== undefined || this.#ending >= ENDING_MAX) return
     this.#ending++
-    await this.#options.abandon(watched.name, id)
+    watched.ending = this.#options.abandon(watched.name, id)
+    await watched.ending
     this.#ending--
-    watched.isEnding = false
+    watched.ending = undefined
+    if (this.#options.leases().get(watched.name)?.id !== id) this.#watched.delete(id)
   }
 }

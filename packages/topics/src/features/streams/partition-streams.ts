@@ -81,8 +81,8 @@ export class PartitionStreams {
 
   /** A deposed leader would renew in vain, and would call the leases of its successor ended. */
   async #renew(leader: StreamLeader, ids: readonly number[]): Promise<StepAnswer> {
-    const ended = this.#leases!.renew(ids)
-    await this.#partition.confirm()
+    const leases = this.#leases!
+    const [ended] = await Promise.all([leases.renew(ids), this.#partition.confirm()])
     const refusal = this.#partition.notLeading(leader.term)
     if (refusal !== undefined) throw refusal
     return { stored: 0, ended }
@@ -95,9 +95,11 @@ export class PartitionStreams {
   }
 
   async #abandon(name: string, streamId: number): Promise<void> {
-    const isListed = this.#partition.leases().get(name)?.id === streamId
+    const decide = (isListed: boolean): Promise<Decision> =>
+      this.#currentLeader().decide({ name, step: { type: 'abandon', streamId, isListed }, data: NO_DATA })
     try {
-      await this.#currentLeader().decide({ name, step: { type: 'abandon', streamId, isListed }, data: NO_DATA })
+      await decide(false)
+      if (this.#partition.leases().get(name)?.id === streamId) await decide(true)
     } catch (error) {
       // A new leader, a full disk and damage are reported elsewhere.
       if (!(error instanceof MillraceError))
