@@ -3,7 +3,6 @@
  * the first answer for everything. A long stream is sent page by page, as the client takes it.
  */
 
-import { gzipped, wantsGzip } from './gzip-body.ts'
 import { MillraceError } from '@millrace/record'
 import { isJsonType } from '@millrace/topics'
 import type { Hold } from '../../../access/allowance.ts'
@@ -12,6 +11,7 @@ import { closedSignal, header, isClosed } from '../../../base/support/node-http.
 import { chunkBytes } from '../../../features/streams/chunk-bytes.ts'
 import { neededBytesIn } from '../../../features/streams/stream-pages.ts'
 import type { StreamPage, StreamRef } from '../../../features/streams/streams.ts'
+import { gzipped, wantsGzip } from './gzip-body.ts'
 import { type AnswerEnd, beginAnswer, type StreamRead, sendBytes } from './page-answer.ts'
 import { joinMessages, pageBody } from './page-body.ts'
 import type { AnswerHeaders } from './stream-headers.ts'
@@ -26,19 +26,24 @@ export async function answerCatchUp(read: StreamRead): Promise<void> {
   const isJson = isJsonType(page.contentType)
   const isLong = !page.isUpToDate || chunkBytes(page.chunks) >= GZIP_BYTES_MIN
   // The length for HTTP/1.0 is counted in a first pass, whose pages may differ from those that are sent.
-  const isGzip = isLong && (page.isUpToDate || call.request.httpVersion !== '1.0') && wantsGzip(header(call.request, 'accept-encoding'), page.contentType)
+  const isGzip =
+    isLong &&
+    (page.isUpToDate || call.request.httpVersion !== '1.0') &&
+    wantsGzip(header(call.request, 'accept-encoding'), page.contentType)
   if (page.isUpToDate && !isGzip) {
     const body = pageBody(page.chunks, isJson)
     if (!beginAnswer(read, page, { 'content-length': String(body.length) })) return
     await sendBytes(call, body)
   } else {
     const end = page.isUpToDate ? page : await endOf(read, page)
-    const plain = () => bodyUpTo(read, pages, page, end.offset)
-    const body = isGzip ? () => gzipped(plain()) : plain
+    const body = (onSaved = (_bytes: number): void => undefined) => {
+      const pieces = bodyUpTo(read, pages, page, end.offset)
+      return isGzip ? gzipped(pieces, onSaved) : pieces
+    }
     // HTTP/1.0, which some proxies speak, has no chunks: without a length, an answer that breaks would pass for a whole one.
     const length = call.request.httpVersion === '1.0' ? await lengthHeader(body()) : {}
     if (!beginAnswer(read, end, { ...length, ...(isGzip && { 'content-encoding': 'gzip' }) })) return
-    for await (const bytes of body()) if (!(await sendBytes(call, bytes))) break
+    for await (const bytes of body(saved => call.access.count(saved))) if (!(await sendBytes(call, bytes))) break
   }
   call.response.end()
 }

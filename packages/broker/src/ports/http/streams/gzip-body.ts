@@ -15,7 +15,11 @@ export function wantsGzip(acceptEncoding: string | undefined, contentType: strin
   return isText && found !== null && Number(found[1] ?? 1) > 0
 }
 
-export async function* gzipped(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+/** @param onSaved gets the bytes that each piece has lost, because a caller's rate is that of the data */
+export async function* gzipped(
+  pieces: AsyncIterable<Uint8Array>,
+  onSaved: (bytes: number) => void,
+): AsyncGenerator<Uint8Array> {
   let checksum = 0
   let bytes = 0
   yield HEAD
@@ -23,7 +27,9 @@ export async function* gzipped(pieces: AsyncIterable<Uint8Array>): AsyncGenerato
     if (piece.length === 0) continue
     checksum = crc32(piece, checksum)
     bytes += piece.length
-    yield deflateRawSync(piece, PIECE)
+    const deflated = deflateRawSync(piece, PIECE)
+    onSaved(Math.max(0, piece.length - deflated.length))
+    yield deflated
   }
   const trailer = Buffer.alloc(8)
   trailer.writeUInt32LE(checksum, 0)
