@@ -399,7 +399,9 @@ describe('on a way that fails', () => {
 
   test('a caller that gives up while the other partitions are asked lets those behind it go on', async () => {
     // From level 17 on, the node asks them.
-    await using node = (await startMemoryNodes(1, {}, { knownLevel: () => 16 }))[0]!
+    const nodes = await startMemoryNodes(2, {}, { knownLevel: () => 16 })
+    onTestFinished(async () => void (await Promise.all(nodes.map(one => one.close()))))
+    const node = nodes[0]!
     await using client = web.connect(node.url)
     await expect.poll(() => node.topics.featureLevel).toBe(16)
     const topic = await newTopic(client, 3)

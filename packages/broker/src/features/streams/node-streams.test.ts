@@ -150,21 +150,6 @@ test('topics that do not keep all records have no streams', async () => {
   await expect((await on(nodes[0]!, 'x', 'compact')).create()).rejects.toThrow('cleanup policy compact')
 })
 
-test('writers and readers go on when the leader stops', async () => {
-  const chat = await on(nodes[3]!, 'failover')
-  await chat.create()
-  const readers = [chat.follow(), (await on(nodes[1]!, 'failover')).follow()].map(untilClosed)
-  await vi.waitFor(() => expect(nodes[1]!.context.counters.readStreams).toBeGreaterThan(0))
-  const sent = Array.from({ length: 40 }, (_, i) => String(i))
-  let stopped: Promise<void> | undefined
-  for (const [sequence, body] of sent.entries()) {
-    if (sequence === 10) stopped = nodes[0]!.close()
-    await chat.append(body, { producer: { id: 'p', epoch: 0, sequence }, closes: sequence === 39 })
-  }
-  await stopped
-  expect(await Promise.all(readers)).toEqual([sent, sent])
-}, 30_000)
-
 test.for([0, 1, 3])('readers at node %i take a large message only as their budget allows', async at => {
   const writer = await on(nodes[0]!, `large/${at}`)
   await writer.create()
@@ -186,3 +171,18 @@ test.for([0, 1, 3])('readers at node %i take a large message only as their budge
   await Promise.all([writer.append(JSON.stringify('x'.repeat(500_000))), ...reads])
   expect(bytes.most).toBeLessThanOrEqual(held.bytesMax)
 })
+
+test('writers and readers go on when the leader stops', async () => {
+  const chat = await on(nodes[3]!, 'failover')
+  await chat.create()
+  const readers = [chat.follow(), (await on(nodes[1]!, 'failover')).follow()].map(untilClosed)
+  await vi.waitFor(() => expect(nodes[1]!.context.counters.readStreams).toBeGreaterThan(0))
+  const sent = Array.from({ length: 40 }, (_, i) => String(i))
+  let stopped: Promise<void> | undefined
+  for (const [sequence, body] of sent.entries()) {
+    if (sequence === 10) stopped = nodes[0]!.close()
+    await chat.append(body, { producer: { id: 'p', epoch: 0, sequence }, closes: sequence === 39 })
+  }
+  await stopped
+  expect(await Promise.all(readers)).toEqual([sent, sent])
+}, 30_000)

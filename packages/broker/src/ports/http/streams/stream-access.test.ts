@@ -6,7 +6,6 @@ import {
   errorOf,
   type HttpStreams,
   JSON_TYPE,
-  parseEvents,
   producerHeaders,
   startHttpStreams,
   TEXT,
@@ -60,7 +59,7 @@ test('a revocation ends an idle reader', async () => {
   await streams.write('PUT', 'a', TEXT)
   const live = await streams.send('GET', 'a?offset=-1&live=sse', await user(streams, 'READ'))
   await administer(streams, 'RevokeIdentity', { name: 'user' })
-  expect(parseEvents(await live.text()).at(-1)?.data).toContain('UNAUTHENTICATED')
+  expect(await live.text()).toMatch(/^: .*UNAUTHENTICATED/m)
 })
 
 test('a long poll gets no data that came after a revocation', async () => {
