@@ -9,9 +9,8 @@ import { startHttpStreams } from '../../packages/broker/src/testing/http-streams
 const POLL = { timeout: 20_000 }
 
 test('a document that is opened after a snapshot has all later edits', async () => {
-  const { broker } = await startHttpStreams()
-  const dsServerUrl = `${broker.url}/v1/streams/chats`
-  const server = new YjsServer({ dsServerUrl, host: '127.0.0.1', port: 0, compactionThreshold: 1_000 })
+  const { broker } = await startHttpStreams({ topics: { yjs: { keys: true } } })
+  const server = new YjsServer({ dsServerUrl: broker.url, host: '127.0.0.1', port: 0, compactionThreshold: 1_000 })
   const baseUrl = `${await server.start()}/v1/yjs/notes`
   onTestFinished(() => server.stop())
   const open = async () => {

@@ -83,7 +83,7 @@ export function callerOf(
 
 /** The parameter `token` of a URL of streams. `EventSource` cannot send headers. */
 export function tokenInUrl(url: string): string | undefined {
-  const queryAt = url.startsWith('/v1/streams/') ? url.indexOf('?') : -1
+  const queryAt = /^\/v1\/streams?\//.test(url) ? url.indexOf('?') : -1
   return queryAt === -1 ? undefined : (new URLSearchParams(url.slice(queryAt)).get('token') ?? undefined)
 }
 

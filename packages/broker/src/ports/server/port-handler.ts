@@ -9,7 +9,7 @@ import { splitUrl } from '../http/query.ts'
 import { answerError } from '../http/records/event-stream.ts'
 import { livezRoute } from '../http/routes/health.ts'
 import { answerStreamError } from '../http/streams/stream-error.ts'
-import { STREAMS_PREFIX } from '../http/streams/stream-path.ts'
+import { isStreamPath } from '../http/streams/stream-path.ts'
 import { refuseCall } from './refused-call.ts'
 
 export type PortHandler = (request: NodeRequest, response: NodeResponse) => void
@@ -42,7 +42,7 @@ function answerNotReady(reason: string): PortHandler {
       const error = new MillraceError('NO_LEADER', `${reason}; try again`)
       if (path.startsWith(SERVICE_PREFIX)) refuseCall(response, error)
       else if (isNavigation(request)) sendErrorPage(response, error, {}, AGAIN_SECONDS)
-      else if (path.startsWith(STREAMS_PREFIX)) answerStreamError(request, response, error)
+      else if (isStreamPath(path)) answerStreamError(request, response, error)
       else answerError(request, response, error)
     }
   }

@@ -22,7 +22,7 @@ import { decodeSegment, splitUrl } from '../query.ts'
 import { accepts, answerError } from '../records/event-stream.ts'
 import type { RouteCall } from '../route-call.ts'
 import { answerStreamError } from '../streams/stream-error.ts'
-import { isSubscriptionPath, parseStreamPath, STREAMS_PREFIX } from '../streams/stream-path.ts'
+import { isStreamPath, isSubscriptionPath, parseStreamPath } from '../streams/stream-path.ts'
 import { ROUTES, type Route, STREAM_METHODS, STREAM_ROUTES } from './route-table.ts'
 
 export type RouteHandler = (request: NodeRequest, response: NodeResponse, access: CallAccess) => Promise<void>
@@ -31,7 +31,7 @@ export type RouteHandler = (request: NodeRequest, response: NodeResponse, access
 export function routeHandler(context: BrokerContext, roundRobin: RoundRobin): RouteHandler {
   return async (request, response, access) => {
     const { path, query } = splitUrl(request.url ?? '/')
-    const isOfStream = path.startsWith(STREAMS_PREFIX)
+    const isOfStream = isStreamPath(path)
     const body = bodyOf(request, access, isOfStream)
     const { nextTopicId } = context.topics
     let isPublic = false

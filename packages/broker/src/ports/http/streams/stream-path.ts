@@ -4,20 +4,28 @@ import { decodeSegment, splitUrl } from '../query.ts'
 
 export const STREAMS_PREFIX = '/v1/streams/'
 
+/** The protocol's Yjs server has the path `/v1/stream/yjs/` built in. */
+const ANY_PREFIX = /^\/v1\/streams?\//
+
+export function isStreamPath(path: string): boolean {
+  return ANY_PREFIX.test(path)
+}
+
 export interface StreamPath {
   readonly topic: string
   readonly name: string
 }
 
-/** @param path begins with {@link STREAMS_PREFIX} @throws MillraceError INVALID_NAME */
+/** @param path one for which {@link isStreamPath} holds @throws MillraceError INVALID_NAME */
 export function parseStreamPath(path: string): StreamPath {
-  const slash = path.indexOf('/', STREAMS_PREFIX.length)
-  if (slash <= STREAMS_PREFIX.length) {
+  const rest = path.replace(ANY_PREFIX, '')
+  const slash = rest.indexOf('/')
+  if (slash <= 0) {
     throw new MillraceError('INVALID_NAME', `the address of a stream is ${STREAMS_PREFIX}TOPIC/STREAM`)
   }
   return {
-    topic: decodeSegment(path.slice(STREAMS_PREFIX.length, slash)),
-    name: decodeSegment(path.slice(slash + 1), 'stream'),
+    topic: decodeSegment(rest.slice(0, slash)),
+    name: decodeSegment(rest.slice(slash + 1), 'stream'),
   }
 }
 
