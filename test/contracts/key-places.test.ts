@@ -1,3 +1,4 @@
+/// <reference lib="esnext.array" />
 /** A key stays in one partition, and a condition that cannot guard its key is refused. */
 import { type Broker, startBroker } from '@millrace/broker'
 import { type Client, connect, defaultPartitioner, type Partitioner, type Topic, text } from '@millrace/client'

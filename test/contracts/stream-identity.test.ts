@@ -1,3 +1,4 @@
+/// <reference lib="esnext.array" />
 /** A handle changes the stream that it has known, and no later one with that name. */
 import { type Client, connect, json, type Stream } from '@millrace/client'
 import { beforeAll, expect, test } from 'vitest'

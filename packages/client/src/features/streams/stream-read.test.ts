@@ -31,6 +31,7 @@ test('a range that stays damaged ends the read of a stream', async () => {
   const read = new StreamRead(source, {
     from: { offset: BEGINNING, subOffset: 0 },
     live: false,
+    last: 0,
     waitMs: 0,
     signal: undefined,
   })

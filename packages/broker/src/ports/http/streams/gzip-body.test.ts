@@ -15,7 +15,9 @@ test.for([100, 3_000])('a replay of %i messages is one valid gzip stream', async
   const { url, write } = await startHttpStreams()
   const body = JSON.stringify(Array.from({ length }, (_, n) => ({ type: 'text-delta', delta: `word ${n}` })))
   await write('PUT', 'a', JSON_TYPE, body)
-  const answer = await new Promise<IncomingMessage>(got => get(url('a'), { headers: { 'accept-encoding': 'gzip' } }, got))
+  const answer = await new Promise<IncomingMessage>(got =>
+    get(url('a'), { headers: { 'accept-encoding': 'gzip' } }, got),
+  )
   const sent = await buffer(answer)
   expect([answer.headers['content-encoding'], gunzipSync(sent).toString()]).toEqual(['gzip', body])
   expect(sent.length).toBeLessThan(body.length / 4)
