@@ -1,8 +1,18 @@
 /// <reference lib="esnext.array" />
 /** A key stays in one partition, and a condition that cannot guard its key is refused. */
+
 import { type Broker, startBroker } from '@millrace/broker'
-import { type Client, connect, defaultPartitioner, type Partitioner, type Topic, text } from '@millrace/client'
-import { beforeAll, expect, test } from 'vitest'
+import {
+  type Client,
+  connect,
+  defaultPartitioner,
+  MillraceError,
+  type Partitioner,
+  type Topic,
+  text,
+} from '@millrace/client'
+import { beforeAll, expect, test, vi } from 'vitest'
+import { PartitionReplica } from '../../packages/topics/src/features/partition-replica.ts'
 
 const PARTITIONS = 4
 const shifted: Partitioner = (key, partitions) => (defaultPartitioner(key, partitions) + 1) % partitions
@@ -55,6 +65,28 @@ test('a record that is passed on goes to the partition of its key', async () => 
   for (const places of await Promise.all(ways)) expect(places.map(({ partition }) => partition)).toEqual([OWN, OTHER])
   const chosen = { ...records[0], key: 'k', value: 'a', partition: OTHER }
   expect(await copy.append(chosen)).toMatchObject({ partition: OTHER })
+})
+
+test('scheduled records keep their order while their partition refuses an append', async () => {
+  const own = await topicOf('ordered', shifted)
+  const { append } = PartitionReplica.prototype
+  const refused = Promise.withResolvers<void>()
+  using spy = vi.spyOn(PartitionReplica.prototype, 'append').mockImplementation(function (
+    this: PartitionReplica,
+    batch,
+    done,
+  ) {
+    if (this.partition !== OTHER) return append.call(this, batch, done)
+    spy.mockRestore()
+    done.failed(new MillraceError('LEADER_STARTING', 'not yet'))
+    refused.resolve()
+  })
+  await own.schedule({ key: 'k', value: 'first', delayMs: 0 })
+  await refused.promise
+  await own.schedule({ key: 'k', value: 'second', delayMs: 0 })
+  await expect
+    .poll(async () => (await recordsOf(own)).map(({ value }) => value), { timeout: 10_000 })
+    .toEqual(['first', 'second'])
 })
 
 const REFUSED = { code: 'EXPECTATION_FAILED', outcome: 'not_stored' }

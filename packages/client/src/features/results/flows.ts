@@ -14,13 +14,13 @@ import {
 import { toCaller } from '../../base/caller-error.ts'
 import { withHeaders } from '../../base/tracing.ts'
 import type { AnyCall } from '../../cluster/cluster-directory.ts'
-import { FLOW_RULES_LEVEL } from '../../cluster/needed-level.ts'
+import { FLOW_RULES_LEVEL, KEY_PLACES_LEVEL } from '../../cluster/needed-level.ts'
 import type { Attempt } from '../../cluster/retry.ts'
 import type { CallOptions } from '../../cluster/topic-admin.ts'
 import { encodeInput, passedMembers } from '../../producer/append-input.ts'
 import type { AppendTarget } from '../../producer/append-many.ts'
 import { routeOf } from '../../producer/expectation.ts'
-import { laterPartition } from '../../producer/route.ts'
+import { defaultPartitioner, laterPartition } from '../../producer/route.ts'
 import { type FlowInput, flowOf, wireConditions } from './flow.ts'
 import type { ResultsContext } from './results-context.ts'
 
@@ -148,11 +148,11 @@ export async function startFlow<T, K>(
     const start = async (attempt: Attempt): Promise<StartFlowResponse> => {
       if (after.some(({ awaitsAll, countsParked }) => awaitsAll || countsParked))
         await context.targets.atLevel(topic, FLOW_RULES_LEVEL, 'after.jobs and onParked', attempt.signal)
-      const lastPartition = laterPartition(
-        record,
-        routeOf(target, {}),
-        await context.directory.topic(topic, attempt.signal),
-      )
+      let view = await context.directory.topic(topic, attempt.signal)
+      // The level may have risen since the topic was looked up.
+      if (view.featureLevel < KEY_PLACES_LEVEL && target.partitioner !== defaultPartitioner)
+        view = await context.directory.refresh(topic, attempt.signal)
+      const lastPartition = laterPartition(record, routeOf(target, {}), view)
       return await write(context, attempt, ({ flows }, call) => flows.startFlow({ ...request, lastPartition }, call))
     }
     return context.calls.track([topic], () => repeat(context, topic, signal, start))
