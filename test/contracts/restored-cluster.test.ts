@@ -112,7 +112,7 @@ test('a condition does not hold for a lost record whose offset another one has n
   const lost = [await chats.latest('k'), (await readAll(chats, 'earliest'))[1]]
   await restore()
   await expect.poll(() => chats.append({ key: 'k', value: 'of another writer' })).toMatchObject({ offset: 1 })
-  const refusal = { code: 'EXPECTATION_FAILED', message: expect.stringContaining('has lost the record at offset 1') }
+  const refusal = { code: 'EXPECTATION_FAILED', message: expect.stringMatching(/record at offset 1 .*a restore/) }
   for (const after of lost) {
     const record = { key: 'k', value: 'built on lost', expect: { after } }
     await expect(chats.append(record)).rejects.toMatchObject(refusal)
