@@ -62,3 +62,12 @@ test('the last items are those of the present stream', async () => {
   const lastOf = (last: number) => Array.fromAsync(chat.read({ from: { last } }), ({ value }) => value)
   expect([await lastOf(1), await lastOf(3)]).toEqual([['b'], ['a', 'b']])
 })
+
+test('a stopped writer does not fail the appends that are queued for the next stream', async () => {
+  const [old, next] = [handleOf('queued'), handleOf('queued')]
+  await old.create()
+  await next.close()
+  const calls = await Promise.allSettled([old.append('old'), next.delete(), next.create(), next.append('new')])
+  expect(calls.map(({ status }) => status)).toEqual(['rejected', 'fulfilled', 'fulfilled', 'fulfilled'])
+  expect(await valuesOf(next)).toEqual(['new'])
+})

@@ -99,3 +99,28 @@ test('renewals keep a stream open, and store nothing', async () => {
   expect(await follow(newClient().chats.stream('younger'))).toEqual(['STREAM_ABANDONED'])
   expect([(await alive.describe()).closed, highWatermark()]).toEqual([false, before + 1])
 })
+
+test('a writer that closes after the end of its lease learns that its stream was abandoned', async () => {
+  const send = fetch
+  using _spy = vi
+    .spyOn(globalThis, 'fetch')
+    .mockImplementation((url, init) =>
+      String(url).endsWith('RenewLeases') ? Promise.reject(new TypeError('fetch failed')) : send(url, init),
+    )
+  const [answer, other] = [newClient(web.connect).chats.stream('late'), newClient().chats.stream('late')]
+  await answer.create({ leaseMs: 1_000 })
+  expect(await follow(other)).toEqual(['STREAM_ABANDONED'])
+  await expect(answer.close()).rejects.toMatchObject({ code: 'STREAM_CLOSED' })
+  expect(answer.signal.aborted).toBe(true)
+  await other.close()
+})
+
+test('disposal abandons the stream also during its creation, and after a failed close', async () => {
+  const { chats } = newClient()
+  const [early, failed] = [chats.stream('early'), chats.stream('failed')]
+  await Promise.all([early.create(LONG), early[Symbol.asyncDispose](), failed.create(LONG)])
+  await expect(failed.close(undefined, { signal: AbortSignal.abort() })).rejects.toMatchObject({ code: 'CANCELLED' })
+  expect([early.signal.aborted, failed.signal.aborted]).toEqual([true, true])
+  await failed[Symbol.asyncDispose]()
+  for (const stream of [early, failed]) expect(await stream.describe()).toMatchObject({ abandoned: true })
+})

@@ -72,9 +72,12 @@ describe.for([
       await expect(failed).rejects.toMatchObject({ code: 'UNKNOWN_STREAM' })
   })
 
-  test('a text may be cut inside a surrogate pair', async () => {
+  test('a text may be cut inside a surrogate pair, also by appends that are repeated', async () => {
     const chat = streamOf(entry.text)
-    for (const unit of 'a😀😀\ud83d'.split('')) await chat.append(unit)
+    for (const unit of 'a😀😀\ud83d'.split('')) {
+      await expect(chat.append(unit, { signal: AbortSignal.abort() })).rejects.toMatchObject({ outcome: 'not_stored' })
+      await chat.append(unit)
+    }
     await chat.close()
     expect((await valuesOf(chat)).join('')).toBe('a😀😀\ufffd')
   })

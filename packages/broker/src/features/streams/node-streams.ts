@@ -125,6 +125,7 @@ export class NodeStreams implements Streams {
     return {
       offset: offsetIn(stream, state, state.end),
       isClosed: state.isClosed,
+      isAbandoned: state.isAbandoned,
       isDuplicate: answer.stored === 0,
       producerSequence: answer.producerSequence,
     }

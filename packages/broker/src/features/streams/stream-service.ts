@@ -68,12 +68,14 @@ export const appendToStream: Handler<Methods['appendToStream']> = async (context
     closes,
     producer: id === '' ? undefined : { id, epoch: Number(producerEpoch), sequence: Number(producerSequence) },
   }
-  const { offset, isClosed, isDuplicate } = await appendOrDescribe(streams, stream, append).catch(async error => {
-    if (!request.creates || append.streamId !== undefined || !hasCode(error, 'UNKNOWN_STREAM')) throw error
-    await ensureStream(streams, stream, append.contentType)
-    return appendOrDescribe(streams, stream, append)
-  })
-  return { offset, isClosed, isDuplicate, ...leadership(context, stream, access) }
+  const { offset, isClosed, isAbandoned, isDuplicate } = await appendOrDescribe(streams, stream, append).catch(
+    async error => {
+      if (!request.creates || append.streamId !== undefined || !hasCode(error, 'UNKNOWN_STREAM')) throw error
+      await ensureStream(streams, stream, append.contentType)
+      return appendOrDescribe(streams, stream, append)
+    },
+  )
+  return { offset, isClosed, isAbandoned, isDuplicate, ...leadership(context, stream, access) }
 }
 
 async function appendOrDescribe(
@@ -82,8 +84,8 @@ async function appendOrDescribe(
   append: StreamAppend,
 ): Promise<Omit<AppendedToStream, 'producerSequence'>> {
   if (append.body.length > 0 || append.closes) return await streams.append(stream, append)
-  const { offset, isClosed } = await streams.describe(stream, append.streamId)
-  return { offset, isClosed, isDuplicate: false }
+  const { offset, isClosed, isAbandoned } = await streams.describe(stream, append.streamId)
+  return { offset, isClosed, isAbandoned, isDuplicate: false }
 }
 
 /** Somebody else may create it at the same time, with other settings. The append that follows says whether these fit. */

@@ -87,6 +87,7 @@ export interface AppendedToStream {
   /** The end of the stream. */
   readonly offset: string
   readonly isClosed: boolean
+  readonly isAbandoned: boolean
   /** Nothing was stored: the producer had sent this number before, or the stream was closed already. */
   readonly isDuplicate: boolean
   /** The highest number that the stream has of the producer; undefined without one. */

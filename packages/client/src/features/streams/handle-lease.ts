@@ -18,6 +18,11 @@ export class HandleLease {
     this.#leases = leases
   }
 
+  /** True also if the lease has ended without a call of this handle. */
+  get isTaken(): boolean {
+    return this.#held !== undefined
+  }
+
   get signal(): AbortSignal {
     this.#controller ??= new AbortController()
     return this.#controller.signal
@@ -53,14 +58,21 @@ export class HandleLease {
     if (error instanceof MillraceError && ENDS.includes(error.code)) this.release(error)
   }
 
-  /** Holds the lease until the stream is closed or deleted. If that fails, the lease runs out. */
+  /** Holds the lease until the stream is closed or deleted. If that fails, the lease runs out, unless the handle is disposed of first. */
   async until<T>(end: Promise<T>): Promise<T> {
     this.#isEnding = true
     try {
-      return await end
+      const answer = await end
+      this.release()
+      return answer
+    } catch (error) {
+      if (this.#held !== undefined) {
+        this.#leases.remove(this.#held)
+        this.#controller!.abort(error)
+      }
+      throw error
     } finally {
       this.#isEnding = false
-      this.release()
     }
   }
 }

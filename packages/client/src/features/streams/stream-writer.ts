@@ -7,7 +7,7 @@
  * whether the one before was stored, so nothing has to be remembered between calls, and a refusal leaves no gap in the numbers.
  *
  * No holes: when an append or a creation fails, all appends that wait behind it fail too. The exception is a handle whose stream
- * is gone: it does not fail the writers of a new stream with that name.
+ * is gone or about to be deleted: it does not fail the writers of a new stream with that name.
  */
 
 import { MillraceError } from '@millrace/record'
@@ -118,8 +118,7 @@ export class StreamWriter {
       )
       this.#sent = []
       for (const waiter of sent) this.#finish(waiter, result)
-      if ('error' in result)
-        this.#failWaiting(behind(result.error), ({ change }) => failsWith(change, sent[0]!.change, result.error))
+      if ('error' in result) this.#failBehind(sent[0]!.change, result.error)
     }
     this.#onIdle()
   }
@@ -160,6 +159,17 @@ export class StreamWriter {
       )
   }
 
+  #failBehind(failed: StreamChange, error: MillraceError): void {
+    let isBehindDeletion = false
+    this.#failWaiting(behind(error), ({ change }) => {
+      isBehindDeletion ||= change.type === 'delete'
+      if (change.type !== 'append') return false
+      if (failed.type !== 'append') return failed.type === 'create'
+      if (isBehindDeletion) return change.handle === failed.handle
+      return error.code !== 'UNKNOWN_STREAM' || change.handle.streamId === failed.handle.streamId
+    })
+  }
+
   #failWaiting(error: MillraceError, isMeant: (waiter: Waiter) => boolean): void {
     for (const waiter of this.#waiting)
       if (isMeant(waiter) && this.#waiting.delete(waiter)) this.#finish(waiter, { error })
@@ -174,12 +184,6 @@ export class StreamWriter {
       resolve()
     }
   }
-}
-
-function failsWith(waiting: StreamChange, failed: StreamChange, { code }: MillraceError): boolean {
-  if (waiting.type !== 'append') return false
-  if (failed.type !== 'append') return failed.type === 'create'
-  return code !== 'UNKNOWN_STREAM' || waiting.handle.streamId === failed.handle.streamId
 }
 
 /** The error of appends that wait behind a change that has failed. */

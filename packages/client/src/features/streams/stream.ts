@@ -1,6 +1,6 @@
 /** A stream as callers hold it: a codec bound to a name. It owns a lease at most; calls in flight belong to the client. */
 
-import type { CreateStreamResponse, StreamDescription } from '@millrace/proto'
+import type { AppendToStreamResponse, CreateStreamResponse, StreamDescription } from '@millrace/proto'
 import { checkNumber, checkOptions, MillraceError, validateStreamName } from '@millrace/record'
 import { Observable } from 'rxjs'
 import { callSite, toCaller } from '../../base/caller-error.ts'
@@ -33,6 +33,7 @@ import {
 import { type StreamProgress, StreamRead } from './stream-read.ts'
 import { encodeValue, formatOf } from './stream-values.ts'
 import type { StreamWriters } from './stream-writers.ts'
+import { SurrogateCarry } from './surrogate-carry.ts'
 
 /** What a stream needs of its client. */
 export interface StreamContext {
@@ -67,8 +68,8 @@ export class Stream<T> {
   readonly #codec: Codec<T>
   readonly #handle: StreamHandle
   readonly #lease: HandleLease
-  /** The first half of a surrogate pair, with which the last text has ended. */
-  #halfPair = ''
+  #carry = new SurrogateCarry()
+  #disposals = 0
 
   /** Use `topic.stream(name)`. */
   constructor(context: StreamContext, name: StreamName, codec: Codec<T>) {
@@ -105,7 +106,8 @@ export class Stream<T> {
     if (leaseMs !== undefined) checkNumber('leaseMs', leaseMs)
     const nonce = crypto.getRandomValues(new Uint8Array(16))
     const request = { ...this.#name, contentType: this.#handle.contentType, ...wireExpiry(options), leaseMs, nonce }
-    this.#halfPair = ''
+    this.#carry = new SurrogateCarry()
+    const disposals = this.#disposals
     const send: OtherChange['send'] = async (streams, limits) => {
       const answer = await streams.createStream(request, limits)
       this.#handle.streamId = streamIdOf(descriptionOf(answer))
@@ -121,6 +123,7 @@ export class Stream<T> {
           { outcome: 'unknown' },
         )
       this.#lease.take(this.#name, info!, leaseMs)
+      if (disposals !== this.#disposals) await this[Symbol.asyncDispose]()
     }
     return { ...descriptionOf({ info }), created }
   }
@@ -142,9 +145,11 @@ export class Stream<T> {
    */
   async append(value: T, options: CallOptions = {}): Promise<StreamEnd> {
     checkOptions('append()', options, ['signal'])
+    const rewind = this.#carry.mark()
     try {
       return await this.#append(this.#encode(value, false), false, options)
     } catch (error) {
+      if (error instanceof MillraceError && error.outcome === 'not_stored') rewind()
       this.#lease.failed(error)
       throw error
     }
@@ -155,15 +160,15 @@ export class Stream<T> {
    * succeeds also if the stream is closed already. Creates the stream where `append` would.
    *
    * @param last a value that is stored together with the closing
-   * @throws MillraceError as `append`
+   * @throws MillraceError as `append`; STREAM_CLOSED also if the lease of this handle has run out
    */
   async close(last?: T, options: CallOptions = {}): Promise<StreamEnd> {
     checkOptions('close()', options, ['signal'])
     // Otherwise options in its place would be stored as a value.
     if (last instanceof Object && 'signal' in last && last.signal instanceof AbortSignal)
       throw new MillraceError('INVALID_ARGUMENT', 'option signal: close() takes it in its second argument')
-    const data =
-      last !== undefined ? this.#encode(last, true) : this.#halfPair ? this.#encode('' as T, true) : undefined
+    const value = last === undefined && !this.#carry.isEmpty ? ('' as T) : last
+    const data = value === undefined ? undefined : this.#encode(value, true)
     return await this.#lease.until(this.#append(data, true, options))
   }
 
@@ -280,6 +285,7 @@ export class Stream<T> {
 
   /** Closes the stream as abandoned, after all earlier appends, if the handle still holds its lease. Otherwise does nothing. */
   async [Symbol.asyncDispose](): Promise<void> {
+    this.#disposals++
     const id = this.#lease.release(new MillraceError('CANCELLED', `the handle of stream ${this.name} was disposed of`))
     if (id === undefined) return
     const send: OtherChange['send'] = (streams, limits) =>
@@ -293,13 +299,8 @@ export class Stream<T> {
   }
 
   #encode(value: T, isLast: boolean): Uint8Array {
-    const { framing } = this.#handle
-    if (this.#codec !== text || typeof value !== 'string') return encodeValue(this.#codec, framing, value)
-    const all = this.#halfPair + value
-    const end = !isLast && /[\ud800-\udbff]/.test(all.slice(-1)) ? -1 : all.length
-    const data = encodeValue(text, framing, all.slice(0, end))
-    this.#halfPair = all.slice(end)
-    return data
+    const isText = this.#codec === text && typeof value === 'string'
+    return encodeValue(this.#codec, this.#handle.framing, isText ? (this.#carry.next(value, isLast) as T) : value)
   }
 
   #read(plan: ReadPlan): StreamRead<T> {
@@ -310,9 +311,15 @@ export class Stream<T> {
   async #append(data: Uint8Array | undefined, closes: boolean, { signal }: CallOptions): Promise<StreamEnd> {
     const { writers, tracing } = this.#context
     const change = { type: 'append', handle: this.#handle, data, closes } as const
-    const send = (): Promise<StreamEnd> => writers.add(this.#name, change, signal)
+    const send = (): Promise<AppendToStreamResponse> => writers.add(this.#name, change, signal)
     // Records of streams have no headers, so a trace ends with this span.
-    const { offset } = await (tracing && data ? tracing.send({ topic: this.topic, count: 1 }, send) : send())
+    const { offset, isAbandoned } = await (tracing && data
+      ? tracing.send({ topic: this.topic, count: 1 }, send)
+      : send())
+    if (closes && isAbandoned && this.#lease.isTaken)
+      throw new MillraceError('STREAM_CLOSED', `stream ${this.name} is closed, because its lease has ended`, {
+        details: { stream: this.name, offset },
+      })
     return { offset }
   }
 

@@ -37,7 +37,7 @@ export function parseStreamPath(path: string): StreamPath {
 export function sourceName(topic: string, source: string): string {
   // The query may have a token.
   const { path } = splitUrl(source.replace(/^https?:\/\/[^/?]*/, ''))
-  if (!path.startsWith(STREAMS_PREFIX)) return decodeSegment(path.replace(/^\//, ''), 'stream')
+  if (!isStreamPath(path)) return decodeSegment(path.replace(/^\//, ''), 'stream')
   const found = parseStreamPath(path)
   if (found.topic === topic) return found.name
   const message = `Stream-Forked-From: the source is in topic ${found.topic}; create the fork there, not in ${topic}`
