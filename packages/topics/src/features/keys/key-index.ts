@@ -34,6 +34,8 @@ interface Sealed {
 }
 
 export class KeyIndex {
+  /** The number of tables that were filled since the index was opened. */
+  filledTables = 0
   readonly #tables: KeyTables
   readonly #options: KeyIndexOptions
   #sealed: Sealed | undefined
@@ -201,6 +203,7 @@ export class KeyIndex {
 
   /** What is in flight stays young. */
   #seal(): Sealed {
+    this.filledTables++
     const keys = this.#young
     const end = this.#committed
     // As busy as the partition was, it will need the same room again.

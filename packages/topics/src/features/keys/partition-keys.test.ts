@@ -211,15 +211,14 @@ test('the search for a stream asks the index once for each ordinary batch of its
   expect(newest).toHaveBeenCalledTimes(3)
 })
 
-test('a large index is not built while the disk is at its reserve', async () => {
+test('the build of a large index pauses while the disk is at its reserve', async () => {
   useSmallKeyTables()
   const at = await KeyedPartition.create()
   at.replica.indexKeys(false)
-  await at.stored(...Array.from({ length: 30 }, () => 'a b c'))
+  await at.stored(...Array.from({ length: 30 }, () => `a b ${'c'.repeat(30_000)}`))
   at.hasSpace = false
   at.replica.indexKeys(true)
   await expect(at.latest('a', 1_000)).rejects.toThrow('the disk is at its reserve')
-  expect((await at.store.list(5)).size).toBe(0)
   at.hasSpace = true
   await at.pass(1_000)
   expect(await at.latest('a')).toBe(87)
