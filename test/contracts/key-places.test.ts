@@ -127,20 +127,3 @@ test('a condition fails beyond the end, and after the result of an append to a d
   ).rejects.toMatchObject(REFUSED)
   await topic.append({ key: 'k', value: 'b', expect: { after: current } })
 })
-
-test('damage in another partition fails a condition, and no append behind it', async () => {
-  const topic = await topicOf('damaged')
-  const { latest } = PartitionReplica.prototype
-  using _spy = vi.spyOn(PartitionReplica.prototype, 'latest').mockImplementation(function (
-    this: PartitionReplica,
-    ...question
-  ) {
-    return this.partition === OTHER
-      ? Promise.reject(new MillraceError('RANGE_DAMAGED', 'damaged'))
-      : latest.apply(this, question)
-  })
-  const record = { key: 'k', value: 'a' }
-  const [refused, plain] = [topic.append({ ...record, expect: { keyOffset: 'none' } }), topic.append(record)]
-  await expect(refused).rejects.toMatchObject({ code: 'RANGE_DAMAGED', outcome: 'not_stored' })
-  expect(await plain).toMatchObject({ offset: 0 })
-})

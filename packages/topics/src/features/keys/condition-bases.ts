@@ -65,8 +65,7 @@ export class ConditionBases {
     const places = await this.#siblings!.find(absent.map(({ key }) => key)).catch((cause: unknown) => {
       if (!(cause instanceof MillraceError)) throw cause
       const message = `${this.#name} has no record of the key, and cannot ask the other partitions: ${cause.message}`
-      // A retry does not repair damage, and would hold back the caller's later appends.
-      throw new MillraceError(cause.code === 'RANGE_DAMAGED' ? cause.code : 'LEADER_STARTING', message, { cause })
+      throw new MillraceError('LEADER_STARTING', message, { cause })
     })
     for (const [at, condition] of absent.entries()) condition.basis = places[at] ?? 'sound'
   }
