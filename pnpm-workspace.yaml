@@ -7,6 +7,7 @@ packages:
 
 # One version of each dependency for the whole workspace.
 catalog:
+  '@ai-sdk/react': 4.0.192
   '@biomejs/biome': 2.6.8
   '@bufbuild/buf': 1.75.0
   '@bufbuild/protobuf': 2.17.0
@@ -32,6 +33,8 @@ catalog:
   '@tanstack/db': 0.15.2
   '@types/node': 24.19.2
   '@types/pg': 8.23.1
+  '@types/react': 19.3.4
+  '@types/react-dom': 19.3.0
   '@vitest/coverage-v8': 5.1.0
   ai: 7.1.5
   axe-core: 4.14.1
@@ -50,6 +53,8 @@ catalog:
   playwright-core: 1.66.1
   preact: 11.3.0
   prom-client: 15.1.3
+  react: 19.3.1
+  react-dom: 19.3.1
   # Needed by @peculiar/x509.
   reflect-metadata: 0.2.2
   # The one that vitest brings along.

@@ -101,10 +101,12 @@ export class ChatTab {
   async ended(turn: number): Promise<{ question: string; answer: string; status: string }> {
     const article = this.#turn(turn).and(this.page.locator('[aria-busy=false]'))
     const text = async (name: string): Promise<string> => (await article.locator(`.${name}`).textContent()) ?? ''
-    return { question: await text('question'), answer: await text('answer'), status: await text('status') }
+    const answer = await text('answer')
+    const question = (await this.page.locator('.question').nth(turn).textContent()) ?? ''
+    return { question, answer, status: await text('status') }
   }
 
   #turn(turn: number): Locator {
-    return this.page.locator('article').nth(turn)
+    return this.page.locator('article[data-role=assistant]').nth(turn)
   }
 }

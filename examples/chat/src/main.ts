@@ -2,16 +2,21 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { MillraceError } from 'millrace'
-import { reply, route } from './routes.ts'
+import { reply } from './reply.ts'
+import { route } from './routes.ts'
 
 const port = Number(process.env.PORT ?? 3000)
 
 const server = createServer((request, response) => {
   route(request, response).catch((error: unknown) => {
-    if (error instanceof MillraceError && error.code === 'UNKNOWN_STREAM')
+    const code = error instanceof MillraceError ? error.code : undefined
+    // The page has closed the connection.
+    if (code === 'CANCELLED') return
+    if (code === 'UNKNOWN_STREAM' && !response.headersSent)
       return reply(response, 404, 'There is no such chat or answer.')
     process.stderr.write(`${request.method} ${request.url?.split('?')[0]} failed: ${String(error)}\n`)
-    reply(response, 500, 'The server has failed. Its log says why.')
+    if (response.headersSent) response.destroy()
+    else reply(response, 500, 'The server has failed. Its log says why.')
   })
 })
 await once(server.listen(port, '127.0.0.1'), 'listening')

@@ -218,6 +218,7 @@ test('the build of a large index pauses while the disk is at its reserve', async
   await at.stored(...Array.from({ length: 30 }, () => `a b ${'c'.repeat(30_000)}`))
   at.hasSpace = false
   at.replica.indexKeys(true)
+  await at.pass(1_000)
   await expect(at.latest('a', 1_000)).rejects.toThrow('the disk is at its reserve')
   at.hasSpace = true
   await at.pass(1_000)
