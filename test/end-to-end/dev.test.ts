@@ -1,3 +1,4 @@
+import { execSync } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
@@ -10,6 +11,7 @@ import {
   ONE_LINE,
   type RunningCommand,
   readAll,
+  runMillrace,
   startMillrace,
   type TemporaryFolder,
   temporaryFolder,
@@ -89,12 +91,30 @@ describe('millrace dev', () => {
     expect(nodes.filter(isAlive)).toEqual([])
   })
 
+  it('asks for tokens with --auth, also in later runs, and prints the variables for them', async () => {
+    dir = join(folder.path, "Ann's cluster")
+    const first = dev('--auth', '--nodes', '1')
+    await serving(first)
+    first.process.kill('SIGTERM')
+    await first.ended
+    await serving(dev())
+    const script = `${first.stdout.match(/export .*/g)!.join(';')}; printenv MILLRACE_URL NODE_EXTRA_CA_CERTS MILLRACE_TOKEN`
+    const [MILLRACE_URL = '', NODE_EXTRA_CA_CERTS = '', MILLRACE_TOKEN = ''] = String(execSync(script)).split('\n')
+    const env = { MILLRACE_URL, NODE_EXTRA_CA_CERTS }
+    const args = /tokens create .*/.exec(first.stdout)![0].replaceAll("'", '').split(' ')
+    expect((await runMillrace(['topics', 'list'], { env })).stderr).toContain('token')
+    expect(await runMillrace(args, { cwd: folder.path, env: { ...env, MILLRACE_TOKEN } })).toMatchObject({
+      exitCode: 0,
+    })
+  })
+
   it('keeps its data between runs, and --fresh removes only its own data', async () => {
     const first = dev()
     await serving(first)
     await appendOne(node(1), 'demo', 'kept')
     first.process.kill('SIGTERM')
     await first.ended
+    expect(await dev('--auth').ended).toMatchObject({ exitCode: 2, stderr: expect.stringContaining('without --auth') })
     const second = dev()
     await serving(second)
     expect((await readAll(node(2), 'demo')).map(({ value }) => value)).toEqual(['kept'])

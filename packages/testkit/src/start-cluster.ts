@@ -4,12 +4,11 @@
  *
  * With the variable `SECURE=1` the nodes use TLS and ask who calls.
  */
-import { createAuthority, createNodeCertificate, openAuthority } from '@millrace/certificates'
 import {
   type ClusterAccess,
+  createSecurity,
   type ExtraSettings,
   LocalCluster,
-  type LocalSecurity,
   type NodeProcess,
   waitFor,
   writeTlsFiles,
@@ -83,7 +82,7 @@ export class TestCluster extends ClusterUser implements AsyncDisposable {
   /** Certificates name the id of the cluster: if the nodes have any, replaces them by those for another id. */
   async certify(clusterId: string): Promise<void> {
     if (this.#access.tls === undefined) return
-    const security = await createSecurity(this.nodes.length, clusterId)
+    const security = await createSecurity(this.nodes.length, clusterId, VALID_DAYS)
     for (const layout of this.processes.layouts) writeTlsFiles(layout, security)
   }
 
@@ -113,7 +112,14 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
 
 /** Writes the configuration of a cluster on free ports. Founds and starts nothing. */
 export async function configureCluster(options: ConfigureOptions): Promise<LocalCluster> {
-  const { nodes = 3, dir: folder, settings = {}, secure = process.env.SECURE === '1', kafka, validDays } = options
+  const {
+    nodes = 3,
+    dir: folder,
+    settings = {},
+    secure = process.env.SECURE === '1',
+    kafka,
+    validDays = VALID_DAYS,
+  } = options
   const free = await freePorts(nodes * 4)
   const ports = Array.from({ length: nodes }, (_, at) => ({
     client: free[at]!,
@@ -125,19 +131,6 @@ export async function configureCluster(options: ConfigureOptions): Promise<Local
   const cluster = new (options.processes ?? LocalCluster)({ folder, ports, settings, ...security })
   cluster.configure()
   return cluster
-}
-
-async function createSecurity(
-  nodes: number,
-  clusterId: string,
-  validDays: number = VALID_DAYS,
-): Promise<LocalSecurity> {
-  const ca = await createAuthority(clusterId, validDays)
-  const authority = await openAuthority(ca)
-  const numbers = Array.from({ length: nodes }, (_, at) => at + 1)
-  const create = (node: number) =>
-    createNodeCertificate(authority, { node, hosts: ['127.0.0.1', 'localhost'] }, validDays)
-  return { ca: ca.cert, nodes: await Promise.all(numbers.map(create)) }
 }
 
 function findLeaders(cluster: LocalCluster, topic: string, spread: boolean): Promise<number[]> {

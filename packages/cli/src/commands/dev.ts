@@ -15,6 +15,7 @@ interface DevFlags {
   readonly kafkaPort?: number
   readonly nodes: number
   readonly fresh?: boolean
+  readonly auth?: boolean
   readonly allowOrigin: readonly string[]
 }
 
@@ -37,6 +38,7 @@ export function devCommand(terminal: Terminal): Command {
     )
     .option('--nodes <N>', 'number of nodes', text => parseCount(text, '--nodes', 1, NODES_MAX), 3)
     .option('--fresh', 'empty the folder first')
+    .option('--auth', 'use TLS and tokens in a new cluster')
     .addOption(
       new Option(
         '--allow-origin <URL>',
@@ -54,6 +56,7 @@ export function devCommand(terminal: Terminal): Command {
         kafkaPort,
         nodesAsked,
         fresh: flags.fresh === true,
+        auth: flags.auth === true,
         allowedOrigins: flags.allowOrigin,
       })
     })

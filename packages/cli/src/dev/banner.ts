@@ -15,17 +15,21 @@ export interface BannerFacts {
   readonly command: string
   /** Whether this run founded the cluster or found it in the folder. */
   readonly founded: boolean
+  /** The file with the administrator's token; undefined without authentication. */
+  readonly tokenFile: string | undefined
 }
 
-export function printBanner(terminal: Terminal, { layouts, folder, topic, command, founded }: BannerFacts): void {
+export function printBanner(terminal: Terminal, facts: BannerFacts): void {
+  const { layouts, folder, topic, command, founded, tokenFile } = facts
+  const isSecure = tokenFile !== undefined
   const port = layouts[0]?.ports.client ?? DEFAULT_PORT
-  const url = port === DEFAULT_PORT ? '' : ` --url http://127.0.0.1:${port}`
+  const url = port === DEFAULT_PORT || isSecure ? '' : ` --url http://127.0.0.1:${port}`
   const rows = layouts.map(({ node, clientUrl, adminUrl, ports }) => {
     return [String(node), clientUrl, `localhost:${ports.kafka}`, `${adminUrl}/metrics`]
   })
   const table = tableLines(left('node', 'client', 'kafka', 'metrics'), rows)
   const origin = founded ? `new, in ${folder}` : `as it was, in ${folder}; --fresh empties it`
-  terminal.print(`Console: ${terminal.paint('cyan', `http://localhost:${port}`)}`)
+  terminal.print(`Console: ${terminal.paint('cyan', `${isSecure ? 'https' : 'http'}://localhost:${port}`)}`)
   terminal.print('')
   terminal.print(`${terminal.paint('bold', `Millrace: ${formatCounted(layouts.length, 'node')}`)} (${origin})`)
   terminal.print('')
@@ -34,13 +38,14 @@ export function printBanner(terminal: Terminal, { layouts, folder, topic, comman
   terminal.print(`Topic ${terminal.paint('bold', topic)} is there. Try, in another terminal:`)
   terminal.print('')
   const base = `localhost:${port}/v1/topics/${topic}/records`
-  for (const line of [
-    `seq 1000 | ${command} append ${topic}${url}`,
-    `${command} tail ${topic} --from earliest${url}`,
+  const own = [`seq 1000 | ${command} append ${topic}${url}`, `${command} tail ${topic} --from earliest${url}`]
+  const others = [
     `curl --data-binary 'hello' ${base}`,
     `curl -N '${base}?from=earliest&live=true'`,
     `kcat -b localhost:${layouts[0]?.ports.kafka} -t ${topic} -C`,
-  ])
+  ]
+  const signer = `${command} tokens create chat --new-signer chat.key --allow 'stream:chats/*'`
+  for (const line of isSecure ? [...exportLines(layouts[0]!, tokenFile), ...own, signer] : [...own, ...others])
     terminal.print(`  ${terminal.paint('cyan', line)}`)
   terminal.print('')
   terminal.print('Or a stream for each chat session, order or device:')
@@ -49,4 +54,13 @@ export function printBanner(terminal: Terminal, { layouts, folder, topic, comman
     terminal.print(`  ${terminal.paint('cyan', `${command} ${line}${url}`)}`)
   terminal.print('')
   terminal.print(terminal.paint('dim', `Ctrl-C stops all nodes. Logs: ${folder}/node-*/node.log`))
+}
+
+/** Sets up a shell for commands and for Node.js programs. */
+function exportLines({ clientUrl, tls }: NodeLayout, tokenFile: string): readonly string[] {
+  const quoted = (path: string): string => `'${path.replaceAll("'", "'\\''")}'`
+  return [
+    `export MILLRACE_URL=${clientUrl} NODE_EXTRA_CA_CERTS=${quoted(tls.ca)}`,
+    `export MILLRACE_TOKEN="$(cat ${quoted(tokenFile)})"`,
+  ]
 }

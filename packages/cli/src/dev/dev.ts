@@ -2,6 +2,8 @@
  * `millrace dev`: a cluster of real node processes on loopback, for the time of one terminal. Owns the order of events:
  * folder, ports, founding, start, topic, supervision, stop. No node is left running, also after an error.
  */
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { sleep } from '@millrace/record/real-timers'
 import { createTopic } from '../cluster/topic-api.ts'
 import { LocalCluster } from '../local-cluster/local-cluster.ts'
@@ -16,6 +18,7 @@ import { EXIT } from '../terminal/exit-code.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 import { printBanner } from './banner.ts'
 import { type DevFolder, openDevFolder } from './dev-folder.ts'
+import { devSecurity } from './dev-security.ts'
 import { followCluster } from './live-line.ts'
 
 export interface DevOptions {
@@ -27,6 +30,8 @@ export interface DevOptions {
   /** Given on the command line: an existing cluster of another size is then an error. */
   readonly nodesAsked: boolean
   readonly fresh: boolean
+  /** Whether a new cluster gets TLS and authentication. */
+  readonly auth: boolean
   /** Of web pages that may call the nodes. */
   readonly allowedOrigins: readonly string[]
 }
@@ -83,17 +88,20 @@ async function runCluster(
   terminal: Terminal,
   folder: DevFolder,
   ports: readonly NodePorts[],
-  { dir, allowedOrigins }: DevOptions,
+  { dir, allowedOrigins, auth }: DevOptions,
 ): Promise<void> {
   const settings = { ...SETTINGS, 'http.allowedOrigins': allowedOrigins, 'kafka.autoCreateTopics': true }
-  const cluster = new LocalCluster({ folder: folder.path, ports, settings })
+  const security = await devSecurity(folder, ports.length, auth)
+  const tokenFile = join(folder.path, 'admin.token')
+  const cluster = new LocalCluster({ folder: folder.path, ports, settings, ...(security && { security }) })
   using stop = stopSignal(() => void cluster.crash())
   const founded = folder.marker === undefined
   const state = { nodes: ports.length, founded: true }
   let isFounded = !founded
   try {
     cluster.configure()
-    if (founded) await cluster.found()
+    const token = founded ? await cluster.found() : undefined
+    if (token !== undefined) writeFileSync(tokenFile, `${token}\n`, { mode: 0o600 })
     folder.writeMarker({ ...state, running: true })
     isFounded = true
     await cluster.start(stop.signal)
@@ -104,6 +112,7 @@ async function runCluster(
       topic: DEMO_TOPIC.name,
       command: commandName(),
       founded,
+      tokenFile: security && tokenFile,
     })
     const report = (line: string): void => terminal.note(`millrace: ${line}`)
     await Promise.all([
