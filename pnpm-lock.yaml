@@ -782,9 +782,6 @@ importers:
 
   packages/testkit:
     dependencies:
-      '@millrace/certificates':
-        specifier: workspace:*
-        version: link:../certificates
       '@millrace/cli':
         specifier: workspace:*
         version: link:../cli

@@ -9,7 +9,9 @@ const FOLDER = join(import.meta.dirname, '../page')
 
 /** @returns the files by their paths in URLs */
 export async function loadPageFiles(): Promise<PageFiles> {
-  const { output } = await build({ input: join(FOLDER, 'main.tsx'), platform: 'browser', write: false })
+  // The directive 'use client' of React libraries means nothing in a bundle for browsers.
+  const checks = { moduleLevelDirective: false }
+  const { output } = await build({ input: join(FOLDER, 'main.tsx'), platform: 'browser', write: false, checks })
   return new Map([
     ['/', { type: 'text/html', text: await readFile(join(FOLDER, 'index.html'), 'utf8') }],
     ['/style.css', { type: 'text/css', text: await readFile(join(FOLDER, 'style.css'), 'utf8') }],

@@ -101,7 +101,7 @@ test('says what is wrong', async () => {
 test('lists the newest on a terminal, and all elsewhere', async () => {
   expect(await run('list', 'many')).toMatchObject({ exitCode: 0, stdout: '', stderr: 'found no stream in many\n' })
   await Promise.all(Array.from({ length: 60 }, (_, i) => textStream(`chat/${i}`, 'many').create()))
-  const names = (output: string) => output.match(/ {2}open {4}chat\/\d+$/gm)?.length
+  const names = (output: string) => output.match(/ {2}open {7}chat\/\d+$/gm)?.length
   const all = await run('list', 'many', '--since', '1h')
   expect(all.stdout).toMatch(/^CREATED +UPDATED +STATE +NAME\n/)
   expect([names(all.stdout), all.stderr]).toEqual([60, ''])
