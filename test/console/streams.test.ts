@@ -93,6 +93,16 @@ describe.runIf(hasChromium)('streams in the console (needs Chromium)', () => {
     expect(seen.complaints).toEqual([])
   })
 
+  test('the history of a key comes with its newest value, which no filter hides', async () => {
+    await client.topics.create('prices', { keys: true })
+    await client.topic('prices', { value: text }).appendMany(['before', 'now'].map(value => ({ key: 'mill', value })))
+    await using seen = await visit(browser, cluster, VIEWS.light)
+    await seen.open('#/topics/prices?key=mill&text=before')
+    await seen.page.getByText('Newest value: now').getByRole('link').click()
+    await seen.page.getByRole('region', { name: /^Record \d+:1$/ }).waitFor()
+    expect(seen.complaints).toEqual([])
+  })
+
   test('searches show control records when asked, a record links to its stream, and text stays text', async () => {
     const name = `${HOSTILE[0]} ?#&%`
     const stream = client.topic('chats', { value: text }).stream(name)

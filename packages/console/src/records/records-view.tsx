@@ -1,4 +1,5 @@
 /** Finds records of a topic, and shows them as they come. */
+
 import type { VNode } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { commandOf } from '../base/command.ts'
@@ -9,6 +10,7 @@ import { about, count, counted, named, rate } from '../base/quantities.ts'
 import { clock, iso, nowMs, showsUtc } from '../base/time.ts'
 import { Button, CopyButton, Problem } from '../parts/button.tsx'
 import type { Missing } from '../parts/session.tsx'
+import { NewestValue } from './newest-value.tsx'
 import { RecordPanel } from './record-panel.tsx'
 import { RecordTable } from './record-table.tsx'
 import { SaveDialog } from './save-dialog.tsx'
@@ -66,6 +68,9 @@ export function RecordsView({ topic, partitions, hasIndex, place, missing }: Rec
         )}
         {parsed !== undefined && parsed.key !== '' && (
           <IndexNote topic={topic} hasIndex={hasIndex} indexing={state.partitionsIndexing} />
+        )}
+        {parsed !== undefined && parsed.key !== '' && hasIndex && (
+          <NewestValue topic={topic} recordKey={parsed.key} place={place} />
         )}
       </section>
       <div class={record === '' ? undefined : 'found'}>

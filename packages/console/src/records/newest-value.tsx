@@ -1,0 +1,38 @@
+/** The present value of a key, whatever times and filters the search for its history has. */
+import type { VNode } from 'preact'
+import { base64OfText } from '../base/bytes.ts'
+import { call } from '../base/call.ts'
+import { link } from '../base/link.ts'
+import type { Place } from '../base/place.ts'
+import { usePoll } from '../base/use-poll.ts'
+import { type FoundRecord, nameOf, valueText } from './record-text.ts'
+
+const SHOWN_BYTES = 80
+
+interface NewestValueProps {
+  readonly topic: string
+  readonly recordKey: string
+  readonly place: Place
+}
+
+export function NewestValue({ topic, recordKey, place }: NewestValueProps): VNode | null {
+  const { data, error } = usePoll(signal => findNewest(topic, recordKey, signal), `${topic} ${recordKey}`)
+  if (error !== undefined) return <p class="head warn">The newest value is not known: {error.message}</p>
+  if (data === undefined) return null
+  const record = nameOf(data.partition, data.record!.offset)
+  return (
+    <p class="head">
+      <span>
+        <a href={link(place.path, { ...Object.fromEntries(place.query), record })}>Newest value</a>:{' '}
+        <code>{valueText(data)}</code>
+      </span>
+    </p>
+  )
+}
+
+async function findNewest(topic: string, key: string, signal: AbortSignal): Promise<FoundRecord | undefined> {
+  const { record, partition } = await call('LogService', 'latest', { topic, key: base64OfText(key) }, signal)
+  if (record === undefined) return undefined
+  const request = { topic, records: [{ partition, offset: record.offset }], valueBytesMax: SHOWN_BYTES }
+  return (await call('ConsoleService', 'getRecords', request, signal)).records[0]
+}
