@@ -1,6 +1,6 @@
-/** Writers that hold a lease on one name in turn. Some die, and some write on after their stream was replaced. */
+/** Writers that hold a lease on one name in turn. Some die, and some write on after their stream was replaced. Forks read what they inherit. */
 import { framePayload, MillraceError, RecordSetReader } from '@millrace/record'
-import { decodeStreamState, type StepAnswer, type StreamStep } from '@millrace/topics'
+import { decodeStreamState, type StepAnswer, type StreamState, type StreamStep } from '@millrace/topics'
 import { invariant } from '../../simulation/invariants/violation.ts'
 import type { SimCluster } from '../cluster/sim-cluster.ts'
 import type { Committed } from '../cluster/sim-partition.ts'
@@ -21,6 +21,8 @@ interface LoggedLease {
   /** The beginning of the creation, and of each renewal that the leader has confirmed. */
   renewedMs: number
   isOpen: boolean
+  /** The offsets of its records with data. */
+  readonly offsets: number[]
 }
 
 export class LeasedStreams implements Workload {
@@ -44,9 +46,10 @@ export class LeasedStreams implements Workload {
   async #write(): Promise<void> {
     const { world } = this.#cluster
     const id = ++this.#lastId
-    const lease = { renewedMs: world.nowMs, isOpen: false }
+    const lease = { renewedMs: world.nowMs, isOpen: false, offsets: [] }
     this.#leases.set(id, lease)
     if (world.random.chance(0.6)) await this.#run({ type: 'delete' })
+    await this.#releaseForks()
     const made = await this.#run({ type: 'create', id, ...SETTINGS, leaseMs: LEASE_MS, body: new Uint8Array(0) })
     if (made?.stream?.state.id !== id) return
     for (let left = world.random.int(15); left > 0 && world.hasFaults; left--) {
@@ -57,8 +60,30 @@ export class LeasedStreams implements Workload {
       invariant(!ended?.length || !lease.isOpen, 'only a lease that has ended is reported', () => `stream ${id}`)
       const body = Buffer.from(JSON.stringify({ call: id, part: 0 }))
       const append = { contentType: JSON_TYPE, body, closes: false, producer: undefined, order: undefined }
-      if (world.random.chance(0.3)) await this.#run({ type: 'append', streamId: id, ...append })
+      if (!world.random.chance(0.3)) continue
+      const state = (await this.#run({ type: 'append', streamId: id, ...append }))?.stream?.state
+      if (state !== undefined) void this.#fork(state)
     }
+  }
+
+  /** The source may grow, end or be replaced before the fork is noted, and before it reads. */
+  async #fork({ id, generation, created, end }: StreamState): Promise<void> {
+    const { world } = this.#cluster
+    await world.sleep(world.random.int(2 * LEASE_MS))
+    if (!world.hasFaults) return
+    const source = (await this.#run({ type: 'fork', id, fork: { name: 'fork', id } }))?.stream?.state
+    invariant((source?.id ?? id) === id, 'a fork is noted by its source', () => `stream ${id}`)
+    await world.sleep(world.random.int(2 * LEASE_MS))
+    const page = await this.#run({ type: 'part', from: { generation, id, offset: created }, end, bytesMax: 4_096 })
+    const inherited = this.#leases.get(id)!.offsets.filter(offset => offset <= end)
+    const isInherited = page?.chunks?.every(({ offset }, at) => offset === inherited[at]) ?? true
+    invariant(isInherited, 'a fork reads what its source had', () => `stream ${id} up to ${end}`)
+  }
+
+  /** Frees the name of a deleted stream, as a node does when the forks are gone. */
+  async #releaseForks(): Promise<void> {
+    const from = (await this.#run({ type: 'forks' }))?.stream?.state.lastFork
+    if (from !== undefined) await this.#run({ type: 'release', from, to: undefined })
   }
 
   /** @returns undefined if the step has failed */
@@ -85,6 +110,7 @@ export class LeasedStreams implements Workload {
         'a writer stays with its stream',
         where,
       )
+      if (value !== null) lease.offsets.push(offset)
       if (lease.isOpen && state!.isAbandoned)
         invariant(this.#cluster.world.nowMs >= lease.renewedMs + LEASE_MS, 'no lease ends early', where)
       // Retention may have removed an open stream of this name.
