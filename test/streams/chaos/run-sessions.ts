@@ -1,4 +1,5 @@
-/** Writes and reads sessions in a cluster of three real processes, while the leaders are killed or frozen. */
+/** Writes and reads sessions in a cluster of three real processes, while the leaders are killed, frozen or restarted. */
+
 import { setMaxListeners } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { bytes, type Client } from '@millrace/client'
@@ -8,6 +9,7 @@ import { seededRandom } from '../../linearizability/random-history.ts'
 import { Balancer } from './balancer.ts'
 import { checkSessions, type SessionHistory, type SessionsVerdict } from './check-sessions.ts'
 import { chunksOfRecord, TOPIC } from './chunks.ts'
+import { KilledWriters, LEASED_TOPIC } from './killed-writers.ts'
 import type { Session } from './session.ts'
 import { Sessions, type SessionsLoad } from './sessions.ts'
 
@@ -32,21 +34,23 @@ export interface SessionsResult extends SessionsVerdict {
 const PARTITIONS = 3
 const TIMEOUT_MS = 60_000
 /** What happens to leaders, in turn. */
-const FAULTS = [kill, freeze, killBriefly, killBriefly, kill, killBriefly, killBriefly]
+const FAULTS = [kill, freeze, killBriefly, killBriefly, restart, kill, killBriefly, restart, killBriefly]
 
 /** @throws Error if a node ends on its own, a request is refused for good, or a writer or a tab stalls */
 export async function runSessions(run: SessionsRun): Promise<SessionsResult> {
   await using cluster = await startCluster({ secure: false, ...(run.dir !== undefined && { dir: run.dir }) })
   await using client = cluster.connect({ connectTimeoutMs: TIMEOUT_MS })
-  await client.topics.create(TOPIC, { partitions: PARTITIONS, retentionMs: 0, keys: true })
+  for (const topic of [TOPIC, LEASED_TOPIC])
+    await client.topics.create(topic, { partitions: PARTITIONS, retentionMs: 0, keys: true })
   await cluster.leaders(TOPIC)
   const ended = new AbortController()
   setMaxListeners(0, ended.signal)
   const balancer = new Balancer(cluster, ended.signal)
   const sessions = new Sessions(balancer, run)
   const faults = new LeaderFaults(cluster)
+  const writers = new KilledWriters(client, cluster.urls)
   try {
-    await disturb(faults, sessions, run)
+    await disturb(faults, sessions, writers, run)
     await sessions.close()
     // A node that answers 503 indefinitely must not hold up the verdict.
     const giveUp = setTimeout(() => ended.abort(), TIMEOUT_MS).unref()
@@ -60,7 +64,8 @@ export async function runSessions(run: SessionsRun): Promise<SessionsResult> {
     await faults.assertNodesRun()
     const { kills, freezes } = faults
     const verdict = checkSessions({ sessions: histories, records, kills })
-    return { ...verdict, kills, freezes, duplicates: balancer.duplicates, errors: balancer.errors }
+    const violations = [...verdict.violations, ...(await writers.violations())]
+    return { ...verdict, violations, kills, freezes, duplicates: balancer.duplicates, errors: balancer.errors }
   } catch (error) {
     throw new Error(`${String(error)}; failed attempts: ${JSON.stringify(balancer.errors)}`, { cause: error })
   } finally {
@@ -68,13 +73,19 @@ export async function runSessions(run: SessionsRun): Promise<SessionsResult> {
   }
 }
 
-async function disturb(faults: LeaderFaults, sessions: Sessions, run: SessionsRun): Promise<void> {
+async function disturb(
+  faults: LeaderFaults,
+  sessions: Sessions,
+  writers: KilledWriters,
+  run: SessionsRun,
+): Promise<void> {
   const random = seededRandom(run.seed + 1)
   await sessions.written()
   await faults.repeat(run.until, async round => {
     await sleep(random() * run.calmMsMax)
     const target = { topic: TOPIC, partition: Math.floor(random() * PARTITIONS) }
-    await FAULTS[round % FAULTS.length]!(faults, target, sessions)
+    const fault = (): Promise<void> => FAULTS[round % FAULTS.length]!(faults, target, sessions)
+    await (round % 2 === 0 ? writers.during(fault) : fault())
   })
 }
 
@@ -93,6 +104,12 @@ function killBriefly(faults: LeaderFaults, target: FaultTarget, sessions: Sessio
     await Promise.all([node.restart(), sessions.written()])
     await sessions.shown()
   })
+}
+
+async function restart(faults: LeaderFaults, target: FaultTarget, sessions: Sessions): Promise<void> {
+  await faults.restart(target)
+  await sessions.written()
+  await sessions.shown()
 }
 
 /** The node wakes up as a deposed leader, with old requests in its sockets and tabs that still wait for it. */

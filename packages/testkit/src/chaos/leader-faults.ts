@@ -37,6 +37,15 @@ export class LeaderFaults {
     })
   }
 
+  /** Stops the leader with SIGTERM and starts it again. */
+  restart(target: FaultTarget): Promise<void> {
+    return this.#atLeader(target, async node => {
+      await node.stop()
+      await node.restart()
+      await this.#cluster.processes.ready()
+    })
+  }
+
   /** Suspends the leader with SIGSTOP until `whileFrozen` resolves. */
   freeze(target: FaultTarget, whileFrozen: () => Promise<void>): Promise<void> {
     return this.#atLeader(target, async node => {
