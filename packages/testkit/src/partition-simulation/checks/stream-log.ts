@@ -79,6 +79,10 @@ export class StreamLog {
         this.#streams.set(name, [...this.all(name), stream])
         continue
       }
+      if (label === 'released') {
+        invariant(before === undefined, 'only a deleted stream releases its forks', where)
+        continue
+      }
       invariant(before !== undefined, 'only a stream that exists has records', where)
       const stream = before!
       stream.newest = offset
