@@ -174,7 +174,7 @@ test('a stream refuses an offset whose data is lost, also if other data ends the
   await restore()
   const first = await write('POST', 'a')
   await write('POST', 'b')
-  expect(first.startsWith(`${lost}_`)).toBe(true)
+  expect(first.split('_', 2)).toEqual(lost.split('_', 2))
   expect(await Promise.all([kept, first, lost].map(read))).toEqual(['ab', 'b', 400])
 
   const fork = async (name: string, offset: string) => {

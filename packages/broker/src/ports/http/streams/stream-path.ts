@@ -37,7 +37,8 @@ export function parseStreamPath(path: string): StreamPath {
 export function sourceName(topic: string, source: string): string {
   // The query may have a token.
   const { path } = splitUrl(source.replace(/^https?:\/\/[^/?]*/, ''))
-  if (!isStreamPath(path)) return decodeSegment(path.replace(/^\//, ''), 'stream')
+  // `/v1/stream/…` is a path below the topic here: clients whose root is a topic send that.
+  if (!path.startsWith(STREAMS_PREFIX)) return decodeSegment(path.replace(/^\//, ''), 'stream')
   const found = parseStreamPath(path)
   if (found.topic === topic) return found.name
   const message = `Stream-Forked-From: the source is in topic ${found.topic}; create the fork there, not in ${topic}`
