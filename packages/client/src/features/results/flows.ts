@@ -9,6 +9,7 @@ import {
   MillraceError,
   type RecordHeader,
   RecordSetBuilder,
+  schedulePartitionOf,
   validateTopicName,
 } from '@millrace/record'
 import { toCaller } from '../../base/caller-error.ts'
@@ -153,7 +154,10 @@ export async function startFlow<T, K>(
       if (view.featureLevel < KEY_PLACES_LEVEL && target.partitioner !== defaultPartitioner)
         view = await context.directory.refresh(topic, attempt.signal)
       const lastPartition = laterPartition(record, routeOf(target, {}), view)
-      return await write(context, attempt, ({ flows }, call) => flows.startFlow({ ...request, lastPartition }, call))
+      const home = schedulePartitionOf(id, null, Math.max(1, view.schedulePartitions))
+      const call: AnyCall<StartFlowResponse> = ({ flows }, limits) =>
+        flows.startFlow({ ...request, lastPartition }, limits)
+      return await context.directory.inTurn(topic, home, () => write(context, attempt, call), attempt.signal)
     }
     return context.calls.track([topic], () => repeat(context, topic, signal, start))
   }
