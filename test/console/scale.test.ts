@@ -20,10 +20,11 @@ describe.runIf(hasChromium)('a large cluster (needs Chromium)', () => {
   beforeAll(async () => {
     browser = await startBrowser()
     cluster = await startCluster({ secure: false })
-    client = cluster.connect()
+    client = cluster.connect({ connectTimeoutMs: 60_000 })
     for (let at = 0; at < TOPICS; at += 50) {
       const names = Array.from({ length: 50 }, (_, i) => `topic-${String(at + i).padStart(4, '0')}`)
-      await Promise.all(names.map(name => client.topics.create(name, { partitions: 1 })))
+      // Unlike `create`, `ensure` is repeated if a busy machine answers late.
+      await Promise.all(names.map(name => client.topics.ensure(name, { partitions: 1 })))
       await Promise.all(names.map(name => client.groups.ensure(name, 'billing')))
     }
     seen = await visit(browser, cluster)

@@ -66,11 +66,7 @@ const readers: Fill = (client, names) =>
     await read[Symbol.asyncIterator]().next()
   })
 
-const streams =
-  (leaseMs?: number): Fill =>
-  (client, names) =>
-    inPortions(names, name => client.topic('chats', { value: text }).stream(name).create({ leaseMs }))
-
+/** Streams leave memory after half a minute, so partition-streams.test.ts measures them with a stopped clock. */
 const KINDS: readonly (readonly [name: string, count: number, fill: Step])[] = [
   ['a scheduled record', 40_000, scheduleRecords],
   ['an id', 60_000, appendWithIds],
@@ -81,8 +77,6 @@ const KINDS: readonly (readonly [name: string, count: number, fill: Step])[] = [
   ['a member in 16 partitions', 300, members(() => 'work')],
   ['a group with a member in 16 partitions', 100, members(name => name)],
   ['a reader', 500, readers],
-  ['a stream', 8_000, streams()],
-  ['a stream with a lease', 4_000, streams(600_000)],
 ]
 
 it.for(KINDS)('the account has about the real size of %s', async ([name, count, fill]) => {
@@ -95,7 +89,6 @@ it.for(KINDS)('the account has about the real size of %s', async ([name, count, 
   await using client = cluster.connect(PATIENT)
   await client.topics.create('jobs', { partitions: PARTITIONS })
   await client.topics.create('reports', { partitions: 1 })
-  await client.topics.create('chats', { partitions: 1, keys: true })
   await client.topic('reports', { value: text }).append({ value: 'for readers' })
   const measure = async (): Promise<{ real: number; accounted: number }> => ({
     real: Number(await readText(connect(meter))),

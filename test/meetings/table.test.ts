@@ -20,5 +20,6 @@ for (const [name, row] of Object.entries(TABLE))
     }, MEETING_MS)
 
     for (const feature of FEATURE_NAMES)
-      test(`${feature}: ${titleOf(row.cells[feature])}`, () => expect(verdicts.get(feature)).toEqual([]))
+      test(`${feature}: ${titleOf(row.cells[feature])}`, () =>
+        expect(verdicts.get(feature), verdicts.get(feature)?.[0]).toEqual([]))
   })
