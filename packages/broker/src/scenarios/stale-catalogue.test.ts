@@ -69,7 +69,6 @@ test.for([
     await expect.poll(reported).toMatchObject(oneJob)
     await first.cluster.lead('orders', 0, leader)
     await third.topics.waitCatalogue()
-    await third.topics.waitCatalogue()
     const heal = silence(0)
     await first.cluster.lead('orders', 0, 3)
     await first.context.call(TopicService.method.deleteTopic, { name: flow.topic })
@@ -85,7 +84,6 @@ test.for([
 
 test('a leader that has caught up in its term stores ids while the catalogue is out of reach', async () => {
   await first.cluster.lead('orders', 0, 3)
-  await third.topics.waitCatalogue()
   await third.topics.waitCatalogue()
   silence(0)
   expect(await post(third, 'records?id=payment-1')).toMatchObject({ offset: 0 })

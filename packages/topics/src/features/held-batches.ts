@@ -7,9 +7,13 @@ export class HeldBatches {
   /** For each producer with a waiting batch: the functions that append its later batches again. */
   readonly #queues = new Map<string, (() => void)[]>()
 
+  get isEmpty(): boolean {
+    return this.#queues.size === 0
+  }
+
   /** Whether a batch of the producer is waiting. */
   has(producer: string): boolean {
-    return this.#queues.size > 0 && this.#queues.has(producer)
+    return !this.isEmpty && this.#queues.has(producer)
   }
 
   /**
@@ -30,6 +34,16 @@ export class HeldBatches {
       () => release(resume),
       (error: unknown) => release(() => done.failed(error)),
     )
+  }
+
+  /** Resumes a batch after its own check, if any, and after the producer's earlier batches. Their checks overlap. */
+  inOrder(producer: string, check: Promise<void> | undefined, done: AppendDone, resume: () => void): void {
+    if (this.has(producer)) {
+      // The batch fails with this error when it is next in line.
+      check?.catch(() => undefined)
+      this.enqueue(producer, done, () => this.inOrder(producer, check, done, resume))
+    } else if (check === undefined) resume()
+    else this.holdUntil(producer, check, done, resume)
   }
 
   /** Queues a batch behind the waiting one, or refuses it with THROTTLED. Only while {@link has} is true. */

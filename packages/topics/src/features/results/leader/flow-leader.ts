@@ -71,7 +71,7 @@ export class FlowLeader {
     const term = this.#term
     const { id, after, recordSet, partition } = flow
     const outer = outerFlowOf(recordSet)
-    if (outer !== undefined) await term.replica.catalogueGate?.confirm()
+    if (outer !== undefined) await term.replica.confirmCatalogue()
     term.assertCurrent()
     this.#assertKey(id, recordSet)
     const known = this.#row(id)
