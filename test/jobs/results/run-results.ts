@@ -12,7 +12,7 @@ export interface ResultsRun {
   /** That get results. Withdrawn ones come on top. */
   readonly orders: number
   readonly rows: number
-  /** Orders and rows are appended evenly over this time. The number of kills is what fits into it. */
+  /** Orders and rows are appended evenly over this time, if the workers keep up. The number of kills is what fits into it. */
   readonly seconds: number
   readonly workers: number
   readonly workerKillMs: number
@@ -36,8 +36,10 @@ const ACCOUNTS = 20
 /** Each round of orders begins with consecutive deposits to one account, so that each needs the result of the one before. */
 const ROUND = { orders: 100, deposits: 5 }
 const FEED_MS = 20
+/** Unsettled jobs of a topic. Without a bound, the time for the rest of the work would depend on the machine. */
+const BACKLOG_MAX = 4_000
 const READY_SHARE_MIN = 0.8
-/** How long a step may take that only waits for leaders, or for the next job to end. */
+/** How long a step may take that only waits for leaders, or for the rest of the work. */
 const PATIENCE_MS = 120_000
 /** Several times what the progress of a flow takes to arrive. Only if a record comes in this time is something wrong. */
 const QUIET_MS = 3_000
@@ -57,14 +59,23 @@ async function persist<T>(what: string, call: () => Promise<T | false>): Promise
   throw new Error(`waited ${PATIENCE_MS / 1_000} s for ${what}`, { cause })
 }
 
-/** Appends evenly over some time. The records have ids, so a call that has failed is repeated. */
-async function feed<T>(topic: Topic<T>, records: Parameters<Topic<T>['appendMany']>[0], seconds: number) {
+/** Appends evenly over some time, or as fast as the workers follow. The records have ids, so a call that has failed is repeated. */
+async function feed<T>(
+  client: Client,
+  topic: Topic<T>,
+  records: Parameters<Topic<T>['appendMany']>[0],
+  seconds: number,
+) {
   const all = [...records]
   const startMs = performance.now()
-  for (let sent = 0; sent < all.length; await sleep(FEED_MS)) {
-    const due = all.slice(sent, Math.ceil((all.length * (performance.now() - startMs)) / (seconds * 1_000)))
-    await persist(`an append to ${topic.name}`, () => topic.appendMany(due))
-    sent += due.length
+  for (let sent = 0; sent < all.length; ) {
+    await untilUnsettled(client, topic.name, BACKLOG_MAX / 2)
+    for (const end = Math.min(all.length, sent + BACKLOG_MAX / 2); sent < end; await sleep(FEED_MS)) {
+      const dueCount = Math.ceil((all.length * (performance.now() - startMs)) / (seconds * 1_000))
+      const due = all.slice(sent, Math.min(end, dueCount))
+      await persist(`an append to ${topic.name}`, () => topic.appendMany(due))
+      sent += due.length
+    }
   }
 }
 
@@ -77,19 +88,16 @@ function readAll<T>(topic: Topic<T>) {
   })
 }
 
-/** Fails if the jobs stall. The size of the backlog depends on the machine, so the whole wait has no limit. */
 async function untilUnsettled(client: Client, topic: string, countMax: number): Promise<void> {
   let lastSeen: unknown
-  for (let left = Number.POSITIVE_INFINITY; left > countMax; await sleep(100)) {
-    left = await persist(`a job of ${topic} to end`, async () => {
-      const { partitions } = await client.groups.describe(topic, GROUP)
-      lastSeen = partitions
-      const unsettled = partitions.reduce((sum, partition) => sum + partition.unsettled, 0)
-      return partitions.every(({ leaderNode }) => leaderNode !== 0) && unsettled < left && unsettled
-    }).catch(cause => {
-      throw new Error(`jobs of ${topic} are left: ${JSON.stringify(lastSeen)}`, { cause })
-    })
-  }
+  await persist(`the jobs of ${topic}`, async () => {
+    const { partitions } = await client.groups.describe(topic, GROUP)
+    lastSeen = partitions
+    const unsettled = partitions.reduce((sum, partition) => sum + partition.unsettled, 0)
+    return partitions.every(({ leaderNode }) => leaderNode !== 0) && unsettled <= countMax
+  }).catch(cause => {
+    throw new Error(`jobs of ${topic} are left: ${JSON.stringify(lastSeen)}`, { cause })
+  })
 }
 
 /**
@@ -151,7 +159,7 @@ async function readBalances(client: Client, orders: readonly Order[]): Promise<R
 async function moveOrders(client: Client, orders: readonly Order[], seconds: number): Promise<void> {
   const keyOf = (): string => `customer-${Math.floor(Math.random() * KEYS)}`
   const records = orders.map(value => ({ id: String(value.number), key: value.deposit?.account ?? keyOf(), value }))
-  await feed(topicsOf(client).orders, records, seconds)
+  await feed(client, topicsOf(client).orders, records, seconds)
   await untilUnsettled(client, 'orders', 0)
 }
 
@@ -165,7 +173,7 @@ async function importRows(client: Client, faults: LeaderFaults, gate: string, ru
     const id = String(number)
     return { id, key: id, value: { number, isHeldBack: number === run.rows - 1 }, partOf: FLOW }
   })
-  await feed(rows, records, run.seconds)
+  await feed(client, rows, records, run.seconds)
   await untilUnsettled(client, 'rows', 1)
   await sleep(QUIET_MS)
 
