@@ -80,9 +80,13 @@ export function decideStep(question: Question, situation: Situation): Decision {
   return { stream, usedAtMs: created === undefined ? usedAtMs : nowMs, records, stored, refusal, producerSequence }
 }
 
-function isExpired({ isDeleted, ttlSeconds, expireTimeMs }: StreamState, usedAtMs: number, nowMs: number): boolean {
+/** A stream is in use while its writer holds a lease. */
+function isExpired(state: StreamState, usedAtMs: number, nowMs: number): boolean {
+  const { isDeleted, ttlSeconds, expireTimeMs = Infinity } = state
   if (isDeleted) return false
-  return ttlSeconds === undefined ? nowMs >= (expireTimeMs ?? Infinity) : nowMs >= usedAtMs + ttlSeconds * 1_000
+  return ttlSeconds === undefined
+    ? nowMs >= expireTimeMs
+    : !hasOpenLease(state) && nowMs >= usedAtMs + ttlSeconds * 1_000
 }
 
 function judge({ name, step, data }: Question, stream: Stream | undefined, offset: number, nowMs: number): Verdict {
