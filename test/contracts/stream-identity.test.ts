@@ -71,3 +71,11 @@ test('a stopped writer does not fail the appends that are queued for the next st
   expect(calls.map(({ status }) => status)).toEqual(['rejected', 'fulfilled', 'fulfilled', 'fulfilled'])
   expect(await valuesOf(next)).toEqual(['new'])
 })
+
+test('a creation that conflicts fails its own appends, and not those of the writer', async () => {
+  const [writer, other] = [handleOf('conflict'), handleOf('conflict')]
+  await writer.create()
+  const results = await Promise.allSettled([other.create({ ttlMs: 60_000 }), other.append('no'), writer.append('yes')])
+  expect(results.map(({ status }) => status)).toEqual(['rejected', 'rejected', 'fulfilled'])
+  expect(await valuesOf(writer)).toEqual(['yes'])
+})

@@ -19,6 +19,7 @@ export interface AppendChange {
 /** Has a call of its own. */
 export interface OtherChange {
   readonly type: 'create' | 'delete' | 'fork' | 'abandon'
+  readonly handle: StreamHandle
   readonly send: StreamCall<unknown>['send']
 }
 

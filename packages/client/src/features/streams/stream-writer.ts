@@ -6,8 +6,8 @@
  * therefore recognised as a duplicate, and one that was given up and arrives late is fenced by any later call. No call depends on
  * whether the one before was stored, so nothing has to be remembered between calls, and a refusal leaves no gap in the numbers.
  *
- * No holes: when an append or a creation fails, all appends that wait behind it fail too. The exception is a handle whose stream
- * is gone or about to be deleted: it does not fail the writers of a new stream with that name.
+ * No holes: when an append or a creation fails, all appends that wait behind it fail too. But a handle whose stream is gone or
+ * about to be deleted does not fail the writers of a new stream, and a creation does not fail other handles that are bound.
  */
 
 import { MillraceError } from '@millrace/record'
@@ -164,7 +164,8 @@ export class StreamWriter {
     this.#failWaiting(behind(error), ({ change }) => {
       isBehindDeletion ||= change.type === 'delete'
       if (change.type !== 'append') return false
-      if (failed.type !== 'append') return failed.type === 'create'
+      if (failed.type === 'create') return change.handle === failed.handle || change.handle.streamId === undefined
+      if (failed.type !== 'append') return false
       if (isBehindDeletion) return change.handle === failed.handle
       return error.code !== 'UNKNOWN_STREAM' || change.handle.streamId === failed.handle.streamId
     })

@@ -323,7 +323,7 @@ export class Stream<T> {
     return { offset }
   }
 
-  #change<Answer>(change: OtherChange, { signal }: CallOptions): Promise<Answer> {
-    return this.#context.writers.add(this.#name, change, signal)
+  #change<Answer>(change: Omit<OtherChange, 'handle'>, { signal }: CallOptions): Promise<Answer> {
+    return this.#context.writers.add(this.#name, { ...change, handle: this.#handle }, signal)
   }
 }
