@@ -1,8 +1,10 @@
 /** Who calls: what a request says about its sender, before anything is looked up. */
+
 import { createHash } from 'node:crypto'
 import { looksLikeToken, type Presented } from '@millrace/credentials'
 import { wallMs } from '@millrace/record/real-timers'
 import { isJwt } from '../base/support/jwt.ts'
+import { ANY_STREAM_PREFIX } from '../base/support/stream-prefix.ts'
 import type { Account } from './openid/account.ts'
 import type { SignedClaims } from './signed-token.ts'
 
@@ -83,7 +85,7 @@ export function callerOf(
 
 /** The parameter `token` of a URL of streams. `EventSource` cannot send headers. */
 export function tokenInUrl(url: string): string | undefined {
-  const queryAt = /^\/v1\/streams?\//.test(url) ? url.indexOf('?') : -1
+  const queryAt = ANY_STREAM_PREFIX.test(url) ? url.indexOf('?') : -1
   return queryAt === -1 ? undefined : (new URLSearchParams(url.slice(queryAt)).get('token') ?? undefined)
 }
 

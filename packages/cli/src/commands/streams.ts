@@ -1,4 +1,5 @@
 /** `millrace streams`: the streams of a topic. */
+
 import { MillraceError } from '@millrace/record'
 import { Command } from 'commander'
 import { clusterCommand, type JsonFlags } from '../options/common-options.ts'
@@ -8,6 +9,7 @@ import { printable } from '../terminal/printable.ts'
 import { formatDuration } from '../terminal/quantities.ts'
 import type { Terminal } from '../terminal/terminal.ts'
 import { listCommand } from './streams/list.ts'
+import { stateName } from './streams/state-name.ts'
 import { tailCommand } from './streams/tail.ts'
 import { isJson, type StreamWork, withStream } from './streams/with-stream.ts'
 
@@ -70,7 +72,7 @@ async function describe(terminal: Terminal, topic: string, name: string, flags: 
   const time = (ms: number): string => new Date(ms).toISOString()
   const fixedEnd = expireTime === undefined ? "with the topic's retention" : time(expireTime)
   const rows = {
-    state: found.abandoned ? 'abandoned' : found.closed ? 'closed' : 'open',
+    state: stateName({ isClosed: found.closed, isAbandoned: found.abandoned }),
     type: printable(found.contentType),
     created: time(found.createTime),
     updated: time(found.updateTime),

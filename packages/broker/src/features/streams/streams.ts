@@ -177,7 +177,7 @@ export interface Streams {
   /** Does not count as a use. @throws MillraceError UNKNOWN_STREAM, STREAM_GONE */
   describe(stream: StreamRef, streamId?: number): Promise<StreamInfo>
 
-  /** @throws MillraceError as `describe`; INVALID_ARGUMENT above `streamLastMax`; UNSUPPORTED */
+  /** @throws MillraceError as `describe`; UNSUPPORTED */
   findLast(stream: StreamRef, count: number): Promise<LastItems>
 
   /**

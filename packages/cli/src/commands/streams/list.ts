@@ -10,6 +10,7 @@ import { Interrupted } from '../../terminal/cli-error.ts'
 import { printable } from '../../terminal/printable.ts'
 import { formatCount, formatCounted, parseCount } from '../../terminal/quantities.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
+import { stateName } from './state-name.ts'
 
 interface ListFlags extends JsonFlags {
   readonly prefix?: string
@@ -82,12 +83,7 @@ function rowOf(created: string, updated: string, state: string, name: string): s
 
 function tableLine({ createTime, updateTime, isClosed, isAbandoned, name }: StreamInfo): string {
   const time = (ms: bigint): string => new Date(Number(ms)).toISOString()
-  return rowOf(
-    time(createTime),
-    time(updateTime),
-    isAbandoned ? 'abandoned' : isClosed ? 'closed' : 'open',
-    printable(name),
-  )
+  return rowOf(time(createTime), time(updateTime), stateName({ isClosed, isAbandoned }), printable(name))
 }
 
 /** The same as `describe --json` prints. */

@@ -1,14 +1,13 @@
 /** Addresses of streams: /v1/streams/TOPIC/STREAM, where the name of the stream may have slashes. */
+
 import { MillraceError } from '@millrace/record'
+import { ANY_STREAM_PREFIX } from '../../../base/support/stream-prefix.ts'
 import { decodeSegment, splitUrl } from '../query.ts'
 
 export const STREAMS_PREFIX = '/v1/streams/'
 
-/** The protocol's Yjs server has the path `/v1/stream/yjs/` built in. */
-const ANY_PREFIX = /^\/v1\/streams?\//
-
 export function isStreamPath(path: string): boolean {
-  return ANY_PREFIX.test(path)
+  return ANY_STREAM_PREFIX.test(path)
 }
 
 export interface StreamPath {
@@ -18,7 +17,7 @@ export interface StreamPath {
 
 /** @param path one for which {@link isStreamPath} holds @throws MillraceError INVALID_NAME */
 export function parseStreamPath(path: string): StreamPath {
-  const rest = path.replace(ANY_PREFIX, '')
+  const rest = path.replace(ANY_STREAM_PREFIX, '')
   const slash = rest.indexOf('/')
   if (slash <= 0) {
     throw new MillraceError('INVALID_NAME', `the address of a stream is ${STREAMS_PREFIX}TOPIC/STREAM`)
