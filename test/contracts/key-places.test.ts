@@ -127,3 +127,20 @@ test('a condition fails beyond the end, and after the result of an append to a d
   ).rejects.toMatchObject(REFUSED)
   await topic.append({ key: 'k', value: 'b', expect: { after: current } })
 })
+
+test('a condition that another partition keeps from being checked fails alone', { tags: ['slow'] }, async () => {
+  const after = await (await topicOf('unanswered')).append({ key: 'k', value: 'a' })
+  await using hurried = connect(broker, { appendTimeoutMs: 16_000 })
+  const topic = hurried.topic('unanswered', { value: text })
+  using _spy = vi.spyOn(PartitionReplica.prototype, 'latest').mockRejectedValue(new MillraceError('NO_LEADER', 'down'))
+  const results = await Promise.allSettled([
+    topic.append({ key: 'new', partition: OWN, value: 'b', expect: { keyOffset: 'none' } }),
+    topic.append({ key: 'k', value: 'c', expect: { after } }),
+    topic.append({ key: 'k', value: 'd' }),
+  ])
+  expect(results).toMatchObject([
+    { reason: { outcome: 'not_stored', message: expect.stringContaining('cannot ask the other partitions') } },
+    { value: { offset: 1 } },
+    { value: { offset: 2 } },
+  ])
+})

@@ -27,7 +27,7 @@ export interface Failure {
   readonly leaderUrl?: string | undefined
   /** How many records of the batch are refused for their conditions on keys, or for their flows. */
   readonly refuses?: 'some' | 'all'
-  /** With refused jobs: the error of each record, or undefined for one that is sent again. */
+  /** With refused jobs or unchecked conditions: the error of each record, or undefined for one that is sent again. */
   readonly errors?: readonly (MillraceError | undefined)[]
   /** No node has answered: it is a failure of the way there. */
   readonly isConnectionFailure?: boolean

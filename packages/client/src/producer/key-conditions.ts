@@ -1,7 +1,9 @@
 /** The conditions on keys that a batch has, and what a refusal says about each of them. Pure. */
+
 import { MillraceError } from '@millrace/record'
 import type { TopicView } from '../cluster/cluster-directory.ts'
 import type { Answer, Failure } from '../lane/answer.ts'
+import { failureError } from '../links/append-failure.ts'
 import type { BatchCondition } from '../links/append-link.ts'
 import type { KeyCondition, Route } from './route.ts'
 
@@ -30,6 +32,17 @@ export function withRefused(answer: Answer, routes: readonly Route[]): Answer {
   const conditions = conditionsOf(routes)
   const { length } = conditions.filter(({ record }) => named.has(record))
   return length === 0 ? answer : { ...answer, refuses: length === conditions.length ? 'all' : 'some' }
+}
+
+/** The failure, as a refusal of those conditions that the leader cannot check because another partition does not answer. */
+export function withUnchecked(failure: Failure, routes: readonly Route[], where: string): Failure {
+  const named = failure.code === 'LEADER_STARTING' ? numbers(failure, 'records') : []
+  if (named.length === 0) return failure
+  const error = failureError({ ...failure, details: {} }, `append to ${where}: `)
+  const errors = conditionsOf(routes).flatMap(({ record, count }) =>
+    new Array<MillraceError | undefined>(count).fill(named.includes(record) ? error : undefined),
+  )
+  return { ...failure, errors, refuses: errors.includes(undefined) ? 'some' : 'all' }
 }
 
 /**

@@ -33,7 +33,7 @@ import {
 } from './append-batch.ts'
 import type { AppendBuffer } from './append-buffer.ts'
 import { notStored } from './append-call.ts'
-import { conditionsOf, refusalsOf, withRefused } from './key-conditions.ts'
+import { conditionsOf, refusalsOf, withRefused, withUnchecked } from './key-conditions.ts'
 import { withRefusedJobs } from './refused-jobs.ts'
 import type { Route } from './route.ts'
 import type { UnroutedRecord } from './unrouted-records.ts'
@@ -349,7 +349,7 @@ export class PartitionAppender {
       given => {
         let answer = withRefused(given, routes)
         if (!answer.ok && answer.outcome === 'not_stored' && this.#lane.isOnlyAttempt(attempt))
-          answer = withRefusedJobs(answer, batch, this.topic, this.partition)
+          answer = this.#narrowed(answer, batch)
         if (answer.ok || answer.refuses !== undefined) this.#context.status.clear(this)
         else if (answer.lacksToken) this.#reportProblem(answer)
         else this.#search.learn(answer, link)
@@ -361,6 +361,15 @@ export class PartitionAppender {
         if (this.#search.isReviewDue) void this.#review()
       },
     )
+  }
+
+  /** Limits a failure to the records that have caused it. No attempt of the batch may have been stored. */
+  #narrowed(failure: Failure, batch: AppendBatch): Failure {
+    const { topic, partition } = this
+    // Later appends wait behind a condition, and need time of their own.
+    const isLate = this.#context.now() > batch.deadline - this.#context.appendTimeoutMs / 2
+    const narrowed = isLate ? withUnchecked(failure, batch.routes, `${topic}/${partition}`) : failure
+    return withRefusedJobs(narrowed, batch, topic, partition)
   }
 
   async #find(): Promise<void> {

@@ -11,6 +11,9 @@ import type { KeyCondition } from '../../partition/partition.ts'
 import type { KeyIndex } from './key-index.ts'
 import type { PartitionKeys } from './partition-keys.ts'
 
+/** A longer list would be cut on its way to the client. */
+const NAMED_RECORDS_MAX = 512
+
 export interface KeyPlace {
   readonly partition: number
   readonly offset: number
@@ -65,7 +68,8 @@ export class ConditionBases {
     const places = await this.#siblings!.find(absent.map(({ key }) => key)).catch((cause: unknown) => {
       if (!(cause instanceof MillraceError)) throw cause
       const message = `${this.#name} has no record of the key, and cannot ask the other partitions: ${cause.message}`
-      throw new MillraceError('LEADER_STARTING', message, { cause })
+      const records = absent.slice(0, NAMED_RECORDS_MAX).map(({ record }) => record)
+      throw new MillraceError('LEADER_STARTING', message, { cause, details: { records: records.join() } })
     })
     for (const [at, condition] of absent.entries()) condition.basis = places[at] ?? 'sound'
   }
