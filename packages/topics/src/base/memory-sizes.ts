@@ -40,5 +40,5 @@ export const MEMORY_SIZES = {
   /** A range of records that a group has cancelled, dropped or lost to retention. */
   outcomeRange: 60,
   stream: 800,
-  lease: 500,
+  lease: 400,
 } as const
