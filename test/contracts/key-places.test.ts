@@ -144,3 +144,11 @@ test('a condition that another partition keeps from being checked fails alone', 
     { value: { offset: 2 } },
   ])
 })
+
+test('the newest record of a key in two partitions is the one that was confirmed last', async () => {
+  const topic = await topicOf('ties')
+  for (let round = 0; round < 500; round++) {
+    for (const partition of [0, 1]) await topic.append({ key: 'k', value: 'a', partition })
+    expect(await topic.latest('k')).toMatchObject({ partition: 1, offset: round })
+  }
+})
