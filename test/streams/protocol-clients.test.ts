@@ -141,8 +141,9 @@ test('EventSource goes on after a restart, and stops at the end', async () => {
   expect(output).toBe('[1]\n[2]\n')
 })
 
-test('@durable-streams/tanstack-ai-transport shows a chat to a tab that opens in the middle of an answer', async () => {
-  const url = (await startHttpStreams()).url('chat')
+test('@durable-streams/tanstack-ai-transport shows a chat to a tab that opens in the middle of an answer, across a restart', async () => {
+  const node = await restartable()
+  const url = node.url('chat')
   const tabIsOpen = Promise.withResolvers<void>()
   async function* answer() {
     yield { type: 'TEXT_MESSAGE_START', messageId: 'answer', role: 'assistant' }
@@ -158,6 +159,7 @@ test('@durable-streams/tanstack-ai-transport shows a chat to a tab that opens in
 
   const tab = durableStreamConnection({ sendUrl: url, readUrl: url }).subscribe()[Symbol.asyncIterator]()
   expect((await tab.next()).value).toMatchObject(saying('Hi', 'Hello'))
+  await node.restart()
   tabIsOpen.resolve()
   expect((await tab.next()).value).toMatchObject({ delta: ', you' })
   await tab.return?.()

@@ -1,6 +1,6 @@
 /**
  * The part of `expect: { after: undefined }` that earlier nodes do not decide: whether the key lies in another
- * one. It is asked before the record is sent, so it is not atomic with the append.
+ * partition. It is asked before the record is sent, so it is not atomic with the append.
  */
 
 import { runningMs } from '../base/running-clock.ts'
