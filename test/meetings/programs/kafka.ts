@@ -1,6 +1,6 @@
 /**
  * A producer and a consumer of kafkajs. The consumer gets each record, and the group's position follows it. A record may come
- * twice, as in Kafka, unless its commit was confirmed.
+ * twice, as in Kafka, unless its commit was confirmed before it was fetched.
  */
 import { Partitioners } from 'kafkajs'
 import { waitFor } from '../../end-to-end/testkit.ts'
@@ -27,6 +27,10 @@ export const kafka: Feature = async program => {
     metadataMaxAge: 1_000,
   })
   stage.resources.defer(() => consumer.disconnect())
+  // kafkajs has a fetcher for each node. After a change of leaders, two of them can ask for the same offset.
+  const fetchStarts = new Map<number, number>()
+  consumer.on('consumer.fetch_start', ({ payload }) => fetchStarts.set(payload.nodeId, Date.now()))
+  consumer.on('consumer.group_join', () => fetchStarts.clear())
   program.groups.push([TOPIC, GROUP])
   program.keepRunning(async () => {
     const crashed = Promise.withResolvers<void>()
@@ -42,6 +46,7 @@ export const kafka: Feature = async program => {
       async eachMessage({ partition, message }) {
         const { name }: Value = JSON.parse(String(message.value))
         const [fromMs, commit] = [Date.now(), committed.get(name)]
+        if (commit !== undefined && commit.toMs >= Math.min(...fetchStarts.values())) return
         if (commit !== undefined) program.findings.push(finding('repeated', `${name} came after its commit`, commit))
         received.add(name)
         await consumer.commitOffsets([{ topic: TOPIC, partition, offset: String(Number(message.offset) + 1) }])
