@@ -129,20 +129,18 @@ test('a condition fails beyond the end, and after the result of an append to a d
 })
 
 test('a condition that another partition keeps from being checked fails alone', { tags: ['slow'] }, async () => {
-  const after = await (await topicOf('unanswered')).append({ key: 'k', value: 'a' })
-  await using hurried = connect(broker, { appendTimeoutMs: 16_000 })
-  const topic = hurried.topic('unanswered', { value: text })
+  await topicOf('unanswered')
+  await using patient = connect(broker, { attemptTimeoutMs: 30_000 })
+  const topic = patient.topic('unanswered', { value: text })
+  const after = await topic.append({ key: 'k', value: 'a' })
   using _spy = vi.spyOn(PartitionReplica.prototype, 'latest').mockRejectedValue(new MillraceError('NO_LEADER', 'down'))
-  const results = await Promise.allSettled([
-    topic.append({ key: 'new', partition: OWN, value: 'b', expect: { keyOffset: 'none' } }),
-    topic.append({ key: 'k', value: 'c', expect: { after } }),
-    topic.append({ key: 'k', value: 'd' }),
-  ])
-  expect(results).toMatchObject([
-    { reason: { outcome: 'not_stored', message: expect.stringContaining('cannot ask the other partitions') } },
-    { value: { offset: 1 } },
-    { value: { offset: 2 } },
-  ])
+  const unchecked = () => topic.append({ key: 'new', partition: OWN, value: 'b', expect: { keyOffset: 'none' } })
+  const calls = [unchecked(), topic.append({ key: 'k', value: 'c', expect: { after } })]
+  for (let i = 0; i < 15; i++) calls.push(unchecked(), topic.append({ key: 'k', value: 'd' }))
+  const reason = { outcome: 'not_stored', message: expect.stringContaining('cannot ask the other partitions') }
+  expect(await Promise.allSettled(calls)).toMatchObject(
+    calls.map((_, i) => (i % 2 === 0 ? { reason } : { value: { offset: (i + 1) / 2 } })),
+  )
 })
 
 test('the newest record of a key in two partitions is the one that was confirmed last', async () => {

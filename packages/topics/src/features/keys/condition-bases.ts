@@ -37,6 +37,7 @@ export class ConditionBases {
   readonly #name: string
   readonly #keys: PartitionKeys
   readonly #siblings: SiblingKeys | undefined
+  #lastFailure: { readonly error: unknown; readonly untilMs: number } | undefined
 
   constructor(name: string, keys: PartitionKeys, siblings: SiblingKeys | undefined) {
     this.#name = name
@@ -65,7 +66,7 @@ export class ConditionBases {
       else condition.basis = 'sound'
     }
     if (absent.length === 0) return
-    const places = await this.#siblings!.find(absent.map(({ key }) => key)).catch((cause: unknown) => {
+    const places = await this.#findElsewhere(absent.map(({ key }) => key)).catch((cause: unknown) => {
       if (!(cause instanceof MillraceError)) throw cause
       const message = `${this.#name} has no record of the key, and cannot ask the other partitions: ${cause.message}`
       const records = absent.slice(0, NAMED_RECORDS_MAX).map(({ record }) => record)
@@ -84,5 +85,18 @@ export class ConditionBases {
     const lists = { records: listOf('record'), offsets: listOf('offset'), partitions: listOf('partition') }
     const error = new MillraceError('EXPECTATION_FAILED', message, { details: { actual: offset, partition, ...lists } })
     return { type: 'refuse', error, confirm: true }
+  }
+
+  /** A failure holds for as long as it took. Otherwise each batch in a producer's queue would wait for it again. */
+  async #findElsewhere(keys: readonly Uint8Array[]): ReturnType<SiblingKeys['find']> {
+    const { clock } = this.#keys.node
+    const startedMs = clock.monotonicMs()
+    if (this.#lastFailure !== undefined && startedMs < this.#lastFailure.untilMs) throw this.#lastFailure.error
+    try {
+      return await this.#siblings!.find(keys)
+    } catch (error) {
+      this.#lastFailure = { error, untilMs: 2 * clock.monotonicMs() - startedMs }
+      throw error
+    }
   }
 }
