@@ -58,10 +58,28 @@ describe.runIf(hasChromium).concurrent('the chat (needs Chromium)', () => {
     await using stranger = await browser.newContext()
     await stranger.request.get(app.url)
     const api = `${app.url}/api/chat/${new URL(tab.page.url()).searchParams.get('chat')}/stream`
-    expect((await stranger.request.get(api)).status()).toBe(404)
+    expect((await stranger.request.get(api)).status()).toBe(204)
     expect((await fetch(api)).status).toBe(401)
     expect((await context.request.post(`${app.url}/api/chat`, { data: '{' })).status()).toBe(400)
     expect(app.stderr).toBe('')
+  })
+
+  it('answers questions without an open page, and stops the earlier of two that come at once', async ({ expect }) => {
+    await using app = await ChatApp.start()
+    await using context = await browser.newContext()
+    await context.request.get(app.url)
+    const submit = async (id: string, text: string, messageId?: string) => {
+      const data = { id: 'new', messages: [{ id, parts: [{ text }] }], messageId }
+      return (await context.request.post(`${app.url}/api/chat`, { data, timeout: 0 })).text()
+    }
+    await submit('first', 'Why?')
+    const endless = [submit('a', ENDLESS), submit('b', ENDLESS)]
+    expect(await Promise.race(endless)).toContain('Stopped.')
+
+    await Promise.all([...endless, submit('first', 'Why?', 'replaced')])
+    const tab = await ChatTab.open(context, `${app.url}/?chat=new`)
+    expect(await tab.ended(0)).toEqual(whole('Why?'))
+    expect([await tab.page.locator('article').count(), app.stderr]).toEqual([2, ''])
   })
 
   it('shows each word once in two tabs, whatever happens to pages, the server and three nodes', {

@@ -26,7 +26,7 @@ export function Conversation({ id, history, isConnected, reconnect, draft, setDr
   const last = chat.messages.at(-1)
   const isAnswering = chat.status === 'ready' ? last?.role === 'user' : failure === ''
   async function stop(): Promise<void> {
-    const response = await fetch(`/api/chat/${id}/stop`, { method: 'POST' })
+    const response = await fetch(`/api/chat/${id}/stop/${last!.id}`, { method: 'POST' })
     if (!response.ok) throw new Error(await response.text())
   }
   function send(): void {
@@ -67,7 +67,11 @@ export function Conversation({ id, history, isConnected, reconnect, draft, setDr
           <button type="submit" disabled={isAnswering || !isConnected}>
             Send
           </button>
-          <button type="button" disabled={!isAnswering} onClick={() => stop().catch(onError)}>
+          <button
+            type="button"
+            disabled={!isAnswering || last?.role !== 'assistant'}
+            onClick={() => stop().catch(onError)}
+          >
             Stop
           </button>
           <button

@@ -1,4 +1,4 @@
-/** Follows the history of a chat, and begins the conversation anew from it after each question, in every tab. */
+/** Follows the history of a chat, and begins the conversation again from it after each question, in every tab. */
 import { type ReactNode, useCallback, useEffect, useState } from 'react'
 import { createRoot } from 'react-dom/client'
 import { Conversation, type Message } from './conversation.tsx'

@@ -30,14 +30,16 @@ export async function* chunksOf(chat: string, id: string, options: StreamReadOpt
   yield { type: 'start', messageId: id }
   let note: string | undefined
   try {
-    for await (const { value } of answerOf(chat, id).read(options)) {
+    for await (const { value } of answerOf(chat, id).read({ ...options, waitMs: 0 })) {
       if (value.type === 'finish') note ??= ''
       else if (value.type === 'error') note = value.errorText
       else yield value
     }
   } catch (error) {
-    if (!(error instanceof MillraceError && error.code === 'STREAM_ABANDONED')) throw error
-    note ??= 'This answer was interrupted. Please ask again.'
+    const code = error instanceof MillraceError ? error.code : undefined
+    if (code === 'STREAM_ABANDONED') note ??= 'This answer was interrupted. Please ask again.'
+    else if (code === 'UNKNOWN_STREAM' || code === 'STREAM_GONE') note = 'This answer was deleted.'
+    else throw error
   }
   yield { type: 'finish', messageMetadata: { note: note ?? 'Stopped.' } }
 }

@@ -4,11 +4,12 @@ import { text } from 'node:stream/consumers'
 import { UI_MESSAGE_STREAM_HEADERS } from 'ai'
 import * as v from 'valibot'
 import { chunksOf } from './answer.ts'
-import { ask, type Chat, chatOf, messagesOf, newestAnswerId, stop } from './chat.ts'
+import { ask, type Chat, chatOf, messagesOf, newestAnswerId, stop, turnsOf } from './chat.ts'
 import { reply } from './reply.ts'
 
-const CHAT_PATH = /^\/api\/chat\/([\w-]{1,64})\/(\w+)$/
+const CHAT_PATH = /^\/api\/chat\/([\w-]{1,64})\/(\w+)(?:\/(\w{1,64}))?$/
 const BODY_BYTES_MAX = 4_194_304
+const KEEP_ALIVE_MS = 15_000
 const ID = v.pipe(v.string(), v.regex(/^[\w-]{1,64}$/))
 const TEXT = v.object({ text: v.pipe(v.string(), v.trim(), v.nonEmpty(), v.maxLength(4_000)) })
 /** The server takes only the last message, and has its own history. */
@@ -34,7 +35,7 @@ export async function serveApi(
   response.once('close', () => left.abort())
   const { signal } = left
   if (request.method === 'POST' && path === '/api/chat') return submit(user, request, response, signal)
-  const [, id, action] = CHAT_PATH.exec(path) ?? []
+  const [, id, action, stoppedId] = CHAT_PATH.exec(path) ?? []
   if (id === undefined) return reply(response, 404, 'There is no such chat.')
   const chat = chatOf(user, id)
   switch (`${request.method} ${action}`) {
@@ -46,7 +47,8 @@ export async function serveApi(
       return sendEvents(response, chunksOf(chat.name, answerId, { live: true, signal }))
     }
     case 'POST stop':
-      await stop(chat)
+      if (stoppedId === undefined) return reply(response, 404, 'The path lacks the id of the answer.')
+      await stop(chat, stoppedId)
       return reply(response, 204)
     default:
       return reply(response, 404, 'There is no such call.')
@@ -72,12 +74,15 @@ async function submit(
 /** The messages now, and after each further question. */
 async function* historiesOf(chat: Chat, signal: AbortSignal): AsyncGenerator<unknown> {
   const { offset } = await chat.create()
-  yield await messagesOf(chat)
-  for await (const _turn of chat.read({ from: offset, live: true, signal })) yield await messagesOf(chat)
+  yield await messagesOf(chat, await turnsOf(chat))
+  for await (const _turn of chat.read({ from: offset, live: true, signal }))
+    yield await messagesOf(chat, await turnsOf(chat))
 }
 
 async function sendEvents(response: ServerResponse, events: AsyncIterable<unknown>): Promise<void> {
   response.writeHead(200, UI_MESSAGE_STREAM_HEADERS)
+  // Proxies end a response that stays silent.
+  using _keepAlive = setInterval(() => response.write(':\n\n'), KEEP_ALIVE_MS)
   for await (const event of events) response.write(`data: ${JSON.stringify(event)}\n\n`)
   response.end()
 }

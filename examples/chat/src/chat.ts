@@ -32,14 +32,14 @@ export function chatOf(user: string, id: string): Chat {
 export async function ask(chat: Chat, question: Question): Promise<string> {
   // A repeated request means the same stream, so the model runs once.
   const answerId = hash('sha256', `${question.id}/${question.replaces}`).slice(0, 32)
-  const stored = Promise.withResolvers<void>()
+  const stored = Promise.withResolvers<true>()
   const written = writeAnswer(answerOf(chat.name, answerId), async () => {
-    await stop(chat)
-    await chat.append({ question, answerId })
-    stored.resolve()
-    return promptOf(await messagesOf(chat))
+    const turns = await store(chat, { question, answerId })
+    stored.resolve(true)
+    return promptOf(await messagesOf(chat, turns))
   })
-  await Promise.race([stored.promise, written])
+  // The request that has created the stream may have failed before it stored the turn.
+  if (!(await Promise.race([stored.promise, written]))) await store(chat, { question, answerId })
   written.catch((error: unknown) => {
     const isStopped = error instanceof MillraceError && error.code === 'STREAM_CLOSED'
     if (!isStopped) process.stderr.write(`The answer ${answerId} failed: ${String(error)}\n`)
@@ -47,27 +47,51 @@ export async function ask(chat: Chat, question: Question): Promise<string> {
   return answerId
 }
 
+/** Adds a turn, and stops the answer before it. @returns the turns up to this one */
+async function store(chat: Chat, turn: Turn): Promise<readonly Turn[]> {
+  const isThis = ({ answerId }: Turn): boolean => answerId === turn.answerId
+  if (!(await turnsOf(chat)).some(isThis)) await chat.append(turn)
+  const turns = await turnsOf(chat)
+  const at = turns.findIndex(isThis)
+  if (at > 0) await answerOf(chat.name, turns[at - 1]!.answerId).close()
+  return turns.slice(0, at + 1)
+}
+
 /** Works on any server: the readers end, and the writer's signal aborts the model. */
-export async function stop(chat: Chat): Promise<void> {
-  const id = await newestAnswerId(chat)
-  if (id !== undefined) await answerOf(chat.name, id).close()
+export async function stop(chat: Chat, answerId: string): Promise<void> {
+  const answer = answerOf(chat.name, answerId)
+  // This fails for an unknown answer, which `close` would create.
+  await answer.describe()
+  await answer.close()
 }
 
 export async function newestAnswerId(chat: Chat): Promise<string | undefined> {
-  for await (const { value } of chat.read({ from: { last: 1 } })) return value.answerId
-  return undefined
+  return (await turnsOf(chat)).at(-1)?.answerId
 }
 
-/** The messages up to the newest question. Pages get its answer by resuming. */
-export async function messagesOf(chat: Chat): Promise<UIMessage[]> {
+/** Includes replaced answers. A turn that two requests have stored counts once. */
+export async function turnsOf(chat: Chat): Promise<readonly Turn[]> {
   const turns = new Map<string, Turn>()
-  for await (const { value } of chat.read()) {
-    turns.delete(value.question.id)
-    turns.set(value.question.id, value)
+  try {
+    for await (const { value } of chat.read()) turns.set(value.answerId, value)
+  } catch (error) {
+    if (!(error instanceof MillraceError && error.code === 'UNKNOWN_STREAM')) throw error
   }
-  const messages = Array.from(turns.values(), async ({ question: { id, text }, answerId }, at) => {
+  return [...turns.values()]
+}
+
+/** The messages up to the last question. Pages get its answer by resuming. */
+export async function messagesOf(chat: Chat, turns: readonly Turn[]): Promise<UIMessage[]> {
+  const shown: Turn[] = []
+  for (const turn of turns) {
+    // As in `useChat`, a regenerated answer drops the later messages.
+    const replaced = shown.findIndex(({ question }) => question.id === turn.question.id)
+    if (replaced >= 0) shown.length = replaced
+    shown.push(turn)
+  }
+  const messages = shown.map(async ({ question: { id, text }, answerId }, at) => {
     const asked: UIMessage = { id, role: 'user', parts: [{ type: 'text', text }] }
-    return at === turns.size - 1 ? [asked] : [asked, await messageOf(chat, answerId)]
+    return at === shown.length - 1 ? [asked] : [asked, await messageOf(chat, answerId)]
   })
   return (await Promise.all(messages)).flat()
 }

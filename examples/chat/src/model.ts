@@ -28,13 +28,11 @@ async function* generate({ prompt, abortSignal }: Call): AsyncGenerator<Part> {
     typeof content === 'string' ? content : content.map(part => (part.type === 'text' ? part.text : '')).join(''),
   )
   const words = scriptedAnswer(texts.at(-1) ?? '', texts.slice(0, -1)).split(/(?<= )/)
+  abortSignal?.addEventListener('abort', () => process.stdout.write('The model was stopped.\n'))
   yield { type: 'text-start', id: 'text' }
-  for (const [count, delta] of words.entries()) {
+  for (const delta of words) {
     await sleep(WORD_MS)
-    if (abortSignal?.aborted) {
-      process.stdout.write(`The model was stopped after ${count} of ${words.length} words.\n`)
-      throw abortSignal.reason
-    }
+    abortSignal?.throwIfAborted()
     yield { type: 'text-delta', id: 'text', delta }
   }
   yield { type: 'text-end', id: 'text' }
