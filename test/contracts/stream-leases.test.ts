@@ -112,6 +112,8 @@ test('a writer that closes after the end of its lease learns that its stream was
   expect(await follow(other)).toEqual(['STREAM_ABANDONED'])
   await expect(answer.close()).rejects.toMatchObject({ code: 'STREAM_CLOSED' })
   expect(answer.signal.aborted).toBe(true)
+  for (const change of [() => answer.append('late'), () => answer.close()])
+    await expect(change()).rejects.toMatchObject({ code: 'STREAM_CLOSED' })
   await other.close()
 })
 
@@ -123,4 +125,12 @@ test('disposal abandons the stream also during its creation, and after a failed 
   expect([early.signal.aborted, failed.signal.aborted]).toEqual([true, true])
   await failed[Symbol.asyncDispose]()
   for (const stream of [early, failed]) expect(await stream.describe()).toMatchObject({ abandoned: true })
+})
+
+test('the signal fires when the token of a silent writer is refused for a whole lease', async () => {
+  const answer = newClient(web.connect).chats.stream('refused')
+  await answer.create({ leaseMs: 1_000 })
+  const refuse = async () => Response.json({ code: 'unauthenticated', message: 'expired' }, { status: 401 })
+  using _spy = vi.spyOn(globalThis, 'fetch').mockImplementation(refuse)
+  await expect.poll(() => answer.signal.reason, POLL).toMatchObject({ code: 'UNAUTHENTICATED' })
 })

@@ -8,6 +8,8 @@ import type { HeldLease, StreamLeases } from './stream-leases.ts'
 const ENDS: readonly ErrorCode[] = ['STREAM_CLOSED', 'UNKNOWN_STREAM', 'STREAM_GONE']
 
 export class HandleLease {
+  /** The id of the stream whose lease the handle holds, or held last. */
+  streamId: bigint | undefined
   readonly #leases: StreamLeases
   #held: HeldLease | undefined
   #controller: AbortController | undefined
@@ -16,11 +18,6 @@ export class HandleLease {
 
   constructor(leases: StreamLeases) {
     this.#leases = leases
-  }
-
-  /** True also if the lease has ended without a call of this handle. */
-  get isTaken(): boolean {
-    return this.#held !== undefined
   }
 
   get signal(): AbortSignal {
@@ -36,7 +33,8 @@ export class HandleLease {
     const ended = (reason: unknown): void => {
       if (!this.#isEnding) controller.abort(reason)
     }
-    this.#held = { ...name, id: Number(streamIdOf(info)), partition: info.partition, leaseMs, ended }
+    this.streamId = streamIdOf(info)
+    this.#held = { ...name, id: Number(this.streamId), partition: info.partition, leaseMs, ended }
     this.#leases.add(this.#held)
   }
 

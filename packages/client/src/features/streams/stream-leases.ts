@@ -1,7 +1,10 @@
 /** Renews the leases of a client, with one call for each topic. The timer does not keep the process alive. */
-import { LIMITS, MillraceError } from '@millrace/record'
+import type { RenewLeasesResponse } from '@millrace/proto'
+import { ERRORS, LIMITS, MillraceError } from '@millrace/record'
 import { type TimeLimit, timeLimit } from '../../base/running-clock.ts'
 import type { ReaderContext } from '../../reader/reader-context.ts'
+import type { Connection } from '../../transport/connection.ts'
+import { isRefusal, rpcError } from '../../transport/rpc-error.ts'
 import { described, type StreamCalls, type StreamName, streamError } from './stream-calls.ts'
 
 export interface HeldLease extends StreamName {
@@ -21,7 +24,8 @@ const CALL_MS = 1_000
 export class StreamLeases {
   readonly #context: ReaderContext
   readonly #calls: StreamCalls
-  readonly #held = new Set<HeldLease>()
+  /** With the time at which a node has last taken the renewal. */
+  readonly #held = new Map<HeldLease, number>()
   #timer: TimeLimit | undefined
   #dueAt = Number.POSITIVE_INFINITY
 
@@ -31,7 +35,7 @@ export class StreamLeases {
   }
 
   add(lease: HeldLease): void {
-    this.#held.add(lease)
+    this.#held.set(lease, this.#context.now())
     this.#schedule(lease.leaseMs)
   }
 
@@ -43,7 +47,7 @@ export class StreamLeases {
 
   close(reason: MillraceError): void {
     this.#timer?.cancel()
-    for (const lease of this.#held) this.remove(lease, reason)
+    for (const lease of this.#held.keys()) this.remove(lease, reason)
   }
 
   #schedule(leaseMs: number): void {
@@ -58,14 +62,38 @@ export class StreamLeases {
   /** A round does not wait for the one before, whose node may be frozen. */
   #renewAll(): void {
     this.#dueAt = Number.POSITIVE_INFINITY
-    for (const leases of Map.groupBy(this.#held, ({ topic }) => topic).values()) {
+    for (const leases of Map.groupBy(this.#held.keys(), ({ topic }) => topic).values()) {
       this.#schedule(leases.reduce((least, { leaseMs }) => Math.min(least, leaseMs), Number.POSITIVE_INFINITY))
       while (leases.length > 0) void this.#renew(leases.splice(0, LIMITS.leasesPerCallMax))
     }
   }
 
   async #renew(leases: readonly HeldLease[]): Promise<void> {
-    const { connections, status } = this.#context
+    const { status, now } = this.#context
+    try {
+      const ended = new Set((await this.#send(leases)).ended)
+      const nowMs = now()
+      status.clear(this)
+      for (const lease of leases) {
+        if (ended.has(lease.id)) this.remove(lease, endedError(lease))
+        else if (this.#held.has(lease)) this.#held.set(lease, nowMs)
+      }
+    } catch (reason) {
+      if (this.#held.size === 0) return
+      const error = rpcError(reason, 'sent')
+      status.report(this, { state: 'reconnecting', what: `leases of ${leases[0]!.topic}`, reason: error.message })
+      for (const lease of leases) if (this.#isLost(lease, error)) this.remove(lease, error)
+    }
+  }
+
+  /** A lease outlasts a cluster that is down, but not one that runs and refuses the client's token. */
+  #isLost(lease: HeldLease, error: MillraceError): boolean {
+    if (isRefusal(error)) return this.#context.now() > (this.#held.get(lease) ?? 0) + lease.leaseMs
+    return error.code === 'UNKNOWN_TOPIC' && !error.retryable
+  }
+
+  async #send(leases: readonly HeldLease[]): Promise<RenewLeasesResponse> {
+    const { connections, directory } = this.#context
     // Rounds go to different leaders, so a node that is cut off from some partitions does not get all of them.
     const { topic, stream } = leases[Math.floor(Math.random() * leases.length)]!
     const route = this.#calls.route({ topic, stream })
@@ -75,23 +103,23 @@ export class StreamLeases {
       ids: leases.map(({ id }) => id),
       partitions: leases.map(({ partition }) => partition),
     }
+    const send = ({ streams }: Connection): Promise<RenewLeasesResponse> =>
+      streams.renewLeases(request, { timeoutMs: CALL_MS })
     try {
-      const answer = await connections.get(route.url).streams.renewLeases(request, { timeoutMs: CALL_MS })
+      const answer = await send(connections.get(route.url))
       // A client that has only created streams has to find the other nodes too.
       this.#calls.answered(route, answer.isLeader)
-      status.clear(this)
-      const ended = new Set(answer.ended)
-      for (const lease of leases.filter(({ id }) => ended.has(id)))
-        this.remove(
-          lease,
-          new MillraceError('STREAM_CLOSED', `${described(lease)} was closed or deleted, or its lease has ended`),
-        )
+      return answer
     } catch (reason) {
-      if (this.#held.size === 0) return
-      const error = streamError(reason, route)
       this.#calls.failed(route, reason)
-      if (error.code === 'UNKNOWN_TOPIC' && !error.retryable) for (const lease of leases) this.remove(lease, error)
-      else status.report(this, { state: 'reconnecting', what: `leases of ${topic}`, reason: error.message })
+      const error = streamError(reason, route)
+      if (!ERRORS[error.code].otherNodeMayHelp) throw error
+      // Other calls reorder the nodes too, so the next round may choose a dead one again.
+      return await directory.call(send)
     }
   }
+}
+
+function endedError(lease: HeldLease): MillraceError {
+  return new MillraceError('STREAM_CLOSED', `${described(lease)} was closed or deleted, or its lease has ended`)
 }

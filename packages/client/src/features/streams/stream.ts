@@ -316,7 +316,7 @@ export class Stream<T> {
     const { offset, isAbandoned } = await (tracing && data
       ? tracing.send({ topic: this.topic, count: 1 }, send)
       : send())
-    if (closes && isAbandoned && this.#lease.isTaken)
+    if (closes && isAbandoned && this.#lease.streamId === streamIdOf({ offset }))
       throw new MillraceError('STREAM_CLOSED', `stream ${this.name} is closed, because its lease has ended`, {
         details: { stream: this.name, offset },
       })
