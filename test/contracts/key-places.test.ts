@@ -150,3 +150,16 @@ test('the newest record of a key in two partitions is the one that was confirmed
     expect(await topic.latest('k')).toMatchObject({ partition: 1, offset: round })
   }
 })
+
+test.for([2, 7])(
+  'the last record of a flow follows the partitioner in a new topic with %i partitions',
+  async partitions => {
+    const topic = await topicOf(`again-${partitions}`, (_, count) => count - 1)
+    await topic.append({ key: 'k', value: 'old' })
+    await using other = connect(broker)
+    await other.topics.delete(topic.name)
+    await other.topics.create(topic.name, { partitions, keys: true })
+    await topic.schedule({ id: 'flow', key: 'k', value: 'last', after: { group: 'none', done: 0 } })
+    await expect.poll(async () => (await recordsOf(topic)).map(({ partition }) => partition)).toEqual([partitions - 1])
+  },
+)

@@ -118,12 +118,12 @@ export class Flows {
     signal?: AbortSignal,
   ): Promise<EndedFlow | undefined> {
     const end = (attempt: Attempt) => write(this.#context, attempt, ({ flows }, call) => flows.endFlow(request, call))
-    const { flow, ended } = await repeat(this.#context, request.topic, signal, end)
+    const { flow, ended } = await repeat(this.#context, request, signal, end)
     return flow && { ...flowOf(flow), hasEndedNow: ended }
   }
 
   #read<R>(topic: string, { signal }: CallOptions, call: AnyCall<R>): Promise<R> {
-    return repeat(this.#context, topic, signal, attempt => this.#context.directory.call(call, attempt.signal))
+    return repeat(this.#context, { topic }, signal, attempt => this.#context.directory.call(call, attempt.signal))
   }
 }
 
@@ -144,7 +144,6 @@ export async function startFlow<T, K>(
   const send = (added: readonly RecordHeader[]): Promise<StartFlowResponse> => {
     const set = new RecordSetBuilder()
     set.add(withHeaders(record, added))
-    // For whichever topic has the name: the node chooses the partition.
     const request = { topic, id, after, recordSet: set.build().bytes }
     const start = async (attempt: Attempt): Promise<StartFlowResponse> => {
       if (after.some(({ awaitsAll, countsParked }) => awaitsAll || countsParked))
@@ -155,20 +154,29 @@ export async function startFlow<T, K>(
         view = await context.directory.refresh(topic, attempt.signal)
       const lastPartition = laterPartition(record, routeOf(target, {}), view)
       const home = schedulePartitionOf(id, null, Math.max(1, view.schedulePartitions))
+      // Unless the partitioner has chosen, the call is for whichever topic has the name.
+      const topicId = BigInt(lastPartition === undefined ? 0 : view.id)
       const call: AnyCall<StartFlowResponse> = ({ flows }, limits) =>
-        flows.startFlow({ ...request, lastPartition }, limits)
-      return await context.directory.inTurn(topic, home, () => write(context, attempt, call), attempt.signal)
+        flows.startFlow({ ...request, topicId, lastPartition }, limits)
+      try {
+        return await context.directory.inTurn(topic, home, () => write(context, attempt, call), attempt.signal)
+      } catch (error) {
+        if (!(error instanceof MillraceError && error.code === 'TOPIC_REPLACED')) throw error
+        context.targets.noteRefusal(error, new Map([[topic, view]]))
+        throw new MillraceError(error.code, error.message, { cause: error, retryable: true })
+      }
     }
-    return context.calls.track([topic], () => repeat(context, topic, signal, start))
+    return context.calls.track([topic], () => repeat(context, { topic, id }, signal, start))
   }
   const { flow } = await (context.tracing === undefined ? send([]) : context.tracing.send({ topic, count: 1 }, send))
   if (flow !== undefined) return flowOf(flow)
   throw new MillraceError('INTERNAL', `a broker answers with nothing about the flow ${id}`)
 }
 
+/** Calls that name the id of a flow keep their order. */
 function repeat<R>(
   { calls, targets }: ResultsContext,
-  topic: string,
+  { topic, id }: { readonly topic: string; readonly id?: string },
   signal: AbortSignal | undefined,
   send: (attempt: Attempt) => Promise<R>,
 ): Promise<R> {
@@ -176,7 +184,7 @@ function repeat<R>(
     await targets.find([topic], 'flows', attempt.signal)
     return await send(attempt)
   }
-  return calls.make({ what: `flows of ${topic}`, signal }, checked).catch(toCaller)
+  return calls.make({ what: `flows of ${topic}`, signal, orderKey: id && `${topic}/${id}` }, checked).catch(toCaller)
 }
 
 /** Makes a call that has an effect, on the first node that answers. */

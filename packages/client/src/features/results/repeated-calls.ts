@@ -1,5 +1,7 @@
 /** The idempotent calls of results and flows: retries them for `appendTimeoutMs`, and tracks them for `flush` and `close`. */
+
 import { checkNumber, MillraceError } from '@millrace/record'
+import { untilAborted } from '../../base/cancellation.ts'
 import { within } from '../../base/running-clock.ts'
 import type { StatusBoard } from '../../cluster/client-status.ts'
 import { type Attempt, retryWrite, type WriteOptions } from '../../cluster/retry.ts'
@@ -8,6 +10,8 @@ export interface RepeatedCall {
   /** For messages: `append to orders`. */
   readonly what: string
   readonly signal?: AbortSignal | undefined
+  /** Calls with the same key take effect in their order. */
+  readonly orderKey?: string | undefined
 }
 
 export class RepeatedCalls {
@@ -16,6 +20,8 @@ export class RepeatedCalls {
   readonly #running = new Set<AbortController>()
   /** With their topics. */
   readonly #open = new Map<Promise<unknown>, readonly string[]>()
+  /** By `orderKey`: resolves when all its calls so far have ended. */
+  readonly #tails = new Map<string, Promise<void>>()
   #refusal: MillraceError | undefined
   /** An aborted signal, once the client is closed. It cancels calls that begin later. */
   #closed: AbortSignal | undefined
@@ -26,7 +32,22 @@ export class RepeatedCalls {
   }
 
   /** @throws MillraceError, whose outcome is that of all attempts together; APPEND_TIMEOUT after `appendTimeoutMs` */
-  async make<R>(call: RepeatedCall, attempt: (attempt: Attempt) => Promise<R>): Promise<R> {
+  make<R>(call: RepeatedCall, attempt: (attempt: Attempt) => Promise<R>): Promise<R> {
+    const { orderKey } = call
+    if (orderKey === undefined) return this.#retry(call, attempt)
+    const earlier = this.#tails.get(orderKey)
+    const result = this.#retry(call, async context => {
+      if (earlier !== undefined) await untilAborted(earlier, context.signal)
+      return await attempt(context)
+    })
+    const tail = Promise.allSettled([earlier, result]).then(() => {
+      if (this.#tails.get(orderKey) === tail) this.#tails.delete(orderKey)
+    })
+    this.#tails.set(orderKey, tail)
+    return result
+  }
+
+  async #retry<R>(call: RepeatedCall, attempt: (attempt: Attempt) => Promise<R>): Promise<R> {
     const controller = new AbortController()
     this.#running.add(controller)
     const options: WriteOptions = {
