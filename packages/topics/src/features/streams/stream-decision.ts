@@ -25,13 +25,15 @@ export interface Situation {
   readonly nowMs: number
   /** The offset that the next record gets. */
   readonly offset: number
+  /** The end of the partition at its last restore or recovery, or 0. */
+  readonly restoredEnd: number
 }
 
 export interface Decision {
   readonly stream: Stream | undefined
   readonly usedAtMs: number
   readonly records: readonly StreamRecord[]
-  /** How many of them the step itself stores. The answer is also true without the others, which note an expiry or a use. */
+  /** How many of them the step itself stores. The answer is also true without the others, which note an expiry, a lost lease or a use. */
   readonly stored: number
   readonly refusal: MillraceError | undefined
   readonly producerSequence: number | undefined
@@ -45,6 +47,7 @@ interface Verdict {
   readonly producerSequence?: number | undefined
 }
 
+const ABANDON: Change = { event: 'abandoned', state: { isClosed: true, isAbandoned: true } }
 const USE_GRACE_MS_MIN = 5_000
 
 /**
@@ -67,6 +70,8 @@ export function decideStep(question: Question, situation: Situation): Decision {
   }
   if (stream !== undefined && isExpired(stream.state, usedAtMs, nowMs))
     write(stream, { event: 'expired', state: { isDeleted: true } })
+  // Its writer would continue behind values that the restore has lost.
+  if (hasOpenLease(stream?.state) && stream.state.created < situation.restoredEnd) write(stream, ABANDON)
   if (stream?.state.isDeleted && stream.state.lastFork === undefined) stream = undefined
   const offset = situation.offset + records.length
   const { change, created, refusal, producerSequence } = judge(question, stream, offset, nowMs)
@@ -109,7 +114,7 @@ function judge({ name, step, data }: Question, stream: Stream | undefined, offse
     case 'append':
       return append(name, step, data, stream)
     case 'abandon':
-      return hasOpenLease(state) ? { change: { event: 'abandoned', state: { isClosed: true, isAbandoned: true } } } : {}
+      return hasOpenLease(state) ? { change: ABANDON } : {}
     case 'delete':
       return { change: { event: 'deleted', state: { isDeleted: true } } }
     case 'fork': {

@@ -21,6 +21,8 @@ export interface LedLog extends StreamLog {
   timeMs(): number
   /** The offset that the next record gets. */
   acceptedOffset(): number
+  /** The end of the partition at its last restore or recovery, or 0. */
+  restoredEnd(): number
   /** Resolves when what is in flight now is applied or has failed. */
   settled(): Promise<void> | undefined
   /** Why this replica does not lead in a term; undefined: it does. */
@@ -189,7 +191,7 @@ export class StreamLeader {
 
   #decide(asked: Asked, before: Pick<Decision, 'stream' | 'usedAtMs'>, offset: number, nowMs: number): Decision {
     const stream = retained(before.stream, this.#log.logStartOffset())
-    return decideStep(asked, { stream, usedAtMs: before.usedAtMs, nowMs, offset })
+    return decideStep(asked, { stream, usedAtMs: before.usedAtMs, nowMs, offset, restoredEnd: this.#log.restoredEnd() })
   }
 
   /** @returns why the entry was refused; undefined: it is in flight */
