@@ -10,6 +10,7 @@ test('a full disk refuses appends with 507, serves reads, and accepts the same n
   await chats.create('chat', '', { 'stream-ttl': '3600' })
   const end = await chats.append('chat', 'a', producer(0))
   await chats.create('old', 'x')
+  await chats.create('stopped', 'x')
   const before = await chats.follow('chat')
   const freeBytes = vi.spyOn(nodeDisk, 'freeBytes').mockResolvedValue(200 * 1_048_576)
   onTestFinished(() => freeBytes.mockRestore())
@@ -22,6 +23,9 @@ test('a full disk refuses appends with 507, serves reads, and accepts the same n
   expectRefusal(await chats.call('PUT', 'fork', { ...TEXT, ...forkOf('old') }, 'a'), 507, 'DISK_FULL')
   expect(await chats.read('chat')).toMatchObject({ status: 200, body: 'a', offset: end })
   expectRefusal(await chats.read('new'), 404, 'UNKNOWN_STREAM')
+  expect(await chats.call('POST', 'stopped', { 'stream-closed': 'true' })).toMatchObject({ status: 204 })
+  expect(await chats.call('DELETE', 'stopped')).toMatchObject({ status: 204 })
+  expectRefusal(await chats.call('PUT', 'new', { ...TEXT, 'stream-closed': 'true' }), 507, 'DISK_FULL')
   const meanwhile = await chats.follow('chat')
   await meanwhile.until('a')
 

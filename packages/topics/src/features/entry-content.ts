@@ -1,7 +1,9 @@
 /** What the entries of a partition bring to a disk that is nearly full. */
+
 import { decodePartitionCommand, type PartitionCommand, type ResultsCommand } from '@millrace/proto'
 import type { EntryContent } from '@millrace/raft-node'
 import { type FrameBody, FrameKind } from '@millrace/record'
+import { onlyEndsStreams } from './streams/control-records.ts'
 
 /** Without commands. The compiler asks for each new kind. */
 const KINDS: Readonly<Record<Exclude<FrameKind, typeof FrameKind.command>, EntryContent>> = {
@@ -44,6 +46,8 @@ const RESULTS: Readonly<Record<NonNullable<ResultsCommand['command']['case']>, E
 }
 
 export function contentOf({ kind, payload }: Pick<FrameBody, 'kind' | 'payload'>): EntryContent {
+  // Readers must learn of a dead writer, and a stop must reach a live one. A stream has two such records at most.
+  if (kind === FrameKind.records && onlyEndsStreams(payload)) return 'control'
   if (kind !== FrameKind.command) return KINDS[kind]
   const command = commandIn(payload)
   if (command?.case !== 'results') return command?.case === undefined ? 'control' : COMMANDS[command.case]

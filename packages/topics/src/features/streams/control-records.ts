@@ -1,5 +1,14 @@
-/** Reads the control records of streams from the index part of a frame. Never opens its values. */
-import { type Frame, framePayload, MillraceError, recordSetHasStreams, recordSetIndex } from '@millrace/record'
+/** Reads the control records of streams from entries. Never opens the values of data. */
+
+import {
+  type Frame,
+  framePayload,
+  MillraceError,
+  RecordSetReader,
+  recordSetHasStreams,
+  recordSetIndex,
+} from '@millrace/record'
+import { isEnding } from './stream-change.ts'
 import { decodeStreamState, type StreamNote } from './stream-state.ts'
 
 export interface ControlRecord {
@@ -24,6 +33,19 @@ export function controlRecordsIn(frame: Frame): readonly ControlRecord[] {
     return found
   } catch (error) {
     if (error instanceof MillraceError) return NONE
+    throw error
+  }
+}
+
+/** Whether each record of the set closes or deletes a stream. */
+export function onlyEndsStreams(payload: Uint8Array): boolean {
+  try {
+    if (!recordSetHasStreams(payload)) return false
+    const set = new RecordSetReader(payload)
+    for (let i = 0; i < set.count; i++) if (!set.index.isControl(i) || !isEnding(set.headers(i))) return false
+    return true
+  } catch (error) {
+    if (error instanceof MillraceError) return false
     throw error
   }
 }

@@ -70,3 +70,10 @@ export function headersOf({ label }: StreamRecord): readonly RecordHeader[] | un
 export function isPacked(headers: RecordData['headers']): boolean {
   return headers.length > 0
 }
+
+const ENDINGS: readonly string[] = ['closed', 'abandoned', 'deleted'] satisfies StreamEvent[]
+
+/** For a control record: whether it closes or deletes its stream. */
+export function isEnding([label]: RecordData['headers']): boolean {
+  return ENDINGS.includes(Buffer.from(label?.value ?? []).toString())
+}
