@@ -237,3 +237,11 @@ test('unset appends one tombstone, where the key is', async () => {
     expect(JSON.parse(stdout)).toMatchObject({ partition, offset: offset + 1 })
   expect(await get('leaving')).toMatchObject({ exitCode: 6 })
 })
+
+test('unset refuses the name of a stream', async () => {
+  await orders.stream('chat').append('a')
+  expect(await run(['unset', 'orders', 'chat'])).toMatchObject({
+    exitCode: 2,
+    stderr: expect.stringContaining('streams delete'),
+  })
+})

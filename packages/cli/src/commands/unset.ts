@@ -1,4 +1,6 @@
 /** `millrace unset`: deletes a key by appending a tombstone. */
+import type { Topic } from '@millrace/client'
+import { type ErrorCode, MillraceError } from '@millrace/record'
 import { Command } from 'commander'
 import { addClusterOptions, type JsonFlags, jsonOption } from '../options/common-options.ts'
 import { placeText } from '../records/key-condition.ts'
@@ -17,6 +19,8 @@ export function unsetCommand(terminal: Terminal): Command {
   ).action(async (name: string, key: string, flags: JsonFlags) => {
     const named = `the key ${JSON.stringify(key)}`
     const { partition, offset } = await withTopic(terminal, name, flags, async (topic, signal) => {
+      if (await isStream(topic, key, signal))
+        throw new CliError(`${named} is the name of a stream: use millrace streams delete`, EXIT.usage)
       const last = await topic.latest(key, { signal })
       if (last === undefined) throw new CliError(`${name} has no record with ${named}`, EXIT.unknownKey)
       return last.isTombstone ? last : await topic.append({ key, value: null, partition: last.partition, signal })
@@ -24,4 +28,17 @@ export function unsetCommand(terminal: Terminal): Command {
     if (flags.json === true) terminal.print(JSON.stringify({ topic: name, key, partition, offset }))
     else terminal.print(`${named} is deleted by the tombstone at ${placeText({ partition, offset })}`)
   })
+}
+
+const NO_STREAM: readonly ErrorCode[] = ['INVALID_NAME', 'UNKNOWN_STREAM', 'STREAM_GONE', 'UNSUPPORTED']
+
+/** A tombstone would leave a stream readable. */
+async function isStream<T>(topic: Topic<T>, key: string, signal: AbortSignal): Promise<boolean> {
+  try {
+    await topic.stream(key).describe({ signal })
+    return true
+  } catch (error) {
+    if (error instanceof MillraceError && NO_STREAM.includes(error.code)) return false
+    throw error
+  }
 }
