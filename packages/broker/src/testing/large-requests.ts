@@ -150,7 +150,7 @@ const USUAL: Readonly<Record<string, (at: number) => JsonObject>> = {
     body: 'eA==',
     creates: true,
   }),
-  RenewLeasesRequest: () => ({ topic: LARGE_STREAMS, stream: 'created', ids: [1], partitions: [0] }),
+  RenewLeasesRequest: () => ({ topic: LARGE_STREAMS, stream: 'created', partitions: [{}] }),
   DeleteStreamRequest: () => ({ topic: LARGE_STREAMS, stream: 'created' }),
   DescribeStreamRequest: () => ({ topic: LARGE_STREAMS, stream: 'appended' }),
   ReadStreamRequest: () => ({ topic: LARGE_STREAMS, stream: 'appended' }),

@@ -68,6 +68,15 @@ export class ValueCounter {
 }
 
 const GROUP_DEPTH_MAX = 100
+/** In bytes. All other numbers are varints. */
+const FIXED_WIDTHS = new Map<ScalarType | undefined, 4 | 8>([
+  [ScalarType.FIXED32, 4],
+  [ScalarType.SFIXED32, 4],
+  [ScalarType.FLOAT, 4],
+  [ScalarType.FIXED64, 8],
+  [ScalarType.SFIXED64, 8],
+  [ScalarType.DOUBLE, 8],
+])
 
 function isDelimited({ fieldKind, message, scalar }: DescField): boolean {
   return fieldKind === 'map' || message !== undefined || scalar === ScalarType.STRING || scalar === ScalarType.BYTES
@@ -76,15 +85,16 @@ function isDelimited({ fieldKind, message, scalar }: DescField): boolean {
 function mayHave(field: DescField, wireType: WireType): boolean {
   if (wireType === WireType.LengthDelimited) return isDelimited(field) || field.fieldKind === 'list'
   if (isDelimited(field)) return false
-  if (field.scalar === ScalarType.FIXED32) return wireType === WireType.Bit32
-  return wireType === (field.scalar === ScalarType.DOUBLE ? WireType.Bit64 : WireType.Varint)
+  const width = FIXED_WIDTHS.get(field.scalar)
+  if (width === undefined) return wireType === WireType.Varint
+  return wireType === (width === 4 ? WireType.Bit32 : WireType.Bit64)
 }
 
 function packedItems({ scalar, name }: DescField, bytes: Uint8Array, start: number, end: number): number {
-  const isFixed = scalar === ScalarType.FIXED32
-  const isWhole = isFixed ? (end - start) % 4 === 0 : end === start || bytes[end - 1]! < 0x80
+  const width = FIXED_WIDTHS.get(scalar)
+  const isWhole = width === undefined ? end === start || bytes[end - 1]! < 0x80 : (end - start) % width === 0
   if (!isWhole) throw new Error(`the last item of ${name} is not complete`)
-  if (isFixed) return (end - start) / 4
+  if (width !== undefined) return (end - start) / width
   let items = 0
   for (let at = start; at < end; at++) if (bytes[at]! < 0x80) items++
   return items

@@ -37,9 +37,7 @@ export const STREAMS: BrokerFeature<'streams'> = {
   requestLimits: {
     lists: {
       'RunStepsRequest.steps': 256,
-      'RenewLeasesRequest.ids': LIMITS.leasesPerCallMax,
-      'RenewLeasesRequest.partitions': LIMITS.leasesPerCallMax,
-      'RenewStep.ids': LIMITS.leasesPerCallMax,
+      'RenewLeasesRequest.partitions': PARTITION_ITEMS_MAX,
       'StreamOrigin.parts': LIMITS.streamSourcesMax,
       'FindCreationsRequest.ends': PARTITION_ITEMS_MAX,
     },

@@ -139,7 +139,7 @@ export class NodeStreams implements Streams {
     return infoOf(stream, (await this.#run(stream, { type: 'abandon', streamId })).stream!)
   }
 
-  async renew(topic: TopicInfo, partition: number, ids: number[]): Promise<readonly number[]> {
+  async renew(topic: TopicInfo, partition: number, ids: Uint8Array): Promise<readonly number[]> {
     return (await this.#router.run({ topic, name: '', partition }, { type: 'renew', partition, ids })).ended ?? []
   }
 

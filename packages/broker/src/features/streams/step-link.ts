@@ -97,7 +97,7 @@ export class StepLink {
 
 /** Counts the fields that can be large. A message has room for the others of all its steps. */
 function bytesOf(step: StreamStep): number {
-  if (step.type === 'renew') return step.ids.length * Float64Array.BYTES_PER_ELEMENT
+  if (step.type === 'renew') return step.ids.length
   if (step.type !== 'create') return step.type === 'append' ? step.body.length : 0
   const parts = step.origin?.parts ?? []
   return parts.reduce((sum, { name }) => sum + Buffer.byteLength(name) + PART_BYTES, step.body.length)

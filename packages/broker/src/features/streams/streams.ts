@@ -172,7 +172,7 @@ export interface Streams {
   abandon(stream: StreamRef, streamId: number): Promise<StreamInfo>
 
   /** Renews leases in one partition. @returns the ids that have none */
-  renew(topic: TopicInfo, partition: number, ids: number[]): Promise<readonly number[]>
+  renew(topic: TopicInfo, partition: number, ids: Uint8Array): Promise<readonly number[]>
 
   /** Does not count as a use. @throws MillraceError UNKNOWN_STREAM, STREAM_GONE */
   describe(stream: StreamRef, streamId?: number): Promise<StreamInfo>

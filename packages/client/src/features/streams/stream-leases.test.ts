@@ -6,7 +6,7 @@ import { StreamLeases } from './stream-leases.ts'
 
 test('a renewal reaches another node although each round begins at a dead one', async () => {
   const dead = { streams: { renewLeases: () => Promise.reject(new MillraceError('UNREACHABLE', 'down')) } }
-  const alive = { streams: { renewLeases: async ({ ids }: { ids: number[] }) => ({ ended: ids }) } }
+  const alive = { streams: { renewLeases: async () => ({ ended: [1] }) } }
   const ignore = () => undefined
   const context = {
     now: Date.now,

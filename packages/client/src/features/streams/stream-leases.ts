@@ -1,10 +1,10 @@
 /** Renews the leases of a client, with one call for each topic. The timer does not keep the process alive. */
 import type { RenewLeasesResponse } from '@millrace/proto'
-import { ERRORS, LIMITS, MillraceError } from '@millrace/record'
+import { ERRORS, encodeLeaseIds, LIMITS, MillraceError } from '@millrace/record'
 import { type TimeLimit, timeLimit } from '../../base/running-clock.ts'
 import type { ReaderContext } from '../../reader/reader-context.ts'
 import type { Connection } from '../../transport/connection.ts'
-import { isRefusal, rpcError } from '../../transport/rpc-error.ts'
+import { isRefusal, isTransient, rpcError } from '../../transport/rpc-error.ts'
 import { described, type StreamCalls, type StreamName, streamError } from './stream-calls.ts'
 
 export interface HeldLease extends StreamName {
@@ -86,10 +86,10 @@ export class StreamLeases {
     }
   }
 
-  /** A lease outlasts a cluster that is down, but not one that runs and refuses the client's token. */
+  /** A lease outlasts a cluster that is down, but not one that runs and refuses the renewals. */
   #isLost(lease: HeldLease, error: MillraceError): boolean {
-    if (isRefusal(error)) return this.#context.now() > (this.#held.get(lease) ?? 0) + lease.leaseMs
-    return error.code === 'UNKNOWN_TOPIC' && !error.retryable
+    if (isTransient(error) && !isRefusal(error)) return false
+    return error.code === 'UNKNOWN_TOPIC' || this.#context.now() > (this.#held.get(lease) ?? 0) + lease.leaseMs
   }
 
   async #send(leases: readonly HeldLease[]): Promise<RenewLeasesResponse> {
@@ -97,14 +97,12 @@ export class StreamLeases {
     // Rounds go to different leaders, so a node that is cut off from some partitions does not get all of them.
     const { topic, stream } = leases[Math.floor(Math.random() * leases.length)]!
     const route = this.#calls.route({ topic, stream })
-    const request = {
-      topic,
-      stream,
-      ids: leases.map(({ id }) => id),
-      partitions: leases.map(({ partition }) => partition),
-    }
+    const partitions = Array.from(
+      Map.groupBy(leases, lease => lease.partition),
+      ([partition, some]) => ({ partition, ids: encodeLeaseIds(some.map(({ id }) => id)) }),
+    )
     const send = ({ streams }: Connection): Promise<RenewLeasesResponse> =>
-      streams.renewLeases(request, { timeoutMs: CALL_MS })
+      streams.renewLeases({ topic, stream, partitions }, { timeoutMs: CALL_MS })
     try {
       const answer = await send(connections.get(route.url))
       // A client that has only created streams has to find the other nodes too.

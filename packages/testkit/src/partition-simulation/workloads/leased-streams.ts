@@ -1,5 +1,5 @@
 /** Writers that hold a lease on one name in turn. Some die, and some write on after their stream was replaced. Forks read what they inherit. */
-import { framePayload, MillraceError, RecordSetReader } from '@millrace/record'
+import { encodeLeaseIds, framePayload, MillraceError, RecordSetReader } from '@millrace/record'
 import { decodeStreamState, type StepAnswer, type StreamState, type StreamStep } from '@millrace/topics'
 import { invariant } from '../../simulation/invariants/violation.ts'
 import type { SimCluster } from '../cluster/sim-cluster.ts'
@@ -55,7 +55,7 @@ export class LeasedStreams implements Workload {
     for (let left = world.random.int(15); left > 0 && world.hasFaults; left--) {
       await world.sleep(world.random.int(LEASE_MS / 2))
       const startedMs = world.nowMs
-      const ended = (await this.#run({ type: 'renew', partition: 0, ids: [id] }))?.ended
+      const ended = (await this.#run({ type: 'renew', partition: 0, ids: encodeLeaseIds([id]) }))?.ended
       if (ended?.length === 0) lease.renewedMs = startedMs
       invariant(!ended?.length || !lease.isOpen, 'only a lease that has ended is reported', () => `stream ${id}`)
       const body = Buffer.from(JSON.stringify({ call: id, part: 0 }))

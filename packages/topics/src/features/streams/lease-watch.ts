@@ -19,6 +19,7 @@ export interface LeaseWatchOptions {
 
 interface Watched {
   readonly name: string
+  readonly leaseMs: number
   renewedMs: number
   ending: Promise<void> | undefined
 }
@@ -34,26 +35,28 @@ export class LeaseWatch {
 
   constructor(options: LeaseWatchOptions) {
     this.#options = options
-    for (const [name, { id }] of options.leases()) this.add(name, id)
+    for (const [name, lease] of options.leases()) this.add(name, lease)
   }
 
   /** Must be called when the creation of a stream with a lease is applied. Does not renew a known one. */
-  add(name: string, id: number): void {
-    if (!this.#watched.has(id)) this.#watched.set(id, { name, renewedMs: this.#nowMs, ending: undefined })
+  add(name: string, { id, leaseMs }: Lease): void {
+    if (!this.#watched.has(id)) this.#watched.set(id, { name, leaseMs, renewedMs: this.#nowMs, ending: undefined })
     this.#tickLater()
   }
 
   /** Waits for leases that are being ended, so that no renewal is confirmed in vain. @returns the ids that have no lease */
   async renew(ids: readonly number[]): Promise<number[]> {
     const ending: Promise<void>[] = []
+    const doubtful: number[] = []
     for (const id of ids) {
       const watched = this.#watched.get(id)
+      if (watched === undefined || watched.ending !== undefined) doubtful.push(id)
       if (watched === undefined) continue
       watched.renewedMs = this.#nowMs
       if (watched.ending !== undefined) ending.push(watched.ending)
     }
     await Promise.all(ending)
-    return ids.filter(id => !this.#watched.has(id))
+    return doubtful.filter(id => !this.#watched.has(id))
   }
 
   end(): void {
@@ -68,10 +71,11 @@ export class LeaseWatch {
 
   #tick(): void {
     const leases = this.#options.leases()
+    // Each listed lease is watched, so the look-ups are needed only after one has left the list.
+    const hasEnded = this.#watched.size !== leases.size
     this.#watched.forEach((watched, id) => {
-      const lease = leases.get(watched.name)
-      if (lease?.id !== id) this.#watched.delete(id)
-      else if (this.#nowMs - watched.renewedMs >= lease.leaseMs) void this.#abandon(id, watched)
+      if (hasEnded && leases.get(watched.name)?.id !== id) this.#watched.delete(id)
+      else if (this.#nowMs - watched.renewedMs >= watched.leaseMs) void this.#abandon(id, watched)
     })
     // After the comparison, since a renewal may have come at the very end of its tick.
     this.#nowMs += TICK_MS

@@ -1,6 +1,6 @@
 /** The streams of one partition: checks a step, has the leader decide it, and reads what it asks for. */
 
-import { MillraceError } from '@millrace/record'
+import { decodeLeaseIds, MillraceError } from '@millrace/record'
 import { LeaseWatch } from './lease-watch.ts'
 import type { Lease } from './open-leases.ts'
 import { dataOf, NO_DATA, type StreamData } from './stream-body.ts'
@@ -45,7 +45,7 @@ export class PartitionStreams {
     const partition = this.#partition
     checkStep(name, step)
     const leader = this.#currentLeader()
-    if (step.type === 'renew') return await this.#renew(leader, step.ids)
+    if (step.type === 'renew') return await this.#renew(leader, decodeLeaseIds(step.ids))
     if (step.type === 'part' || step.type === 'back') {
       // The part was committed before this step was made, so only a leader that was replaced can lack it.
       if (step.end >= partition.highWatermark())
@@ -90,7 +90,8 @@ export class PartitionStreams {
 
   /** An open stream is missing from the list after a loss of entries, or if a later step has just closed it. */
   #watch(name: string, id: number): void {
-    if (this.#partition.leases().get(name)?.id === id) this.#leases?.add(name, id)
+    const lease = this.#partition.leases().get(name)
+    if (lease?.id === id) this.#leases?.add(name, lease)
     else void this.#abandon(name, id)
   }
 

@@ -31,7 +31,8 @@ export interface AbandonStep {
 export interface RenewStep {
   readonly type: 'renew'
   readonly partition: number
-  readonly ids: number[]
+  /** From `encodeLeaseIds`. */
+  readonly ids: Uint8Array
 }
 
 export interface BoundStep {

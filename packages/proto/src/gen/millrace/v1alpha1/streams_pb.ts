@@ -11,7 +11,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/streams.proto.
  */
 export const file_millrace_v1alpha1_streams: GenFile = /*@__PURE__*/
-  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9zdHJlYW1zLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSLSAgoKU3RyZWFtSW5mbxIMCgRuYW1lGAEgASgJEhQKDGNvbnRlbnRfdHlwZRgCIAEoCRIOCgZvZmZzZXQYAyABKAkSEQoJaXNfY2xvc2VkGAQgASgIEhgKC3R0bF9zZWNvbmRzGAUgASgESACIAQESGAoLZXhwaXJlX3RpbWUYBiABKANIAYgBARITCgtjcmVhdGVfdGltZRgHIAEoAxITCgt1cGRhdGVfdGltZRgIIAEoAxIRCglwYXJ0aXRpb24YCSABKA0SFAoMcmV0ZW50aW9uX21zGAogASgEEhQKDGlzX2FiYW5kb25lZBgLIAEoCBIVCghsZWFzZV9tcxgMIAEoDUgCiAEBEhIKBWJ5dGVzGA0gASgESAOIAQFCDgoMX3R0bF9zZWNvbmRzQg4KDF9leHBpcmVfdGltZUILCglfbGVhc2VfbXNCCAoGX2J5dGVzIp4CChNDcmVhdGVTdHJlYW1SZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg4KBnN0cmVhbRgCIAEoCRIUCgxjb250ZW50X3R5cGUYAyABKAkSGAoLdHRsX3NlY29uZHMYBCABKARIAIgBARIYCgtleHBpcmVfdGltZRgFIAEoA0gBiAEBEhEKCWlzX2Nsb3NlZBgGIAEoCBIMCgRib2R5GAcgASgMEioKBGZvcmsYCCABKAsyHC5taWxscmFjZS52MWFscGhhMS5Gb3JrUG9pbnQSFQoIbGVhc2VfbXMYCSABKA1IAogBARINCgVub25jZRgKIAEoDEIOCgxfdHRsX3NlY29uZHNCDgoMX2V4cGlyZV90aW1lQgsKCV9sZWFzZV9tcyJSCglGb3JrUG9pbnQSDgoGc291cmNlGAEgASgJEg4KBm9mZnNldBgCIAEoCRISCgpzdWJfb2Zmc2V0GAMgASgNEhEKCXNvdXJjZV9pZBgEIAEoBCJqChRDcmVhdGVTdHJlYW1SZXNwb25zZRIrCgRpbmZvGAEgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtSW5mbxISCgppc19jcmVhdGVkGAIgASgIEhEKCXNvdXJjZV9pZBgDIAEoBCLoAQoVQXBwZW5kVG9TdHJlYW1SZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg4KBnN0cmVhbRgCIAEoCRIUCgxjb250ZW50X3R5cGUYAyABKAkSDAoEYm9keRgEIAEoDBIOCgZjbG9zZXMYBSABKAgSEwoLcHJvZHVjZXJfaWQYBiABKAkSFgoOcHJvZHVjZXJfZXBvY2gYByABKAQSGQoRcHJvZHVjZXJfc2VxdWVuY2UYCCABKAQSDwoHY3JlYXRlcxgJIAEoCBIRCglzdHJlYW1faWQYCiABKAQSEAoIYWJhbmRvbnMYCyABKAgijQEKFkFwcGVuZFRvU3RyZWFtUmVzcG9uc2USDgoGb2Zmc2V0GAEgASgJEhEKCWlzX2Nsb3NlZBgCIAEoCBIUCgxpc19kdXBsaWNhdGUYAyABKAgSFgoJaXNfbGVhZGVyGAQgASgISACIAQESFAoMaXNfYWJhbmRvbmVkGAUgASgIQgwKCl9pc19sZWFkZXIiVAoSUmVuZXdMZWFzZXNSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg4KBnN0cmVhbRgCIAEoCRILCgNpZHMYAyADKAESEgoKcGFydGl0aW9ucxgEIAMoDSJKChNSZW5ld0xlYXNlc1Jlc3BvbnNlEg0KBWVuZGVkGAEgAygBEhYKCWlzX2xlYWRlchgCIAEoCEgAiAEBQgwKCl9pc19sZWFkZXIiRwoTRGVsZXRlU3RyZWFtUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIOCgZzdHJlYW0YAiABKAkSEQoJc3RyZWFtX2lkGAMgASgEIhYKFERlbGV0ZVN0cmVhbVJlc3BvbnNlIjYKFURlc2NyaWJlU3RyZWFtUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIOCgZzdHJlYW0YAiABKAkiRQoWRGVzY3JpYmVTdHJlYW1SZXNwb25zZRIrCgRpbmZvGAEgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtSW5mbyJcChFSZWFkU3RyZWFtUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIOCgZzdHJlYW0YAiABKAkSDAoEZnJvbRgDIAEoCRIMCgRsaXZlGAQgASgIEgwKBGxhc3QYBSABKA0ilAIKElJlYWRTdHJlYW1SZXNwb25zZRIuCgZjaHVua3MYASADKAsyHi5taWxscmFjZS52MWFscGhhMS5TdHJlYW1DaHVuaxIOCgZvZmZzZXQYAiABKAkSFQoNaXNfdXBfdG9fZGF0ZRgDIAEoCBIRCglpc19jbG9zZWQYBCABKAgSFAoMY29udGVudF90eXBlGAUgASgJEg8KB2lkbGVfbXMYBiABKA0SFgoJaXNfbGVhZGVyGAcgASgISACIAQESEQoJc3RyZWFtX2lkGAggASgEEhQKDGlzX2FiYW5kb25lZBgJIAEoCBINCgVzdGFydBgKIAEoCRIPCgdza2lwcGVkGAsgASgNQgwKCl9pc19sZWFkZXIiUQoLU3RyZWFtQ2h1bmsSDAoEZGF0YRgBIAEoDBIOCgZvZmZzZXQYAiABKAkSEQoJdGltZXN0YW1wGAMgASgDEhEKCWlzX3BhY2tlZBgEIAEoCCJvChJMaXN0U3RyZWFtc1JlcXVlc3QSDQoFdG9waWMYASABKAkSDgoGcHJlZml4GAIgASgJEhIKBXNpbmNlGAMgASgDSACIAQESDgoGY3Vyc29yGAQgASgMEgwKBHNpemUYBSABKA1CCAoGX3NpbmNlInoKE0xpc3RTdHJlYW1zUmVzcG9uc2USLgoHc3RyZWFtcxgBIAMoCzIdLm1pbGxyYWNlLnYxYWxwaGExLlN0cmVhbUluZm8SDgoGY3Vyc29yGAIgASgMEgwKBGxlZnQYAyABKAQSFQoNaXNfaW5jb21wbGV0ZRgEIAEoCCJTChBTdHJlYW1MaXN0Q3Vyc29yEhAKCHRvcGljX2lkGAEgASgEEi0KBGVuZHMYAiADKAsyHy5taWxscmFjZS52MWFscGhhMS5QYXJ0aXRpb25FbmQiOwoMUGFydGl0aW9uRW5kEhEKCXBhcnRpdGlvbhgBIAEoDRIQCgNlbmQYAiABKARIAIgBAUIGCgRfZW5kIr4BChRGaW5kQ3JlYXRpb25zUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIQCgh0b3BpY19pZBgCIAEoBBItCgRlbmRzGAMgAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuUGFydGl0aW9uRW5kEg4KBnByZWZpeBgEIAEoCRISCgVzaW5jZRgFIAEoA0gAiAEBEhUKDWNyZWF0aW9uc19tYXgYBiABKA0SEQoJYnl0ZXNfbWF4GAcgASgNQggKBl9zaW5jZSJSChVGaW5kQ3JlYXRpb25zUmVzcG9uc2USOQoKcGFydGl0aW9ucxgBIAMoCzIlLm1pbGxyYWNlLnYxYWxwaGExLlBhcnRpdGlvbkNyZWF0aW9ucyKiAQoSUGFydGl0aW9uQ3JlYXRpb25zEhEKCXBhcnRpdGlvbhgBIAEoDRI0CgljcmVhdGlvbnMYAiADKAsyIS5taWxscmFjZS52MWFscGhhMS5TdHJlYW1DcmVhdGlvbhINCgVmaXJzdBgDIAEoBBILCgNlbmQYBCABKAQSEAoIZW5kX3RpbWUYBSABKAMSFQoNaXNfaW5jb21wbGV0ZRgGIAEoCCJNCg5TdHJlYW1DcmVhdGlvbhIMCgRuYW1lGAEgASgJEgoKAmlkGAIgASgEEg4KBm9mZnNldBgDIAEoBBIRCgl0aW1lc3RhbXAYBCABKAMyzAYKDVN0cmVhbVNlcnZpY2USZQoMQ3JlYXRlU3RyZWFtEiYubWlsbHJhY2UudjFhbHBoYTEuQ3JlYXRlU3RyZWFtUmVxdWVzdBonLm1pbGxyYWNlLnYxYWxwaGExLkNyZWF0ZVN0cmVhbVJlc3BvbnNlIgTg4BgBEmsKDkFwcGVuZFRvU3RyZWFtEigubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kVG9TdHJlYW1SZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kVG9TdHJlYW1SZXNwb25zZSIE4OAYARJlCgxEZWxldGVTdHJlYW0SJi5taWxscmFjZS52MWFscGhhMS5EZWxldGVTdHJlYW1SZXF1ZXN0GicubWlsbHJhY2UudjFhbHBoYTEuRGVsZXRlU3RyZWFtUmVzcG9uc2UiBODgGAESYgoLUmVuZXdMZWFzZXMSJS5taWxscmFjZS52MWFscGhhMS5SZW5ld0xlYXNlc1JlcXVlc3QaJi5taWxscmFjZS52MWFscGhhMS5SZW5ld0xlYXNlc1Jlc3BvbnNlIgTg4BgBEmsKDkRlc2NyaWJlU3RyZWFtEigubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVTdHJlYW1SZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVTdHJlYW1SZXNwb25zZSIE4OAYAhJhCgpSZWFkU3RyZWFtEiQubWlsbHJhY2UudjFhbHBoYTEuUmVhZFN0cmVhbVJlcXVlc3QaJS5taWxscmFjZS52MWFscGhhMS5SZWFkU3RyZWFtUmVzcG9uc2UiBODgGAIwARJiCgtMaXN0U3RyZWFtcxIlLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RTdHJlYW1zUmVxdWVzdBomLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RTdHJlYW1zUmVzcG9uc2UiBODgGAISaAoNRmluZENyZWF0aW9ucxInLm1pbGxyYWNlLnYxYWxwaGExLkZpbmRDcmVhdGlvbnNSZXF1ZXN0GigubWlsbHJhY2UudjFhbHBoYTEuRmluZENyZWF0aW9uc1Jlc3BvbnNlIgTg4BhmYgZwcm90bzM", [file_millrace_v1alpha1_permissions]);
+  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9zdHJlYW1zLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSLSAgoKU3RyZWFtSW5mbxIMCgRuYW1lGAEgASgJEhQKDGNvbnRlbnRfdHlwZRgCIAEoCRIOCgZvZmZzZXQYAyABKAkSEQoJaXNfY2xvc2VkGAQgASgIEhgKC3R0bF9zZWNvbmRzGAUgASgESACIAQESGAoLZXhwaXJlX3RpbWUYBiABKANIAYgBARITCgtjcmVhdGVfdGltZRgHIAEoAxITCgt1cGRhdGVfdGltZRgIIAEoAxIRCglwYXJ0aXRpb24YCSABKA0SFAoMcmV0ZW50aW9uX21zGAogASgEEhQKDGlzX2FiYW5kb25lZBgLIAEoCBIVCghsZWFzZV9tcxgMIAEoDUgCiAEBEhIKBWJ5dGVzGA0gASgESAOIAQFCDgoMX3R0bF9zZWNvbmRzQg4KDF9leHBpcmVfdGltZUILCglfbGVhc2VfbXNCCAoGX2J5dGVzIp4CChNDcmVhdGVTdHJlYW1SZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg4KBnN0cmVhbRgCIAEoCRIUCgxjb250ZW50X3R5cGUYAyABKAkSGAoLdHRsX3NlY29uZHMYBCABKARIAIgBARIYCgtleHBpcmVfdGltZRgFIAEoA0gBiAEBEhEKCWlzX2Nsb3NlZBgGIAEoCBIMCgRib2R5GAcgASgMEioKBGZvcmsYCCABKAsyHC5taWxscmFjZS52MWFscGhhMS5Gb3JrUG9pbnQSFQoIbGVhc2VfbXMYCSABKA1IAogBARINCgVub25jZRgKIAEoDEIOCgxfdHRsX3NlY29uZHNCDgoMX2V4cGlyZV90aW1lQgsKCV9sZWFzZV9tcyJSCglGb3JrUG9pbnQSDgoGc291cmNlGAEgASgJEg4KBm9mZnNldBgCIAEoCRISCgpzdWJfb2Zmc2V0GAMgASgNEhEKCXNvdXJjZV9pZBgEIAEoBCJqChRDcmVhdGVTdHJlYW1SZXNwb25zZRIrCgRpbmZvGAEgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtSW5mbxISCgppc19jcmVhdGVkGAIgASgIEhEKCXNvdXJjZV9pZBgDIAEoBCLoAQoVQXBwZW5kVG9TdHJlYW1SZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg4KBnN0cmVhbRgCIAEoCRIUCgxjb250ZW50X3R5cGUYAyABKAkSDAoEYm9keRgEIAEoDBIOCgZjbG9zZXMYBSABKAgSEwoLcHJvZHVjZXJfaWQYBiABKAkSFgoOcHJvZHVjZXJfZXBvY2gYByABKAQSGQoRcHJvZHVjZXJfc2VxdWVuY2UYCCABKAQSDwoHY3JlYXRlcxgJIAEoCBIRCglzdHJlYW1faWQYCiABKAQSEAoIYWJhbmRvbnMYCyABKAgijQEKFkFwcGVuZFRvU3RyZWFtUmVzcG9uc2USDgoGb2Zmc2V0GAEgASgJEhEKCWlzX2Nsb3NlZBgCIAEoCBIUCgxpc19kdXBsaWNhdGUYAyABKAgSFgoJaXNfbGVhZGVyGAQgASgISACIAQESFAoMaXNfYWJhbmRvbmVkGAUgASgIQgwKCl9pc19sZWFkZXIiawoSUmVuZXdMZWFzZXNSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg4KBnN0cmVhbRgCIAEoCRI2CgpwYXJ0aXRpb25zGAMgAygLMiIubWlsbHJhY2UudjFhbHBoYTEuUGFydGl0aW9uTGVhc2VzIjEKD1BhcnRpdGlvbkxlYXNlcxIRCglwYXJ0aXRpb24YASABKA0SCwoDaWRzGAIgASgMIkoKE1JlbmV3TGVhc2VzUmVzcG9uc2USDQoFZW5kZWQYASADKAESFgoJaXNfbGVhZGVyGAIgASgISACIAQFCDAoKX2lzX2xlYWRlciJHChNEZWxldGVTdHJlYW1SZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg4KBnN0cmVhbRgCIAEoCRIRCglzdHJlYW1faWQYAyABKAQiFgoURGVsZXRlU3RyZWFtUmVzcG9uc2UiNgoVRGVzY3JpYmVTdHJlYW1SZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg4KBnN0cmVhbRgCIAEoCSJFChZEZXNjcmliZVN0cmVhbVJlc3BvbnNlEisKBGluZm8YASABKAsyHS5taWxscmFjZS52MWFscGhhMS5TdHJlYW1JbmZvIlwKEVJlYWRTdHJlYW1SZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg4KBnN0cmVhbRgCIAEoCRIMCgRmcm9tGAMgASgJEgwKBGxpdmUYBCABKAgSDAoEbGFzdBgFIAEoDSKUAgoSUmVhZFN0cmVhbVJlc3BvbnNlEi4KBmNodW5rcxgBIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLlN0cmVhbUNodW5rEg4KBm9mZnNldBgCIAEoCRIVCg1pc191cF90b19kYXRlGAMgASgIEhEKCWlzX2Nsb3NlZBgEIAEoCBIUCgxjb250ZW50X3R5cGUYBSABKAkSDwoHaWRsZV9tcxgGIAEoDRIWCglpc19sZWFkZXIYByABKAhIAIgBARIRCglzdHJlYW1faWQYCCABKAQSFAoMaXNfYWJhbmRvbmVkGAkgASgIEg0KBXN0YXJ0GAogASgJEg8KB3NraXBwZWQYCyABKA1CDAoKX2lzX2xlYWRlciJRCgtTdHJlYW1DaHVuaxIMCgRkYXRhGAEgASgMEg4KBm9mZnNldBgCIAEoCRIRCgl0aW1lc3RhbXAYAyABKAMSEQoJaXNfcGFja2VkGAQgASgIIm8KEkxpc3RTdHJlYW1zUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIOCgZwcmVmaXgYAiABKAkSEgoFc2luY2UYAyABKANIAIgBARIOCgZjdXJzb3IYBCABKAwSDAoEc2l6ZRgFIAEoDUIICgZfc2luY2UiegoTTGlzdFN0cmVhbXNSZXNwb25zZRIuCgdzdHJlYW1zGAEgAygLMh0ubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtSW5mbxIOCgZjdXJzb3IYAiABKAwSDAoEbGVmdBgDIAEoBBIVCg1pc19pbmNvbXBsZXRlGAQgASgIIlMKEFN0cmVhbUxpc3RDdXJzb3ISEAoIdG9waWNfaWQYASABKAQSLQoEZW5kcxgCIAMoCzIfLm1pbGxyYWNlLnYxYWxwaGExLlBhcnRpdGlvbkVuZCI7CgxQYXJ0aXRpb25FbmQSEQoJcGFydGl0aW9uGAEgASgNEhAKA2VuZBgCIAEoBEgAiAEBQgYKBF9lbmQivgEKFEZpbmRDcmVhdGlvbnNSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhAKCHRvcGljX2lkGAIgASgEEi0KBGVuZHMYAyADKAsyHy5taWxscmFjZS52MWFscGhhMS5QYXJ0aXRpb25FbmQSDgoGcHJlZml4GAQgASgJEhIKBXNpbmNlGAUgASgDSACIAQESFQoNY3JlYXRpb25zX21heBgGIAEoDRIRCglieXRlc19tYXgYByABKA1CCAoGX3NpbmNlIlIKFUZpbmRDcmVhdGlvbnNSZXNwb25zZRI5CgpwYXJ0aXRpb25zGAEgAygLMiUubWlsbHJhY2UudjFhbHBoYTEuUGFydGl0aW9uQ3JlYXRpb25zIqIBChJQYXJ0aXRpb25DcmVhdGlvbnMSEQoJcGFydGl0aW9uGAEgASgNEjQKCWNyZWF0aW9ucxgCIAMoCzIhLm1pbGxyYWNlLnYxYWxwaGExLlN0cmVhbUNyZWF0aW9uEg0KBWZpcnN0GAMgASgEEgsKA2VuZBgEIAEoBBIQCghlbmRfdGltZRgFIAEoAxIVCg1pc19pbmNvbXBsZXRlGAYgASgIIk0KDlN0cmVhbUNyZWF0aW9uEgwKBG5hbWUYASABKAkSCgoCaWQYAiABKAQSDgoGb2Zmc2V0GAMgASgEEhEKCXRpbWVzdGFtcBgEIAEoAzLMBgoNU3RyZWFtU2VydmljZRJlCgxDcmVhdGVTdHJlYW0SJi5taWxscmFjZS52MWFscGhhMS5DcmVhdGVTdHJlYW1SZXF1ZXN0GicubWlsbHJhY2UudjFhbHBoYTEuQ3JlYXRlU3RyZWFtUmVzcG9uc2UiBODgGAESawoOQXBwZW5kVG9TdHJlYW0SKC5taWxscmFjZS52MWFscGhhMS5BcHBlbmRUb1N0cmVhbVJlcXVlc3QaKS5taWxscmFjZS52MWFscGhhMS5BcHBlbmRUb1N0cmVhbVJlc3BvbnNlIgTg4BgBEmUKDERlbGV0ZVN0cmVhbRImLm1pbGxyYWNlLnYxYWxwaGExLkRlbGV0ZVN0cmVhbVJlcXVlc3QaJy5taWxscmFjZS52MWFscGhhMS5EZWxldGVTdHJlYW1SZXNwb25zZSIE4OAYARJiCgtSZW5ld0xlYXNlcxIlLm1pbGxyYWNlLnYxYWxwaGExLlJlbmV3TGVhc2VzUmVxdWVzdBomLm1pbGxyYWNlLnYxYWxwaGExLlJlbmV3TGVhc2VzUmVzcG9uc2UiBODgGAESawoORGVzY3JpYmVTdHJlYW0SKC5taWxscmFjZS52MWFscGhhMS5EZXNjcmliZVN0cmVhbVJlcXVlc3QaKS5taWxscmFjZS52MWFscGhhMS5EZXNjcmliZVN0cmVhbVJlc3BvbnNlIgTg4BgCEmEKClJlYWRTdHJlYW0SJC5taWxscmFjZS52MWFscGhhMS5SZWFkU3RyZWFtUmVxdWVzdBolLm1pbGxyYWNlLnYxYWxwaGExLlJlYWRTdHJlYW1SZXNwb25zZSIE4OAYAjABEmIKC0xpc3RTdHJlYW1zEiUubWlsbHJhY2UudjFhbHBoYTEuTGlzdFN0cmVhbXNSZXF1ZXN0GiYubWlsbHJhY2UudjFhbHBoYTEuTGlzdFN0cmVhbXNSZXNwb25zZSIE4OAYAhJoCg1GaW5kQ3JlYXRpb25zEicubWlsbHJhY2UudjFhbHBoYTEuRmluZENyZWF0aW9uc1JlcXVlc3QaKC5taWxscmFjZS52MWFscGhhMS5GaW5kQ3JlYXRpb25zUmVzcG9uc2UiBODgGGZiBnByb3RvMw", [file_millrace_v1alpha1_permissions]);
 
 /**
  * @generated from message millrace.v1alpha1.StreamInfo
@@ -383,16 +383,9 @@ export type RenewLeasesRequest = Message<"millrace.v1alpha1.RenewLeasesRequest">
   stream: string;
 
   /**
-   * The id of each stream, and its partition. Doubles are exact for ids, and much faster to decode than 64-bit integers.
-   *
-   * @generated from field: repeated double ids = 3;
+   * @generated from field: repeated millrace.v1alpha1.PartitionLeases partitions = 3;
    */
-  ids: number[];
-
-  /**
-   * @generated from field: repeated uint32 partitions = 4;
-   */
-  partitions: number[];
+  partitions: PartitionLeases[];
 };
 
 /**
@@ -401,6 +394,30 @@ export type RenewLeasesRequest = Message<"millrace.v1alpha1.RenewLeasesRequest">
  */
 export const RenewLeasesRequestSchema: GenMessage<RenewLeasesRequest> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_streams, 6);
+
+/**
+ * @generated from message millrace.v1alpha1.PartitionLeases
+ */
+export type PartitionLeases = Message<"millrace.v1alpha1.PartitionLeases"> & {
+  /**
+   * @generated from field: uint32 partition = 1;
+   */
+  partition: number;
+
+  /**
+   * The ids of the streams as little-endian doubles, which are exact for them. A repeated field is much slower to decode.
+   *
+   * @generated from field: bytes ids = 2;
+   */
+  ids: Uint8Array;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.PartitionLeases.
+ * Use `create(PartitionLeasesSchema)` to create a new message.
+ */
+export const PartitionLeasesSchema: GenMessage<PartitionLeases> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_streams, 7);
 
 /**
  * @generated from message millrace.v1alpha1.RenewLeasesResponse
@@ -426,7 +443,7 @@ export type RenewLeasesResponse = Message<"millrace.v1alpha1.RenewLeasesResponse
  * Use `create(RenewLeasesResponseSchema)` to create a new message.
  */
 export const RenewLeasesResponseSchema: GenMessage<RenewLeasesResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 7);
+  messageDesc(file_millrace_v1alpha1_streams, 8);
 
 /**
  * @generated from message millrace.v1alpha1.DeleteStreamRequest
@@ -455,7 +472,7 @@ export type DeleteStreamRequest = Message<"millrace.v1alpha1.DeleteStreamRequest
  * Use `create(DeleteStreamRequestSchema)` to create a new message.
  */
 export const DeleteStreamRequestSchema: GenMessage<DeleteStreamRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 8);
+  messageDesc(file_millrace_v1alpha1_streams, 9);
 
 /**
  * @generated from message millrace.v1alpha1.DeleteStreamResponse
@@ -468,7 +485,7 @@ export type DeleteStreamResponse = Message<"millrace.v1alpha1.DeleteStreamRespon
  * Use `create(DeleteStreamResponseSchema)` to create a new message.
  */
 export const DeleteStreamResponseSchema: GenMessage<DeleteStreamResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 9);
+  messageDesc(file_millrace_v1alpha1_streams, 10);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeStreamRequest
@@ -490,7 +507,7 @@ export type DescribeStreamRequest = Message<"millrace.v1alpha1.DescribeStreamReq
  * Use `create(DescribeStreamRequestSchema)` to create a new message.
  */
 export const DescribeStreamRequestSchema: GenMessage<DescribeStreamRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 10);
+  messageDesc(file_millrace_v1alpha1_streams, 11);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeStreamResponse
@@ -507,7 +524,7 @@ export type DescribeStreamResponse = Message<"millrace.v1alpha1.DescribeStreamRe
  * Use `create(DescribeStreamResponseSchema)` to create a new message.
  */
 export const DescribeStreamResponseSchema: GenMessage<DescribeStreamResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 11);
+  messageDesc(file_millrace_v1alpha1_streams, 12);
 
 /**
  * @generated from message millrace.v1alpha1.ReadStreamRequest
@@ -550,7 +567,7 @@ export type ReadStreamRequest = Message<"millrace.v1alpha1.ReadStreamRequest"> &
  * Use `create(ReadStreamRequestSchema)` to create a new message.
  */
 export const ReadStreamRequestSchema: GenMessage<ReadStreamRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 12);
+  messageDesc(file_millrace_v1alpha1_streams, 13);
 
 /**
  * @generated from message millrace.v1alpha1.ReadStreamResponse
@@ -631,7 +648,7 @@ export type ReadStreamResponse = Message<"millrace.v1alpha1.ReadStreamResponse">
  * Use `create(ReadStreamResponseSchema)` to create a new message.
  */
 export const ReadStreamResponseSchema: GenMessage<ReadStreamResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 13);
+  messageDesc(file_millrace_v1alpha1_streams, 14);
 
 /**
  * @generated from message millrace.v1alpha1.StreamChunk
@@ -669,7 +686,7 @@ export type StreamChunk = Message<"millrace.v1alpha1.StreamChunk"> & {
  * Use `create(StreamChunkSchema)` to create a new message.
  */
 export const StreamChunkSchema: GenMessage<StreamChunk> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 14);
+  messageDesc(file_millrace_v1alpha1_streams, 15);
 
 /**
  * @generated from message millrace.v1alpha1.ListStreamsRequest
@@ -714,7 +731,7 @@ export type ListStreamsRequest = Message<"millrace.v1alpha1.ListStreamsRequest">
  * Use `create(ListStreamsRequestSchema)` to create a new message.
  */
 export const ListStreamsRequestSchema: GenMessage<ListStreamsRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 15);
+  messageDesc(file_millrace_v1alpha1_streams, 16);
 
 /**
  * @generated from message millrace.v1alpha1.ListStreamsResponse
@@ -753,7 +770,7 @@ export type ListStreamsResponse = Message<"millrace.v1alpha1.ListStreamsResponse
  * Use `create(ListStreamsResponseSchema)` to create a new message.
  */
 export const ListStreamsResponseSchema: GenMessage<ListStreamsResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 16);
+  messageDesc(file_millrace_v1alpha1_streams, 17);
 
 /**
  * What `cursor` holds. Only nodes read it.
@@ -777,7 +794,7 @@ export type StreamListCursor = Message<"millrace.v1alpha1.StreamListCursor"> & {
  * Use `create(StreamListCursorSchema)` to create a new message.
  */
 export const StreamListCursorSchema: GenMessage<StreamListCursor> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 17);
+  messageDesc(file_millrace_v1alpha1_streams, 18);
 
 /**
  * The records of a partition below an offset.
@@ -803,7 +820,7 @@ export type PartitionEnd = Message<"millrace.v1alpha1.PartitionEnd"> & {
  * Use `create(PartitionEndSchema)` to create a new message.
  */
 export const PartitionEndSchema: GenMessage<PartitionEnd> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 18);
+  messageDesc(file_millrace_v1alpha1_streams, 19);
 
 /**
  * @generated from message millrace.v1alpha1.FindCreationsRequest
@@ -852,7 +869,7 @@ export type FindCreationsRequest = Message<"millrace.v1alpha1.FindCreationsReque
  * Use `create(FindCreationsRequestSchema)` to create a new message.
  */
 export const FindCreationsRequestSchema: GenMessage<FindCreationsRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 19);
+  messageDesc(file_millrace_v1alpha1_streams, 20);
 
 /**
  * @generated from message millrace.v1alpha1.FindCreationsResponse
@@ -869,7 +886,7 @@ export type FindCreationsResponse = Message<"millrace.v1alpha1.FindCreationsResp
  * Use `create(FindCreationsResponseSchema)` to create a new message.
  */
 export const FindCreationsResponseSchema: GenMessage<FindCreationsResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 20);
+  messageDesc(file_millrace_v1alpha1_streams, 21);
 
 /**
  * @generated from message millrace.v1alpha1.PartitionCreations
@@ -919,7 +936,7 @@ export type PartitionCreations = Message<"millrace.v1alpha1.PartitionCreations">
  * Use `create(PartitionCreationsSchema)` to create a new message.
  */
 export const PartitionCreationsSchema: GenMessage<PartitionCreations> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 21);
+  messageDesc(file_millrace_v1alpha1_streams, 22);
 
 /**
  * A record that created a stream.
@@ -953,7 +970,7 @@ export type StreamCreation = Message<"millrace.v1alpha1.StreamCreation"> & {
  * Use `create(StreamCreationSchema)` to create a new message.
  */
 export const StreamCreationSchema: GenMessage<StreamCreation> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 22);
+  messageDesc(file_millrace_v1alpha1_streams, 23);
 
 /**
  * Streams: one for each key of a topic with `keys` (docs/concepts/streams.md). Any node takes these calls. Each of them needs
