@@ -36,8 +36,9 @@ const ACCOUNTS = 20
 /** Each round of orders begins with consecutive deposits to one account, so that each needs the result of the one before. */
 const ROUND = { orders: 100, deposits: 5 }
 const FEED_MS = 20
-/** Unsettled jobs of a topic. Without a bound, the time for the rest of the work would depend on the machine. */
-const BACKLOG_MAX = 4_000
+/** The next portion waits until a topic has no more unsettled jobs. Most of them are deposits, which each account takes one at a time. */
+const BACKLOG_MAX = 600
+const PORTION_JOBS = 2_000
 const READY_SHARE_MIN = 0.8
 /** How long a step may take that only waits for leaders, or for the rest of the work. */
 const PATIENCE_MS = 120_000
@@ -69,8 +70,8 @@ async function feed<T>(
   const all = [...records]
   const startMs = performance.now()
   for (let sent = 0; sent < all.length; ) {
-    await untilUnsettled(client, topic.name, BACKLOG_MAX / 2)
-    for (const end = Math.min(all.length, sent + BACKLOG_MAX / 2); sent < end; await sleep(FEED_MS)) {
+    await untilUnsettled(client, topic.name, BACKLOG_MAX)
+    for (const end = Math.min(all.length, sent + PORTION_JOBS); sent < end; await sleep(FEED_MS)) {
       const dueCount = Math.ceil((all.length * (performance.now() - startMs)) / (seconds * 1_000))
       const due = all.slice(sent, Math.min(end, dueCount))
       await persist(`an append to ${topic.name}`, () => topic.appendMany(due))
