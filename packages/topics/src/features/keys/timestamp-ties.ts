@@ -31,7 +31,13 @@ export class TimestampTies {
     if (timeMs() !== this.#timestamp) return undefined
     const others = this.#confirmed.filter(other => other.topic === topic && other.partition !== partition)
     const isTie = others.length > 0 && hashesOf(payload).some(hash => others.some(({ hashes }) => hashes.has(hash)))
-    return isTie ? new Promise(resolve => this.#clock.setTimer(WAIT_MS, resolve)) : undefined
+    return isTie ? this.#outlast(this.#timestamp) : undefined
+  }
+
+  async #outlast(timestamp: number): Promise<void> {
+    await new Promise<void>(resolve => this.#clock.setTimer(WAIT_MS, resolve))
+    // A test may have stopped the time of day.
+    if (this.#timestamp === timestamp) this.#confirmed = []
   }
 
   /** @returns the callbacks to propose the append with */
