@@ -75,7 +75,7 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
     run: benchKeys,
   },
   streams: {
-    what: 'streams beside their peers, and their memory (15 min; --quick, --only latency|sessions|readers, --systems, --seconds, --partitions, --profile FOLDER, --dir FOLDER)',
+    what: 'streams beside their peers, and their memory (15 min; --quick, --only latency|sessions|leases|readers, --systems, --seconds, --partitions, --profile FOLDER, --dir FOLDER)',
     run: benchStreams,
   },
 }

@@ -4,7 +4,7 @@
  */
 import { describeMachine } from './peers/report.ts'
 import { measureLatency } from './streams/latency.ts'
-import { measureIdleSessions, measureOpenReaders } from './streams/memory.ts'
+import { measureIdleSessions, measureLeases, measureOpenReaders } from './streams/memory.ts'
 import { type PartName, type StreamOptions, streamOptions } from './streams/options.ts'
 import { untilInterrupted } from './until-interrupted.ts'
 
@@ -13,6 +13,7 @@ const EXIT_USAGE = 2
 const PARTS: Readonly<Record<PartName, (options: StreamOptions, signal: AbortSignal) => Promise<void>>> = {
   latency: measureLatency,
   sessions: measureIdleSessions,
+  leases: measureLeases,
   readers: measureOpenReaders,
 }
 

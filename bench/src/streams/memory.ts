@@ -1,5 +1,5 @@
 /**
- * What idle sessions and open readers cost the nodes of a cluster of three: memory after a collection, and processor time while
+ * What idle sessions, leases and open readers cost the nodes of a cluster of three: memory after a collection, and processor time while
  * nothing happens. Each figure is the difference to the same process before, when it had already done a little of the same work.
  */
 import { once } from 'node:events'
@@ -21,8 +21,8 @@ import { ProtocolWriter } from './systems/protocol-writer.ts'
 
 /** `forgottenMs`: after so long a leader has dropped a stream that nobody uses from its memory. */
 const SIZES = {
-  full: { sessions: 100_000, readers: 10_000, warmUp: 1_000, quietMs: 15_000, forgottenMs: 65_000 },
-  quick: { sessions: 2_000, readers: 500, warmUp: 100, quietMs: 1_000, forgottenMs: 1_000 },
+  full: { sessions: 100_000, readers: 10_000, leases: 10_000, warmUp: 1_000, quietMs: 15_000, forgottenMs: 65_000 },
+  quick: { sessions: 2_000, readers: 500, leases: 100, warmUp: 100, quietMs: 1_000, forgottenMs: 1_000 },
 }
 type Size = (typeof SIZES)[keyof typeof SIZES]
 
@@ -124,6 +124,24 @@ export async function measureIdleSessions(options: StreamOptions, signal: AbortS
     const topic = client.topic(TOPIC, { value: text })
     return key => topic.append({ key, value: '{}' })
   })
+}
+
+/** Silent writers of one client. @throws Error if the log grows meanwhile, as it does when a lease ends */
+export async function measureLeases(options: StreamOptions, signal: AbortSignal): Promise<void> {
+  const { leases, quietMs, forgottenMs } = SIZES[options.quick ? 'quick' : 'full']
+  process.stdout.write(`\nleases: ${grouped(leases)} silent streams of one partition\n`)
+  await using stack = new AsyncDisposableStack()
+  const nodes = await WatchedNodes.start(options, stack, signal)
+  const client = stack.use(connect(nodes.leader.url))
+  const topic = client.topic(TOPIC, { value: text })
+  await sleep(quietMs, undefined, { signal })
+  await nodes.printQuietCost('before', quietMs)
+  const create = (number: number): Promise<unknown> => topic.stream(`chat-${number}`).create({ leaseMs: 10_000 })
+  await unlessAborted(callEach(leases, IN_FLIGHT, create), signal)
+  await sleep(forgottenMs, undefined, { signal })
+  await nodes.printQuietCost('with them', 2 * quietMs)
+  const { highWatermark } = (await client.topics.describe(TOPIC)).partitions[0]!
+  if (highWatermark !== leases) throw new Error(`${leases} silent streams have ${highWatermark} records`)
 }
 
 /** Readers that wait at one follower, each for a session of its own. */

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { chosen, peersHome } from '../peers/options.ts'
 
-const PARTS = ['latency', 'sessions', 'readers'] as const
+const PARTS = ['latency', 'sessions', 'leases', 'readers'] as const
 const SYSTEMS = ['millrace', 'millrace-sdk', 'millrace-single', 'durable-streams', 'resumable-stream'] as const
 export type PartName = (typeof PARTS)[number]
 export type SystemName = (typeof SYSTEMS)[number]
