@@ -20,7 +20,7 @@ describe.runIf(hasChromium)('a large cluster (needs Chromium)', () => {
   beforeAll(async () => {
     browser = await startBrowser()
     cluster = await startCluster({ secure: false })
-    client = cluster.connect({ connectTimeoutMs: 60_000 })
+    client = cluster.connect()
     for (let at = 0; at < TOPICS; at += 50) {
       const names = Array.from({ length: 50 }, (_, i) => `topic-${String(at + i).padStart(4, '0')}`)
       // Unlike `create`, `ensure` is repeated if a busy machine answers late.
