@@ -234,7 +234,8 @@ describe.concurrent('one node', () => {
   })
 })
 
-describe.concurrent('three nodes', () => {
+// The heavy tests come last: their load can cause an election, and a new leader does not know which workers were stopping.
+describe('three nodes', () => {
   let cluster: TestCluster
   let admin: Client
   beforeAll(async () => {
@@ -252,12 +253,6 @@ describe.concurrent('three nodes', () => {
     const [leader] = await cluster.leaders(topic)
     return cluster.via((leader! % 3) + 1)
   }
-
-  test.for(['leader', 'any'] as const)('nobody notices with routing %s', async routing => {
-    const tokens = new Tokens()
-    await using client = cluster.via(1).connect({ token: tokens.get, routing })
-    await expectNobodyNotices(client, tokens, routing)
-  })
 
   test('a job is not blamed for a provider that is away, where its stream is passed on', async () => {
     const tokens = new Tokens()
@@ -288,5 +283,11 @@ describe.concurrent('three nodes', () => {
     expect(records).toMatchObject([{ offset: 0, attempt: 1 }])
     await tokens.ended()
     expect(await postUntilAccepted('settle', { ack: [records[0]!.receipt] })).toEqual({ settled: 1, lost: [] })
+  })
+
+  test.concurrent.for(['leader', 'any'] as const)('nobody notices with routing %s', async routing => {
+    const tokens = new Tokens()
+    await using client = cluster.via(1).connect({ token: tokens.get, routing })
+    await expectNobodyNotices(client, tokens, routing)
   })
 })

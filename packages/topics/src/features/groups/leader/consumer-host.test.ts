@@ -394,6 +394,21 @@ test('a new leader knows who holds what, and gives up those who do not come back
   expect([...host.state(3)!.handOuts.values()].map(({ member }) => member)).toEqual([1, 1])
 })
 
+test('a new leader takes records back although no member joins', async () => {
+  append('a')
+  host.join(GROUP, new Member(1, 1), 0, [])
+  await settle()
+  at.group.stepDown('open')
+  at.group.hearLeader(2)
+  at.group.lead()
+  at.group.hearLeader(1)
+  for (let i = 0; i < 80; i++) await settle(500)
+  expect(host.state(3)!.handedOut).toBe(1)
+  for (let i = 0; i < 20; i++) await settle(500)
+  expect(host.state(3)!.handedOut).toBe(0)
+  expect(host.memberBytes).toBe(0)
+})
+
 test('a member that stood still loses its records, and gets others when it is heard again', async () => {
   append('a')
   const one = new Member(1, 5)
