@@ -143,6 +143,20 @@ test('a condition that another partition keeps from being checked fails alone', 
   )
 })
 
+test('an HTTP append that times out says why the attempt before was refused', async () => {
+  await using hasty = await startBroker({ settings: { appendTimeoutMs: 2_000 } })
+  await using admin = connect(hasty)
+  await admin.topics.create('late')
+  await admin.topic('late', { value: text }).append({ value: 'a' })
+  using _spy = vi
+    .spyOn(PartitionReplica.prototype, 'append')
+    .mockImplementationOnce((_, done) => done.failed(new MillraceError('LEADER_STARTING', 'a sibling is down')))
+    .mockImplementationOnce(() => {})
+  const response = await fetch(`${hasty.url}/v1/topics/late/records`, { method: 'POST', body: 'b' })
+  const error = { code: 'APPEND_TIMEOUT', outcome: 'unknown', message: expect.stringContaining('a sibling is down') }
+  expect(await response.json()).toMatchObject({ error })
+})
+
 test('the newest record of a key in two partitions is the one that was confirmed last', async () => {
   const topic = await topicOf('ties')
   for (let round = 0; round < 500; round++) {

@@ -69,10 +69,17 @@ async function attempts(
     })
   const isOver = (delayMs: number): boolean =>
     signal.aborted || stopping.aborted || performance.now() + delayMs >= deadline
-  const mayRetry = (error: unknown, delayMs: number): boolean => isLeaderMoved(error) && !forwarded && !isOver(delayMs)
+  let refusal: MillraceError | undefined
+  const mayRetry = (error: unknown, delayMs: number): boolean => {
+    if (!isLeaderMoved(error)) return false
+    refusal = error as MillraceError
+    return !forwarded && !isOver(delayMs)
+  }
   try {
     return await retry(attempt, { ...LEADER_WAITS, signal, mayRetry })
   } catch (cause) {
+    if (refusal !== undefined && cause instanceof MillraceError && cause.code === 'APPEND_TIMEOUT')
+      throw new MillraceError(cause.code, `${cause.message}; the attempt before: ${refusal.message}`, { cause })
     if (!stopping.aborted || !isLeaderMoved(cause)) throw cause
     throw new MillraceError('SHUTTING_DOWN', `node ${nodeId} is stopping; send it again, to any node`, { cause })
   }
