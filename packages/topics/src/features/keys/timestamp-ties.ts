@@ -3,59 +3,77 @@
  * timestamp could give the key's next record the same one, so that record has to wait.
  */
 import type { Clock } from '@millrace/raft-node'
-import { crc32, recordSetIndex } from '@millrace/record'
-import type { AppendDone } from '../../partition/partition.ts'
+import { recordSetIndex } from '@millrace/record'
+import type { AppendBatch, AppendDone } from '../../partition/partition.ts'
 
 /** A timer of 1 ms can fire within the same millisecond. */
 const WAIT_MS = 2
 
-export interface PartitionAppend {
-  readonly topic: string
-  readonly partition: number
-  readonly payload: Uint8Array
-  readonly timeMs: () => number
+/** The appends that a node has stamped and confirmed within one millisecond. All its partitions share this. */
+export interface InstantAppends {
+  timestamp: number
+  appends: { readonly topic: string; readonly partition: number; readonly keyHashes: ReadonlySet<number> }[]
 }
 
-export class TimestampTies {
-  readonly #clock: Pick<Clock, 'setTimer'>
-  #timestamp = 0
-  /** The appends that were stamped and confirmed in that millisecond. */
-  #confirmed: { readonly topic: string; readonly partition: number; readonly hashes: ReadonlySet<number> }[] = []
+export interface TimestampTiesOptions {
+  readonly topic: string
+  readonly partition: number
+  readonly node: { readonly clock: Pick<Clock, 'setTimer'>; readonly instantAppends: InstantAppends }
+  readonly timeMs: () => number
+  /** Whether the topic has an index by key and several partitions. */
+  readonly isNeeded: () => boolean
+}
 
-  constructor(clock: Pick<Clock, 'setTimer'>) {
-    this.#clock = clock
+/** Keeps the appends of one partition from tying with those of its siblings. */
+export class TimestampTies {
+  readonly #options: TimestampTiesOptions
+  readonly #instant: InstantAppends
+
+  constructor(options: TimestampTiesOptions) {
+    this.#options = options
+    this.#instant = options.node.instantAppends
   }
 
   /** @returns undefined unless another partition of the topic has confirmed one of the keys with the current timestamp */
-  wait({ topic, partition, payload, timeMs }: PartitionAppend): Promise<void> | undefined {
-    if (timeMs() !== this.#timestamp) return undefined
-    const others = this.#confirmed.filter(other => other.topic === topic && other.partition !== partition)
-    const isTie = others.length > 0 && hashesOf(payload).some(hash => others.some(({ hashes }) => hashes.has(hash)))
-    return isTie ? this.#outlast(this.#timestamp) : undefined
+  wait(batch: AppendBatch): Promise<void> | undefined {
+    const { topic, partition, timeMs } = this.#options
+    const { timestamp, appends } = this.#instant
+    if (!this.#covers(batch) || timeMs() !== timestamp) return undefined
+    const others = appends.filter(other => other.topic === topic && other.partition !== partition)
+    const isConfirmed = (hash: number): boolean => others.some(({ keyHashes }) => keyHashes.has(hash))
+    return others.length > 0 && keyHashesOf(batch).some(isConfirmed) ? this.#outlast(timestamp) : undefined
   }
 
-  async #outlast(timestamp: number): Promise<void> {
-    await new Promise<void>(resolve => this.#clock.setTimer(WAIT_MS, resolve))
-    // A test may have stopped the time of day.
-    if (this.#timestamp === timestamp) this.#confirmed = []
-  }
-
-  /** @returns the callbacks to propose the append with */
-  watch({ topic, partition, payload, timeMs }: PartitionAppend, done: AppendDone): AppendDone {
+  /** @returns the callbacks to propose the batch with */
+  watch(batch: AppendBatch, done: AppendDone): AppendDone {
+    if (!this.#covers(batch)) return done
     const stored: AppendDone['stored'] = place => {
-      if (place.timestamp === timeMs()) {
-        if (place.timestamp !== this.#timestamp) this.#confirmed = []
-        this.#timestamp = place.timestamp
-        this.#confirmed.push({ topic, partition, hashes: new Set(hashesOf(payload)) })
-      }
+      if (place.timestamp === this.#options.timeMs()) this.#note(batch, place.timestamp)
       done.stored(place)
     }
     return { stored, failed: error => done.failed(error) }
   }
+
+  /** Only the batches of a producer keep their order through a wait. */
+  #covers({ producer, isCommand }: AppendBatch): boolean {
+    return producer !== undefined && isCommand !== true && this.#options.isNeeded()
+  }
+
+  #note(batch: AppendBatch, timestamp: number): void {
+    const { topic, partition } = this.#options
+    if (timestamp !== this.#instant.timestamp) this.#instant.appends = []
+    this.#instant.timestamp = timestamp
+    this.#instant.appends.push({ topic, partition, keyHashes: new Set(keyHashesOf(batch)) })
+  }
+
+  async #outlast(timestamp: number): Promise<void> {
+    await new Promise<void>(resolve => this.#options.node.clock.setTimer(WAIT_MS, resolve))
+    // A test may have stopped the time of day.
+    if (this.#instant.timestamp === timestamp) this.#instant.appends = []
+  }
 }
 
-function hashesOf(payload: Uint8Array): readonly number[] {
+function keyHashesOf({ payload }: AppendBatch): Uint32Array {
   const set = recordSetIndex(payload)
-  const keys = Array.from({ length: set.count }, (_, i) => set.key(i))
-  return keys.flatMap(key => (key === null ? [] : crc32(key)))
+  return set.keyHashes?.filter((hash, i) => hash !== 0 || set.key(i) !== null) ?? new Uint32Array()
 }
