@@ -36,7 +36,7 @@ const ACCOUNTS = 20
 /** Each round of orders begins with consecutive deposits to one account, so that each needs the result of the one before. */
 const ROUND = { orders: 100, deposits: 5 }
 const FEED_MS = 20
-/** The next portion waits until a topic has no more unsettled jobs. Most of them are deposits, which each account takes one at a time. */
+/** The feed pauses while a topic has more unsettled jobs. An account takes its deposits one at a time, so they drain slowly. */
 const BACKLOG_MAX = 600
 const PORTION_JOBS = 2_000
 const READY_SHARE_MIN = 0.8

@@ -112,7 +112,7 @@ export class StreamLeases {
       this.#calls.failed(route, reason)
       const error = streamError(reason, route)
       if (!ERRORS[error.code].otherNodeMayHelp) throw error
-      // Other calls reorder the nodes too, so the next round may choose a dead one again.
+      // Any refused append moves its node to the end of the list, so the next round may begin at a dead node again.
       return await directory.call(send)
     }
   }

@@ -4,9 +4,9 @@ import {
   type Frame,
   framePayload,
   MillraceError,
+  type RecordSetIndex,
   RecordSetReader,
   recordSetHasStreams,
-  recordSetIndex,
 } from '@millrace/record'
 import { isEnding } from './stream-change.ts'
 import { decodeStreamState, type StreamNote } from './stream-state.ts'
@@ -18,34 +18,37 @@ export interface ControlRecord {
 
 const NONE: readonly ControlRecord[] = []
 
-/** @param frame of the kind `records`. Bytes that are no record set were not written by a leader, and have none */
+/** @param frame of the kind `records` */
 export function controlRecordsIn(frame: Frame): readonly ControlRecord[] {
-  const payload = framePayload(frame)
-  try {
-    if (!recordSetHasStreams(payload)) return NONE
-    const set = recordSetIndex(payload)
-    const found: ControlRecord[] = []
-    for (let i = 0; i < set.count; i++) {
-      if (!set.isControl(i)) continue
-      const note = decodeStreamState(set.streamState(i)!, frame.header.baseOffset + i, true)
-      found.push({ name: Buffer.from(set.key(i)!).toString(), note })
-    }
-    return found
-  } catch (error) {
-    if (error instanceof MillraceError) return NONE
-    throw error
-  }
+  return readStreams(framePayload(frame), ({ index }) => controlRecordsOf(index, frame.header.baseOffset)) ?? NONE
 }
 
 /** Whether each record of the set closes or deletes a stream. */
 export function onlyEndsStreams(payload: Uint8Array): boolean {
+  return readStreams(payload, areAllEndings) ?? false
+}
+
+/** @returns undefined for a set without streams, and for bytes that are no record set, which no leader has written */
+function readStreams<T>(payload: Uint8Array, read: (set: RecordSetReader) => T): T | undefined {
   try {
-    if (!recordSetHasStreams(payload)) return false
-    const set = new RecordSetReader(payload)
-    for (let i = 0; i < set.count; i++) if (!set.index.isControl(i) || !isEnding(set.headers(i))) return false
-    return true
+    return recordSetHasStreams(payload) ? read(new RecordSetReader(payload)) : undefined
   } catch (error) {
-    if (error instanceof MillraceError) return false
+    if (error instanceof MillraceError) return undefined
     throw error
   }
+}
+
+function controlRecordsOf(set: RecordSetIndex, baseOffset: number): readonly ControlRecord[] {
+  const found: ControlRecord[] = []
+  for (let i = 0; i < set.count; i++) {
+    if (!set.isControl(i)) continue
+    const note = decodeStreamState(set.streamState(i)!, baseOffset + i, true)
+    found.push({ name: Buffer.from(set.key(i)!).toString(), note })
+  }
+  return found
+}
+
+function areAllEndings(set: RecordSetReader): boolean {
+  for (let i = 0; i < set.count; i++) if (!set.index.isControl(i) || !isEnding(set.headers(i))) return false
+  return true
 }
