@@ -24,8 +24,8 @@ const CALL_MS = 1_000
 export class StreamLeases {
   readonly #context: ReaderContext
   readonly #calls: StreamCalls
-  /** With the time at which a node has last taken the renewal. */
-  readonly #held = new Map<HeldLease, number>()
+  /** With the time at which the current series of refusals began. */
+  readonly #held = new Map<HeldLease, number | undefined>()
   #timer: TimeLimit | undefined
   #dueAt = Number.POSITIVE_INFINITY
 
@@ -35,7 +35,7 @@ export class StreamLeases {
   }
 
   add(lease: HeldLease): void {
-    this.#held.set(lease, this.#context.now())
+    this.#held.set(lease, undefined)
     this.#schedule(lease.leaseMs)
   }
 
@@ -69,27 +69,29 @@ export class StreamLeases {
   }
 
   async #renew(leases: readonly HeldLease[]): Promise<void> {
-    const { status, now } = this.#context
+    const { status } = this.#context
     try {
       const ended = new Set((await this.#send(leases)).ended)
-      const nowMs = now()
       status.clear(this)
       for (const lease of leases) {
         if (ended.has(lease.id)) this.remove(lease, endedError(lease))
-        else if (this.#held.has(lease)) this.#held.set(lease, nowMs)
+        else if (this.#held.has(lease)) this.#held.set(lease, undefined)
       }
     } catch (reason) {
       if (this.#held.size === 0) return
       const error = rpcError(reason, 'sent')
       status.report(this, { state: 'reconnecting', what: `leases of ${leases[0]!.topic}`, reason: error.message })
-      for (const lease of leases) if (this.#isLost(lease, error)) this.remove(lease, error)
+      for (const lease of leases) if (this.#held.has(lease)) this.#renewalFailed(lease, error)
     }
   }
 
   /** A lease outlasts a cluster that is down, but not one that runs and refuses the renewals. */
-  #isLost(lease: HeldLease, error: MillraceError): boolean {
-    if (isTransient(error) && !isRefusal(error)) return false
-    return error.code === 'UNKNOWN_TOPIC' || this.#context.now() > (this.#held.get(lease) ?? 0) + lease.leaseMs
+  #renewalFailed(lease: HeldLease, error: MillraceError): void {
+    const nowMs = this.#context.now()
+    const refusedSince = this.#held.get(lease) ?? nowMs
+    if (isTransient(error) && !isRefusal(error)) this.#held.set(lease, undefined)
+    else if (error.code === 'UNKNOWN_TOPIC' || nowMs > refusedSince + lease.leaseMs) this.remove(lease, error)
+    else this.#held.set(lease, refusedSince)
   }
 
   async #send(leases: readonly HeldLease[]): Promise<RenewLeasesResponse> {
