@@ -1,4 +1,5 @@
 /** Trouble at the nodes: a full disk, a deleted topic, a stop, and a node that has no replica. */
+import { text } from '@millrace/client'
 import { nodeDisk } from '@millrace/log-store'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Chats, expectRefusal, forkOf, producer, startChats, TEXT, TOPIC } from './bad-cases.ts'
@@ -38,6 +39,24 @@ test('a full disk refuses appends with 507, serves reads, and accepts the same n
   await chats.call('DELETE', 'old')
   await chats.create('old')
   await chats.expectNeighbourServed()
+})
+
+test('a full disk takes a stop beside appends, also from the client of the writer', { tags: ['slow'] }, async () => {
+  const { chats, client } = await startChats()
+  const topic = client.topic(TOPIC, { value: text })
+  const writer = topic.stream('answer')
+  await writer.create({ leaseMs: 60_000 })
+  for (let i = 0; i < 10; i++) await chats.create(`s${i}`)
+  using _full = vi.spyOn(nodeDisk, 'freeBytes').mockResolvedValue(200 * 1_048_576)
+  await expect.poll(() => chats.metric('accepts_appends')).toBe(0)
+  const calls = Array.from({ length: 10 }, (_, i) =>
+    i % 2 === 0 ? chats.call('POST', `s${i}`, TEXT, 'a') : chats.call('POST', `s${i}`, { 'stream-closed': 'true' }),
+  )
+  expect(await Promise.all(calls)).toMatchObject(calls.map((_, i) => ({ status: i % 2 === 0 ? 507 : 204 })))
+  const refused = expect(writer.append('a')).rejects.toMatchObject({ code: 'DISK_FULL', outcome: 'not_stored' })
+  await topic.stream('answer').close()
+  await refused
+  await expect.poll(() => writer.signal.aborted).toBe(true)
 })
 
 test('a deleted topic ends its readers, who are not told that the stream is complete', async () => {

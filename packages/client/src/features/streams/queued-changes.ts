@@ -6,6 +6,8 @@ import type { StreamFormat } from './stream-values.ts'
 export interface StreamHandle extends StreamFormat {
   /** The stream that the handle changes. Undefined: it has not seen one, and may create it. 0: an earlier node has not named it. */
   streamId: bigint | undefined
+  /** Whether it has created a stream with a lease, and so is its only writer. */
+  hasLease?: boolean
 }
 
 export interface AppendChange {
@@ -46,10 +48,16 @@ export function sharedCount(queue: Iterable<{ readonly change: StreamChange; rea
   return count
 }
 
+/** Whether a change ends the stream of a writer from outside, whatever that writer has stored. */
+export function stops(change: StreamChange, writer: StreamHandle): boolean {
+  const onlyEnds = change.type === 'delete' || (change.type === 'append' && change.data === undefined)
+  return onlyEnds && writer.hasLease === true && change.handle !== writer
+}
+
 function mayFollow(previous: StreamChange, next: StreamChange): boolean {
   if (previous.type !== 'append' || next.type !== 'append' || previous.closes) return false
   const { framing, contentType, streamId } = previous.handle
-  if (streamId !== next.handle.streamId) return false
+  if (stops(next, previous.handle) || streamId !== next.handle.streamId) return false
   if (framing !== next.handle.framing || contentType !== next.handle.contentType) return false
   return framing !== 'whole' || next.data === undefined
 }

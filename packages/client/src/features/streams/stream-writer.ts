@@ -8,6 +8,7 @@
  *
  * No holes: when an append or a creation fails, all appends that wait behind it fail too. But a handle whose stream is gone or
  * about to be deleted does not fail the writers of a new stream, and a creation does not fail other handles that are bound.
+ * Nor does a writer with a lease fail the handle that stops it.
  */
 
 import { MillraceError } from '@millrace/record'
@@ -18,7 +19,7 @@ import { withOutcome } from '../../base/with-outcome.ts'
 import { RECORD_OVERHEAD_BYTES } from '../../producer/append-batch.ts'
 import type { AppendBuffer } from '../../producer/append-buffer.ts'
 import { rpcError } from '../../transport/rpc-error.ts'
-import { type AppendChange, type StreamChange, sharedCount } from './queued-changes.ts'
+import { type AppendChange, type StreamChange, sharedCount, stops } from './queued-changes.ts'
 import { described, type StreamCall, type StreamCalls, type StreamName } from './stream-calls.ts'
 import { streamIdOf } from './stream-items.ts'
 import type { StreamEnd } from './stream-options.ts'
@@ -153,17 +154,21 @@ export class StreamWriter {
       closes: appends.at(-1)!.closes,
     }
     return (streams, limits) =>
-      streams.appendToStream(
-        { ...request, creates: handle.streamId === undefined, streamId: handle.streamId ?? 0n },
-        limits,
-      )
+      streams
+        .appendToStream({ ...request, creates: handle.streamId === undefined, streamId: handle.streamId ?? 0n }, limits)
+        .catch((reason: unknown) => {
+          // A full disk still takes a stop, which must not wait for these retries.
+          const { code, message, details } = rpcError(reason, 'sent')
+          if (code !== 'DISK_FULL' || ![...this.#waiting].some(({ change }) => stops(change, handle))) throw reason
+          throw new MillraceError(code, message, { details, retryable: false, cause: reason })
+        })
   }
 
   #failBehind(failed: StreamChange, error: MillraceError): void {
     let isBehindDeletion = false
     this.#failWaiting(behind(error), ({ change }) => {
       isBehindDeletion ||= change.type === 'delete'
-      if (change.type !== 'append') return false
+      if (change.type !== 'append' || stops(change, failed.handle)) return false
       if (failed.type === 'create') return change.handle === failed.handle || change.handle.streamId === undefined
       if (failed.type !== 'append') return false
       if (isBehindDeletion) return change.handle === failed.handle

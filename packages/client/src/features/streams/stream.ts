@@ -123,6 +123,7 @@ export class Stream<T> {
           { outcome: 'unknown' },
         )
       this.#lease.take(this.#name, info!, leaseMs)
+      this.#handle.hasLease = true
       if (disposals !== this.#disposals) await this[Symbol.asyncDispose]()
     }
     return { ...descriptionOf({ info }), created }

@@ -71,7 +71,7 @@ export function isPacked(headers: RecordData['headers']): boolean {
   return headers.length > 0
 }
 
-const ENDINGS: readonly string[] = ['closed', 'abandoned', 'deleted'] satisfies StreamEvent[]
+const ENDINGS: readonly string[] = ['closed', 'abandoned', 'deleted', 'expired'] satisfies StreamEvent[]
 
 /** For a control record: whether it closes or deletes its stream. */
 export function isEnding([label]: RecordData['headers']): boolean {

@@ -10,7 +10,7 @@
 import type { Clock } from '@millrace/raft-node'
 import { type EncodedRecordSet, Fifo, MillraceError } from '@millrace/record'
 import { type KnownStream, KnownStreams } from './known-streams.ts'
-import type { Stream } from './stream-change.ts'
+import { isEnding, type Stream } from './stream-change.ts'
 import { type Decision, decideStep, type Question, useGraceMs } from './stream-decision.ts'
 import { StreamEntry } from './stream-entry.ts'
 import { loadStream, type StreamLog } from './stream-history.ts'
@@ -145,15 +145,15 @@ export class StreamLeader {
     this.#isDue = true
     this.#log.clock.nextTurn(() => {
       this.#isDue = false
-      this.#work()
+      this.#work(this.#queue)
       this.#workSoon()
     })
   }
 
-  #work(): void {
+  #work(queue: Fifo<Asked>): void {
     const refusal = this.#refusal()
     if (refusal !== undefined) {
-      while (this.#queue.length > 0) this.#fail(this.#queue.shift()!, refusal)
+      while (queue.length > 0) this.#fail(queue.shift()!, refusal)
       return
     }
     const nowMs = this.#log.timeMs()
@@ -162,11 +162,11 @@ export class StreamLeader {
     const steps: Decided[] = []
     let set: EncodedRecordSet | undefined
     try {
-      while (this.#queue.length > 0 && steps.length < STEPS_PER_TURN) {
-        const asked = this.#queue.first!
+      while (queue.length > 0 && steps.length < STEPS_PER_TURN) {
+        const asked = queue.first!
         const decision = this.#decide(asked, newest.get(asked.known) ?? asked.known, entry.nextOffset, nowMs)
         if (!entry.add(asked.known.key, decision.records)) break
-        this.#queue.shift()
+        queue.shift()
         newest.set(asked.known, decision)
         steps.push({ asked, decision })
       }
@@ -174,12 +174,12 @@ export class StreamLeader {
     } catch (error) {
       // A defect. It must not stop the node, nor come again in every turn.
       for (const { asked } of steps) this.#fail(asked, error)
-      if (this.#queue.length > 0) this.#fail(this.#queue.shift()!, error)
+      if (queue.length > 0) this.#fail(queue.shift()!, error)
       return
     }
     const problem = set === undefined ? undefined : this.#propose(set, steps)
     if (problem !== undefined) {
-      this.#decideWithoutWriting(steps, problem.error, nowMs)
+      this.#refused(steps, problem.error, nowMs)
       return
     }
     for (const [known, { stream, usedAtMs }] of newest) {
@@ -217,11 +217,28 @@ export class StreamLeader {
     return problem
   }
 
+  /** The reserve of a full disk still takes an entry that only ends streams. */
+  #refused(steps: readonly Decided[], error: unknown, nowMs: number): void {
+    const { endings = [], others = [] } = Object.groupBy(steps, ({ decision: { records } }) =>
+      isDiskFull(error) && records.length > 0 && records.every(({ headers }) => isEnding(headers))
+        ? 'endings'
+        : 'others',
+    )
+    if (others.length === 0) {
+      this.#decideWithoutWriting(steps, error, nowMs)
+      return
+    }
+    this.#decideWithoutWriting(others, error, nowMs)
+    const again = new Fifo<Asked>()
+    for (const { asked } of endings) again.push(asked)
+    while (again.length > 0) this.#work(again)
+  }
+
   /** Reads and repeated appends are still answered. On a full disk also those whose use or expiry should be written down. */
   #decideWithoutWriting(steps: readonly Decided[], error: unknown, nowMs: number): void {
     const answerable: Decided[] = []
     const failed = new Set<KnownStream<Asked>>()
-    const isFull = error instanceof MillraceError && error.code === 'DISK_FULL'
+    const isFull = isDiskFull(error)
     for (const { asked } of steps) {
       const { known, step } = asked
       const decision = this.#decide(asked, known, this.#log.acceptedOffset(), nowMs)
@@ -275,6 +292,10 @@ export class StreamLeader {
     known.open--
     this.#open--
   }
+}
+
+function isDiskFull(error: unknown): boolean {
+  return error instanceof MillraceError && error.code === 'DISK_FULL'
 }
 
 /** What a leader would know that had to read the stream from the log now. */
