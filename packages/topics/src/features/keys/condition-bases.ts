@@ -13,6 +13,8 @@ import type { PartitionKeys } from './partition-keys.ts'
 
 /** A longer list would be cut on its way to the client. */
 const NAMED_RECORDS_MAX = 512
+/** Limits how long a failed look-up is remembered: its duration may include a pause of the process. */
+const FAILURE_MS_MAX = 2_000
 
 export interface KeyPlace {
   readonly partition: number
@@ -95,7 +97,8 @@ export class ConditionBases {
     try {
       return await this.#siblings!.find(keys)
     } catch (error) {
-      this.#lastFailure = { error, untilMs: 2 * clock.monotonicMs() - startedMs }
+      const nowMs = clock.monotonicMs()
+      this.#lastFailure = { error, untilMs: nowMs + Math.min(nowMs - startedMs, FAILURE_MS_MAX) }
       throw error
     }
   }
