@@ -29,6 +29,17 @@ test('a cancel does not overtake the schedule of its flow', async () => {
   await Promise.all(scheduled)
 })
 
+test('close waits for a cancel', async () => {
+  await using broker = await startBroker({ topics: { reports: { partitions: 1 } } })
+  const client = connect(broker.url)
+  const [, flow] = await Promise.all([
+    client.topic('reports', { value: text }).schedule({ id: 'a', value: '', after: { group: 'g', jobs: 1 } }),
+    client.flows.cancel({ topic: 'reports', id: 'a' }),
+    client.close(),
+  ])
+  expect(flow).toMatchObject({ state: 'cancelled' })
+})
+
 test('calls that time out in the queue are not sent', { tags: ['slow'] }, async () => {
   await using broker = await startBroker({ topics: { reports: { partitions: 1 } } })
   await using client = connect(broker.url, { appendTimeoutMs: 5_000, attemptTimeoutMs: 60_000 })

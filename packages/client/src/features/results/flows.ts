@@ -118,7 +118,9 @@ export class Flows {
     signal?: AbortSignal,
   ): Promise<EndedFlow | undefined> {
     const end = (attempt: Attempt) => write(this.#context, attempt, ({ flows }, call) => flows.endFlow(request, call))
-    const { flow, ended } = await repeat(this.#context, request, signal, end)
+    const { flow, ended } = await this.#context.calls.track([request.topic], () =>
+      repeat(this.#context, request, signal, end),
+    )
     return flow && { ...flowOf(flow), hasEndedNow: ended }
   }
 
