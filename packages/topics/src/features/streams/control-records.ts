@@ -49,6 +49,7 @@ function controlRecordsOf(set: RecordSetIndex, baseOffset: number): readonly Con
 }
 
 function areAllEndings(set: RecordSetReader): boolean {
-  for (let i = 0; i < set.count; i++) if (!set.index.isControl(i) || !isEnding(set.headers(i))) return false
+  for (let i = 0; i < set.count; i++)
+    if (!set.index.isControl(i) || !isEnding(Buffer.from(set.headers(i)[0]?.value ?? []).toString())) return false
   return true
 }

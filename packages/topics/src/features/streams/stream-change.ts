@@ -73,7 +73,7 @@ export function isPacked(headers: RecordData['headers']): boolean {
 
 const ENDINGS: readonly string[] = ['closed', 'abandoned', 'deleted', 'expired'] satisfies StreamEvent[]
 
-/** For a control record: whether it closes or deletes its stream. */
-export function isEnding([label]: RecordData['headers']): boolean {
-  return ENDINGS.includes(Buffer.from(label?.value ?? []).toString())
+/** Whether a record with this label closes or deletes its stream. */
+export function isEnding(label: string = ''): boolean {
+  return ENDINGS.includes(label)
 }

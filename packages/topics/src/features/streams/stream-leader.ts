@@ -220,9 +220,7 @@ export class StreamLeader {
   /** The reserve of a full disk still takes an entry that only ends streams. */
   #refused(steps: readonly Decided[], error: unknown, nowMs: number): void {
     const { endings = [], others = [] } = Object.groupBy(steps, ({ decision: { records } }) =>
-      isDiskFull(error) && records.length > 0 && records.every(({ headers }) => isEnding(headers))
-        ? 'endings'
-        : 'others',
+      isDiskFull(error) && records.length > 0 && records.every(({ label }) => isEnding(label)) ? 'endings' : 'others',
     )
     if (others.length === 0) {
       this.#decideWithoutWriting(steps, error, nowMs)
