@@ -41,3 +41,23 @@ test('a call that is under way when the client is closed connects to no other no
   expect(dialled).toEqual([url])
   server.close()
 })
+
+/** Nodes describe a topic with these numbers of partitions, one after the other. */
+function directoryHearing(...counts: number[]): ClusterDirectory {
+  const describeTopic = async () => {
+    const partitions = Array.from({ length: counts.shift()! }, (_, partition) => ({ partition, leaderNode: 1 }))
+    return { topic: { id: 1n, partitions } }
+  }
+  const describeCluster = async () => ({ clusterId: 'c', node: 1, nodes: [{ node: 1, clientUrl: 'http://a' }] })
+  const pool = new ConnectionPool(nodeDial)
+  pool.get = url => ({ url, topics: { describeTopic }, cluster: { describeCluster } }) as never
+  return new ClusterDirectory(pool, { urls: ['http://a'], routing: 'leader', callTimeoutMs: 1_000, answered: () => {} })
+}
+
+test('a node that is behind takes no partition away', async () => {
+  const directory = directoryHearing(4, 2, 4)
+  await directory.topic('orders')
+  expect(await directory.refresh('orders')).toMatchObject({ partitions: 4 })
+  expect(await directoryHearing(2, 4).route('orders', 3)).toMatchObject({ url: 'http://a' })
+  await expect(directoryHearing(2, 2).route('orders', 3)).rejects.toMatchObject({ code: 'UNKNOWN_PARTITION' })
+})

@@ -141,7 +141,8 @@ export class ClusterDirectory {
     if (this.#options.routing === 'any') return { url: this.#urls[0]!, isForwarded: true }
     const known = this.#topics.get(topic)?.leaderUrls[partition]
     if (known !== undefined) return this.#addresses.routeTo(known)
-    const view = await this.refresh(topic, signal)
+    let view = await this.refresh(topic, signal)
+    if (partition >= view.partitions) view = await this.current(topic, signal)
     const { leaderUrls, partitions } = view
     if (partition >= partitions) {
       throw new MillraceError('UNKNOWN_PARTITION', `${topic} has partitions 0 to ${partitions - 1}, not ${partition}`)
@@ -360,6 +361,10 @@ export class ClusterDirectory {
     const partitions = topic.partitions.toSorted((a, b) => a.partition - b.partition)
     const named = partitions.flatMap(partition => nodesToAsk(partition))
     if (this.#options.routing === 'leader' && this.#addresses.needsRefresh(named)) await this.#refreshNodes()
+    // A topic loses partitions only in a restore, so this answer is most likely outdated.
+    const known = this.#topics.get(name)
+    if (freshness !== 'current' && known?.id === id && partitions.length < known.partitions)
+      return await this.#describe(name, 'current')
     const urlOf = (node: number): string | undefined => this.#addresses.urlOf(node)
     const leaderUrls = partitions.map(({ leaderNode }) => urlOf(leaderNode))
     const replicaUrls = partitions.map(partition => nodesToAsk(partition).flatMap(node => urlOf(node) ?? []))
