@@ -50,7 +50,10 @@ export const findCreations: LeaderWiseRead<typeof StreamService.method.findCreat
   join: answers => ({ partitions: answers.flatMap(({ partitions }) => partitions ?? []) }),
 }
 
-type ScannedPartition = Pick<Partition, 'partition' | 'read' | 'offsetAtTime' | 'logStartOffset' | 'highWatermark'>
+type ScannedPartition = Pick<
+  Partition,
+  'partition' | 'read' | 'offsetAtTime' | 'logStartOffset' | 'highWatermark' | 'isGivenUp'
+>
 type Search = Pick<FindCreationsRequest, 'prefix' | 'since' | 'creationsMax' | 'bytesMax'>
 
 /**
@@ -74,7 +77,11 @@ export async function creationsBelow(
     if (bytes >= bytesMax && endTime !== undefined) break
     const start = Math.max(first(), end - length)
     const read = await readUnlessRemoved(partition, start, readBytes)
-    if (read === undefined) continue
+    if ('goneFrom' in read) {
+      if (read.nextOffset < end) length = end - read.nextOffset
+      else end = read.goneFrom
+      continue
+    }
     const { frames, nextOffset } = read
     const { baseOffset, timestamp } = frames[0]!.header
     const frameBytes = frames.reduce((sum, frame) => sum + frame.bytes.length, 0)
@@ -104,17 +111,21 @@ export async function creationsBelow(
   })
 }
 
-/** Undefined: retention has just removed the record at `offset`. */
+/** Returns a range without frames if retention has just removed the record at `offset`, or it was damaged and given up. */
 async function readUnlessRemoved(
   partition: ScannedPartition,
   offset: number,
   bytesMax: number,
-): Promise<ReadResult | undefined> {
+): Promise<ReadResult | { readonly goneFrom: number; readonly nextOffset: number }> {
   try {
     return await partition.read(offset, bytesMax)
   } catch (error) {
-    const isOutOfRange = error instanceof MillraceError && error.code === 'OFFSET_OUT_OF_RANGE'
-    if (isOutOfRange && offset < partition.logStartOffset) return undefined
+    if (!(error instanceof MillraceError)) throw error
+    const { code, details } = error
+    if (code === 'OFFSET_OUT_OF_RANGE' && offset < partition.logStartOffset)
+      return { goneFrom: 0, nextOffset: partition.logStartOffset }
+    if (code === 'RANGE_DAMAGED' && (await partition.isGivenUp(offset)))
+      return { goneFrom: Number(details.firstOffset), nextOffset: Number(details.nextOffset) }
     throw error
   }
 }

@@ -85,6 +85,7 @@ const WHAT_IS_LOST = [
 
 const GIVEN_UP = [
   'They are given up: the partition goes on behind them. Keep the folders: what is damaged is still in them.',
+  'Run the command again: it takes one range at a time, and keys and streams need every damaged range decided.',
 ]
 
 function refusal(topic: string, partition: number, without: readonly number[], given: GiveUpRangeResponse): CliError {

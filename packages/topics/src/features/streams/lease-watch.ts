@@ -13,15 +13,15 @@ const ENDING_MAX = 1_024
 export interface LeaseWatchOptions {
   readonly clock: Pick<Clock, 'setTimer'>
   readonly leases: () => ReadonlyMap<string, Lease>
-  /** Must not reject. A lease that is still listed afterwards is ended again. */
-  readonly abandon: (name: string, id: number) => Promise<void>
+  /** Must not reject. It is called again if it returns false, or the lease is still listed. */
+  readonly abandon: (name: string, id: number) => Promise<boolean>
 }
 
 interface Watched {
   readonly name: string
   readonly leaseMs: number
   renewedMs: number
-  ending: Promise<void> | undefined
+  ending: Promise<boolean> | undefined
 }
 
 export class LeaseWatch {
@@ -44,9 +44,15 @@ export class LeaseWatch {
     this.#tickLater()
   }
 
+  /** Must be called for a stream that is known to be closed or deleted. */
+  closed(id: number): void {
+    const watched = this.#watched.get(id)
+    if (watched !== undefined && this.#options.leases().get(watched.name)?.id !== id) this.#watched.delete(id)
+  }
+
   /** Waits for leases that are being ended, so that no renewal is confirmed in vain. @returns the ids that have no lease */
   async renew(ids: readonly number[]): Promise<number[]> {
-    const ending: Promise<void>[] = []
+    const ending: Promise<boolean>[] = []
     const doubtful: number[] = []
     for (const id of ids) {
       const watched = this.#watched.get(id)
@@ -74,8 +80,9 @@ export class LeaseWatch {
     // Each listed lease is watched, so the look-ups are needed only after one has left the list.
     const hasEnded = this.#watched.size !== leases.size
     this.#watched.forEach((watched, id) => {
-      if (hasEnded && leases.get(watched.name)?.id !== id) this.#watched.delete(id)
-      else if (this.#nowMs - watched.renewedMs >= watched.leaseMs) void this.#abandon(id, watched)
+      // A loss of entries takes open streams off the list, and their readers must not wait indefinitely.
+      const isUnlisted = hasEnded && leases.get(watched.name)?.id !== id
+      if (isUnlisted || this.#nowMs - watched.renewedMs >= watched.leaseMs) void this.#abandon(id, watched)
     })
     // After the comparison, since a renewal may have come at the very end of its tick.
     this.#nowMs += TICK_MS
@@ -87,9 +94,9 @@ export class LeaseWatch {
     if (watched.ending !== undefined || this.#ending >= ENDING_MAX) return
     this.#ending++
     watched.ending = this.#options.abandon(watched.name, id)
-    await watched.ending
+    const isClosed = await watched.ending
     this.#ending--
     watched.ending = undefined
-    if (this.#options.leases().get(watched.name)?.id !== id) this.#watched.delete(id)
+    if (isClosed) this.closed(id)
   }
 }

@@ -68,7 +68,7 @@ export class OpenLeases implements StatePart {
     }
   }
 
-  /** The leader abandons a stream that has lost its row when it is next asked for it. */
+  /** The leader abandons the streams that have lost their rows. */
   interrupt(): void {
     for (const name of this.all.keys()) this.#remove(name)
   }

@@ -2,7 +2,6 @@
 
 import { decodeLeaseIds, MillraceError } from '@millrace/record'
 import { LeaseWatch } from './lease-watch.ts'
-import type { Lease } from './open-leases.ts'
 import { dataOf, NO_DATA, type StreamData } from './stream-body.ts'
 import type { Decision, Question } from './stream-decision.ts'
 import { readChunks, readForks, walkBack } from './stream-history.ts'
@@ -13,8 +12,6 @@ import { checkStep, type ReadStep, type StepAnswer, type StreamStep, type Stream
 
 export interface StreamPartition extends LedLog {
   term(): number
-  highWatermark(): number
-  leases(): ReadonlyMap<string, Lease>
   /** @returns a function to call when the lease is stored or refused. @throws MillraceError UNSUPPORTED, THROTTLED */
   admitLease(name: string): () => void
   warn(message: string): void
@@ -54,7 +51,8 @@ export class PartitionStreams {
       return { stored: 0, chunks: await readChunks(partition, name, step) }
     }
     const { stream, stored, refusal, producerSequence } = await this.#decide(leader, name, step)
-    if (hasOpenLease(stream?.state)) this.#watch(name, stream.state.id)
+    if (hasOpenLease(stream?.state)) this.#leases?.add(name, stream.state)
+    else if (stream !== undefined) this.#leases?.closed(stream.state.id)
     if (refusal !== undefined) throw refusal
     if (step.type === 'forks') return { stream, stored, forks: await readForks(partition, stream?.state.lastFork) }
     if (step.type !== 'read') return { stream, stored, producerSequence }
@@ -88,23 +86,18 @@ export class PartitionStreams {
     return { stored: 0, ended }
   }
 
-  /** An open stream is missing from the list after a loss of entries, or if a later step has just closed it. */
-  #watch(name: string, id: number): void {
-    const lease = this.#partition.leases().get(name)
-    if (lease?.id === id) this.#leases?.add(name, lease)
-    else void this.#abandon(name, id)
-  }
-
-  async #abandon(name: string, streamId: number): Promise<void> {
+  async #abandon(name: string, streamId: number): Promise<boolean> {
     const decide = (isListed: boolean): Promise<Decision> =>
       this.#currentLeader().decide({ name, step: { type: 'abandon', streamId, isListed }, data: NO_DATA })
     try {
       await decide(false)
       if (this.#partition.leases().get(name)?.id === streamId) await decide(true)
+      return true
     } catch (error) {
       // A new leader, a full disk and damage are reported elsewhere.
       if (!(error instanceof MillraceError))
         this.#partition.warn(`the lease of stream ${name} cannot be ended: ${String(error)}`)
+      return false
     }
   }
 

@@ -25,8 +25,8 @@ export interface Situation {
   readonly nowMs: number
   /** The offset that the next record gets. */
   readonly offset: number
-  /** The end of the partition at its last restore or recovery, or 0. */
-  readonly restoredEnd: number
+  /** Whether the stream's lease has ended with a restore, a recovery or another loss of entries. */
+  readonly isLeaseLost: boolean
 }
 
 export interface Decision {
@@ -70,8 +70,8 @@ export function decideStep(question: Question, situation: Situation): Decision {
   }
   if (stream !== undefined && isExpired(stream.state, usedAtMs, nowMs))
     write(stream, { event: 'expired', state: { isDeleted: true } })
-  // Its writer would continue behind values that the restore has lost.
-  if (hasOpenLease(stream?.state) && stream.state.created < situation.restoredEnd) write(stream, ABANDON)
+  // Its writer would continue behind lost values.
+  if (hasOpenLease(stream?.state) && situation.isLeaseLost) write(stream, ABANDON)
   if (stream?.state.isDeleted && stream.state.lastFork === undefined) stream = undefined
   const offset = situation.offset + records.length
   const { change, created, refusal, producerSequence } = judge(question, stream, offset, nowMs)

@@ -7,18 +7,23 @@
  * - An answer is given when everything that it rests on is committed, and this replica has led after the step came: either an
  *   entry that was proposed since then is applied, or a majority has confirmed the leadership.
  */
+
 import type { Clock } from '@millrace/raft-node'
 import { type EncodedRecordSet, Fifo, MillraceError } from '@millrace/record'
 import { type KnownStream, KnownStreams } from './known-streams.ts'
+import type { Lease } from './open-leases.ts'
 import { isEnding, type Stream } from './stream-change.ts'
 import { type Decision, decideStep, type Question, useGraceMs } from './stream-decision.ts'
 import { StreamEntry } from './stream-entry.ts'
 import { loadStream, type StreamLog } from './stream-history.ts'
+import { hasOpenLease, type StreamState } from './stream-state.ts'
 
 /** The partition as the leader of its streams sees it. */
 export interface LedLog extends StreamLog {
   readonly clock: Pick<Clock, 'nextTurn' | 'setTimer'>
   timeMs(): number
+  highWatermark(): number
+  leases(): ReadonlyMap<string, Lease>
   /** The offset that the next record gets. */
   acceptedOffset(): number
   /** The end of the partition at its last restore or recovery, or 0. */
@@ -191,7 +196,14 @@ export class StreamLeader {
 
   #decide(asked: Asked, before: Pick<Decision, 'stream' | 'usedAtMs'>, offset: number, nowMs: number): Decision {
     const stream = retained(before.stream, this.#log.logStartOffset())
-    return decideStep(asked, { stream, usedAtMs: before.usedAtMs, nowMs, offset, restoredEnd: this.#log.restoredEnd() })
+    const isLeaseLost = hasOpenLease(stream?.state) && this.#isLeaseLost(asked.name, stream.state)
+    return decideStep(asked, { stream, usedAtMs: before.usedAtMs, nowMs, offset, isLeaseLost })
+  }
+
+  /** A loss of entries empties the list of leases. */
+  #isLeaseLost(name: string, { id, created }: StreamState): boolean {
+    const log = this.#log
+    return created < log.restoredEnd() || (created < log.highWatermark() && log.leases().get(name)?.id !== id)
   }
 
   /** @returns why the entry was refused; undefined: it is in flight */
