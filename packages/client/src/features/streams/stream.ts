@@ -116,12 +116,11 @@ export class Stream<T> {
     const { info, isCreated: created } = await this.#change<CreateStreamResponse>({ type: 'create', send }, options)
     warnOfRetention(this.topic, info!)
     if (created && leaseMs !== undefined) {
-      if (info!.leaseMs === undefined)
-        throw new MillraceError(
-          'UNSUPPORTED',
-          'leaseMs: a node of an earlier version has created the stream without a lease',
-          { outcome: 'unknown' },
-        )
+      if (info!.leaseMs === undefined) {
+        // An earlier version has ignored the option. Nothing would ever close this stream, and its name would stay taken.
+        await this.delete()
+        throw new MillraceError('UNSUPPORTED', 'leaseMs needs feature level 17: upgrade all nodes')
+      }
       this.#lease.take(this.#name, info!, leaseMs)
       this.#handle.hasLease = true
       if (disposals !== this.#disposals) await this[Symbol.asyncDispose]()
