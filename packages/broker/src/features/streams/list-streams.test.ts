@@ -3,7 +3,7 @@ import type { MessageInitShape } from '@bufbuild/protobuf'
 import { createClient } from '@connectrpc/connect'
 import { createConnectTransport } from '@connectrpc/connect-node'
 import { type ListStreamsRequestSchema, type ListStreamsResponse, StreamService } from '@millrace/proto'
-import { FEATURE_LEVEL } from '@millrace/record'
+import { FEATURE_LEVEL, MillraceError } from '@millrace/record'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { type MemoryNode, startMemoryNodes } from '../../testing/memory-nodes.ts'
 import { creationsBelow } from './find-creations.ts'
@@ -122,4 +122,19 @@ test('reads little in one call, and gets through records of very different sizes
     end = Number(page.end)
   }
   expect(found).toEqual(names.toReversed())
+})
+
+test('passes over a damaged range only when it is given up', async () => {
+  await createInTurn(['a', 'b', 'c', 'd'], 'one')
+  const partition = nodes.map(({ topics }) => topics.partition('one', 0)).find(replica => replica?.leading)!
+  const read = partition.read.bind(partition)
+  const damage = new MillraceError('RANGE_DAMAGED', 'damaged', { details: { firstOffset: 2, nextOffset: 4 } })
+  vi.spyOn(partition, 'read').mockImplementation(offset =>
+    offset === 2 || offset === 3 ? Promise.reject(damage) : read(offset, 1),
+  )
+  const search = () =>
+    creationsBelow(partition, partition.highWatermark, { prefix: '', creationsMax: 10, bytesMax: 100_000 })
+  await expect(search()).rejects.toBe(damage)
+  vi.spyOn(partition, 'isGivenUp').mockResolvedValue(true)
+  expect((await search()).creations.map(({ name }) => name)).toEqual(['d', 'c', 'a'])
 })
