@@ -20,6 +20,7 @@ export function explorationPart(seedsPerThread: number): Part {
         sources: SOURCES,
         seeds: Array.from({ length: seedsPerThread }, (_unused, at) => 1_000 + thread * 100_000 + at),
         damagesPerSeed: 500,
+        ...(thread === 0 && { journalStep: 1 }),
       }))
       const reports = await Promise.all(tasks.map(exploreInThread))
       const states = reports.reduce((sum, report) => sum + report.crashStates, 0)

@@ -4,6 +4,7 @@ import { parentPort, workerData } from 'node:worker_threads'
 import type * as crashes from '../../packages/log-store/src/testing/crash-exploration.ts'
 import type * as workloads from '../../packages/log-store/src/testing/crash-workloads.ts'
 import type * as damage from '../../packages/log-store/src/testing/damage-exploration.ts'
+import type * as journal from '../../packages/log-store/src/testing/journal-damage.ts'
 
 export interface ExplorerTask {
   /** Folder of the sources of log-store. */
@@ -11,6 +12,8 @@ export interface ExplorerTask {
   readonly seeds: readonly number[]
   /** Damaged disks to open per seed. */
   readonly damagesPerSeed: number
+  /** A bit is flipped in every so many bytes of a journal. Default: 101. */
+  readonly journalStep?: number
 }
 
 export interface ExplorerReport {
@@ -30,9 +33,11 @@ async function explore(): Promise<ExplorerReport> {
   const { CRASH_MODES, exploreCrashes } = await load<typeof crashes>('crash-exploration.ts')
   const { WORKLOAD_NAMES } = await load<typeof workloads>('crash-workloads.ts')
   const { exploreDamage } = await load<typeof damage>('damage-exploration.ts')
+  const { exploreJournalDamage } = await load<typeof journal>('journal-damage.ts')
   let crashStates = 0
   let damagedDisks = 0
   try {
+    damagedDisks += await exploreJournalDamage(task.journalStep ?? 101)
     for (const seed of task.seeds) {
       for (const workload of WORKLOAD_NAMES)
         for (const mode of CRASH_MODES) crashStates += await exploreCrashes(workload, mode, seed)

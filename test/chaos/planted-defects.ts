@@ -2,11 +2,13 @@
  * Defects known from other logs, each planted in a copy of the sources. The exploration must find all of them. A defect
  * that can no longer be planted, because the source has changed, is a failure, too.
  */
+
 import { readFileSync } from 'node:fs'
 import { cp, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { exploreInThread } from './exploration.ts'
+import { JOURNAL_DEFECTS } from './journal-defects.ts'
 import { failed, type Part, passed } from './verdict.ts'
 
 interface Defect {
@@ -65,13 +67,14 @@ const DEFECTS: readonly Defect[] = [
   {
     name: 'the end of the log is trusted after a kill without being made durable again',
     file: 'recovery/recovery.ts',
-    sound: "const rewrites = verdict === 'rewriteLastRound' && end.index > base.index",
+    sound: "const rewrites = (verdict === 'rewriteLastRound' || redo.isJournaled) && end.index > base.index",
     defective: 'const rewrites = false',
   },
+  ...JOURNAL_DEFECTS.map(([name, file, sound, defective]) => ({ name: `journal: ${name}`, file, sound, defective })),
 ]
 
 const PACKAGE: string = new URL('../../packages/log-store', import.meta.url).pathname
-const SEEDS: readonly number[] = [1, 2, 3, 4]
+const SEEDS: readonly number[] = [2, 1, 3, 4]
 
 /** Defects whose source text no longer occurs exactly once. */
 export function defectMisfits(): readonly string[] {

@@ -9,11 +9,11 @@ import { notRun, type Part, passed } from './verdict.ts'
 import { type Acknowledged, NOTHING_ACKNOWLEDGED, WriterProcess } from './writer-process.ts'
 
 const IMAGE_BYTES = 128 * 1_048_576
-const LOSSES = 8
+const LOSSES = 16
 
 export const POWER_LOSS_PARTS: readonly Part[] = [
   {
-    name: `power loss, ${LOSSES} times: ext4 on a loop device is shut down while it is written to`,
+    name: `power loss, ${LOSSES} times, half of them with the journal: ext4 on a loop device is shut down while it is written to`,
     async run() {
       const problem = problemOf('python3', ['-c', 'import fcntl'])
       if (problem !== null) return notRun(problem)
@@ -23,7 +23,7 @@ export const POWER_LOSS_PARTS: readonly Part[] = [
       let promised = NOTHING_ACKNOWLEDGED
       let acknowledgedLate = 0
       for (let loss = 1; loss <= LOSSES; loss++) {
-        const { found, late } = await loseOnce(folder, promised, loss * 37)
+        const { found, late } = await loseOnce(folder, promised, loss * 19, loss % 2 === 0)
         promised = found
         acknowledgedLate += late
       }
@@ -41,9 +41,14 @@ interface Loss {
   readonly late: number
 }
 
-async function loseOnce(folder: MountedFolder, before: Acknowledged, afterMs: number): Promise<Loss> {
+async function loseOnce(
+  folder: MountedFolder,
+  before: Acknowledged,
+  afterMs: number,
+  hasJournal: boolean,
+): Promise<Loss> {
   const dir = join(folder.path, 'log')
-  const writer = new WriterProcess({ dir, before })
+  const writer = new WriterProcess({ dir, before, hasJournal })
   let lostAtNs = 0
   try {
     await writer.waitForEntries(30)

@@ -19,6 +19,7 @@ export interface WriterOptions {
   readonly dir: string
   readonly before: Acknowledged
   readonly diskReserveBytes?: number
+  readonly hasJournal?: boolean
   /** Number of turns before it stops cleanly. Default: unlimited. */
   readonly stopAfter?: number
   /**
@@ -40,10 +41,10 @@ export class WriterProcess {
   #running = true
 
   constructor(options: WriterOptions) {
-    const { dir, before, diskReserveBytes = 0, stopAfter = 1_000_000, inject } = options
+    const { dir, before, diskReserveBytes = 0, stopAfter = 1_000_000, hasJournal = false, inject } = options
     this.acknowledged = before
     this.#history.push({ atNs: 0, acknowledged: before })
-    const node = ['--conditions=millrace-source', WRITER, dir, String(diskReserveBytes), String(stopAfter)]
+    const node = ['--conditions=millrace-source', WRITER, dir, ...[diskReserveBytes, stopAfter, hasJournal].map(String)]
     const strace = ['-f', '-qq', '-o', '/dev/null', '-e', 'trace=fdatasync', '-e', `inject=fdatasync:${inject}`]
     this.#child =
       inject === undefined

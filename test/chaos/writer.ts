@@ -61,12 +61,13 @@ function watch(store: LogStore): void {
   }, POLL_MS).unref()
 }
 
-async function main(dir: string, diskReserveBytes: number, stopAfter: number): Promise<void> {
+async function main(dir: string, diskReserveBytes: number, stopAfter: number, hasJournal: boolean): Promise<void> {
   const store = await openSegmentedLogStore({
     dir,
     diskReserveBytes,
     segmentBytesMax: WRITER_SEGMENT_BYTES_MAX,
     tailCacheBytesMax: 100_000,
+    journal: hasJournal ? { savedWritesMin: 0, fileMs: 100 } : undefined,
     ...(diskReserveBytes > 0 ? { trashKeepMs: 500 } : {}),
     onFatal: error => {
       print(`fatal ${error.message}`)
@@ -89,6 +90,6 @@ async function main(dir: string, diskReserveBytes: number, stopAfter: number): P
 }
 
 if (import.meta.main) {
-  const [dir = '', diskReserveBytes = '0', stopAfter = '1000000'] = process.argv.slice(2)
-  await main(dir, Number(diskReserveBytes), Number(stopAfter))
+  const [dir = '', diskReserveBytes = '0', stopAfter = '1000000', hasJournal] = process.argv.slice(2)
+  await main(dir, Number(diskReserveBytes), Number(stopAfter), hasJournal === 'true')
 }

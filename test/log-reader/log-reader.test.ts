@@ -3,6 +3,7 @@
  * Checks that docs/internals/log-format.md is complete: a reader in Python, written from that page alone, reads logs
  * that the store has written.
  */
+
 import { spawnSync } from 'node:child_process'
 import { cp, mkdtemp, open, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -10,6 +11,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { DumpedFrame, DumpItem } from '../../packages/log-store/src/offline/dump.ts'
+import { makeJournaledFolder } from '../../packages/log-store/src/offline/testing/journaled-folder.ts'
 import {
   dumpedItems,
   makeRecycledFolder,
@@ -38,8 +40,12 @@ function testWithPython(name: string, run: () => Promise<void> | void): void {
   })
 }
 
-function read(folder: string, group: number): { exitCode: number | null; stdout: string; stderr: string } {
-  const { status, stdout, stderr } = spawnSync('python3', [READER, join(folder, 'log/groups', String(group))], {
+function read(
+  folder: string,
+  group: number,
+  reader = READER,
+): { exitCode: number | null; stdout: string; stderr: string } {
+  const { status, stdout, stderr } = spawnSync('python3', ['-B', reader, join(folder, 'log/groups', String(group))], {
     encoding: 'utf8',
   })
   return { exitCode: status, stdout, stderr }
@@ -71,6 +77,14 @@ testWithPython('it stops at the last round of a segment that overwrites an older
   const { exitCode, stdout, stderr } = read(folder, SMALL_FOLDER.busyGroup)
   expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' })
   expect(JSON.parse(stdout)).toMatchObject({ segments: 2, last: frames.at(-1)?.header.index })
+})
+
+testWithPython('it adds the entries of the journal', async () => {
+  const folder = join(parent, 'crashed')
+  await makeJournaledFolder(folder)
+  const reader = fileURLToPath(new URL('read_journal.py', import.meta.url))
+  const logs = [0, 1, 2].map(group => JSON.parse(read(folder, group, reader).stdout))
+  expect(logs).toMatchObject([3, 4, 2].map(last => ({ last, records: last - 1 })))
 })
 
 testWithPython('it notices one flipped bit, wherever it is', async () => {

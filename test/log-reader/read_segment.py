@@ -21,9 +21,9 @@ def frame_at(path, data, at):
     """Returns the end of the frame, its header, group and base offset, and the position of the log after it."""
     head = data[at:at + 104]
     need(len(head) == 104 and head[:5] == b"MLF1\1" and head[7] & 15 == 0, path, at, "no frame")
-    length, size, records, zero, group, index, term, offset, time = struct.unpack_from("<IIIIQQQQQ", head, 8)
+    length, size, records, level, group, index, term, offset, time = struct.unpack_from("<IIIIQQQQQ", head, 8)
     payload_crc, chain, header_crc, zero2 = struct.unpack_from("<IIII", head, 88)
-    need((length, zero, zero2, zlib.crc32(head[:96])) == (104, 0, 0, header_crc), path, at, "frame header")
+    need((length, level >> 8, zero2, zlib.crc32(head[:96])) == (104, 0, 0, header_crc), path, at, "frame header")
     payload, end = data[at + 104:at + 104 + size], at + (104 + size + 7) // 8 * 8
     need(len(payload) == size and zlib.crc32(payload) == payload_crc, path, at, "checksum of the payload")
     need(not any(data[at + 104 + size:end]) and len(data) >= end, path, at, "zeroes after the payload")
@@ -58,7 +58,7 @@ def read_round(path, data, at, salt, group, generation, last, number):
         start = position
         position, head, grp, offset, now = frame_at(path, data, position)
         need((grp, now[0], offset) == (group, last[0] + 1, last[2]), path, start, "group, index or offset of the frame")
-        need(now[1] >= last[1] and now[3] >= last[3], path, start, "term or time of the frame")
+        need(now[1] >= last[1], path, start, "term of the frame")
         need(zlib.crc32(head[:92], last[4]) == now[4], path, start, "chain of the frame")
         positions.append(last := now)
     need(position == at + 192 + frames_length and last[4] == chain_after, path, at, "the frames end elsewhere")
@@ -94,7 +94,7 @@ def read_group(folder):
                     found["frames"], found["records"], last = found["frames"] + 1, found["records"] + taken, after
             found["rounds"] += 1
         need(limit == 2**53 or last[0] == limit, path, at, "entries are missing at the end")
-    return {**found, "last": last[0]}
+    return {**found, "last": last[0], "chain": last[4], "generation": max([void_below] + [g for _, g, _ in names])}
 
 
-print(json.dumps(read_group(sys.argv[1])))
+if __name__ == "__main__": print(json.dumps(read_group(sys.argv[1])))

@@ -39,8 +39,8 @@ export const LOG_STORE: readonly Mutant[] = [
       },
       {
         file: 'log-store/log/segmented-group-log.ts',
-        from: 'if (!this.#context.faults.halted) queued.done()',
-        to: 'if (!this.#context.faults.halted && !(frames.length > 0 && batch.includes(queued))) queued.done()',
+        from: 'this.#answer([...batch, ',
+        to: 'this.#answer([...batch.map(queued => (frames.length > 0 ? { ...queued, done() {} } : queued)), ',
       },
     ],
   },
@@ -97,7 +97,7 @@ export const LOG_STORE: readonly Mutant[] = [
     edits: [
       {
         file: 'log-store/recovery/recovery.ts',
-        from: "const rewrites = verdict === 'rewriteLastRound' && end.index > base.index",
+        from: "const rewrites = (verdict === 'rewriteLastRound' || redo.isJournaled) && end.index > base.index",
         to: 'const rewrites = false',
       },
     ],

@@ -13,6 +13,10 @@ const ADVICE: readonly (readonly [matches: (damage: Damage) => boolean, advice: 
     'entries at the end of this replica are lost: start the node, it neither votes nor leads there until other replicas have given them back',
   ],
   [
+    ({ file }) => file.startsWith('log/journal'),
+    'start the node: replicas that lack entries of the journal neither vote nor lead until others have given them back',
+  ],
+  [
     ({ file }) => file === 'identity',
     'no record is lost, but the node refuses to start: restore this one file from a copy of the folder',
   ],

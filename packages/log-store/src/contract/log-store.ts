@@ -279,6 +279,11 @@ export interface LogStore {
    * space is for entries without records, which can free space, and for starting the node.
    */
   readonly acceptsRecords: boolean
+  /**
+   * Experimental: lets the small writes of all groups share synced writes from now on. The caller must keep versions without a journal from
+   * opening the folder. Absent in stores without files.
+   */
+  allowJournal?(): void
   stats(): LogStoreStats
   /** Finishes queued writes, writes the mark and closes all files. */
   close(): Promise<void>

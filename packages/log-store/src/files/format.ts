@@ -16,6 +16,7 @@ export const Magic = {
   identity: 0x3144_4c4d,
   snapshot: 0x3154_4c4d,
   patch: 0x3150_4c4d,
+  journal: 0x314a_4c4d,
 } as const
 export type Magic = (typeof Magic)[keyof typeof Magic]
 

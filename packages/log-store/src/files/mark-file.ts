@@ -28,10 +28,14 @@ export interface MarkEntry {
 export interface Mark {
   readonly sequence: number
   readonly clean: boolean
+  /** The entries include the journal's records up to this number. */
+  readonly journalRecord: number
   readonly entries: ReadonlyMap<number, MarkEntry>
 }
 
 export class MarkFile implements FlushTask {
+  /** See {@link Mark.journalRecord}. Must change in the same step as the entries. */
+  journalRecord: number
   readonly #files: readonly DiskFile[]
   readonly #folder: string
   readonly #clock: Clock
@@ -59,6 +63,7 @@ export class MarkFile implements FlushTask {
     this.#faults = faults
     this.#entries = new Map(found?.entries)
     this.#sequence = found?.sequence ?? 0
+    this.journalRecord = found?.journalRecord ?? 0
   }
 
   /** Opens or creates both files. `found` is the result of {@link readMark}; its sequence continues. */
@@ -114,6 +119,12 @@ export class MarkFile implements FlushTask {
     })
   }
 
+  /** Leaves no older state behind, which would count if the newer copy were damaged. */
+  async writeBothCopies(): Promise<void> {
+    await this.write(false)
+    await this.write(false)
+  }
+
   async flush(): Promise<void> {
     this.#due = false
     const written = this.#written
@@ -121,7 +132,7 @@ export class MarkFile implements FlushTask {
     this.#sequence++
     const copy = this.#sequence % 2
     const bytes = encodeMark(
-      { sequence: this.#sequence, clean: this.#clean, entries: this.#entries },
+      { sequence: this.#sequence, clean: this.#clean, journalRecord: this.journalRecord, entries: this.#entries },
       this.#clock.wallMs(),
     )
     const path = `${this.#folder}/${MARK_FILE_NAMES[copy]}`
@@ -167,6 +178,7 @@ export function encodeMark(mark: Mark, timeMs: number): Uint8Array {
   view.setUint32(8, groups.length, true)
   setU64(view, 16, mark.sequence)
   setU64(view, 24, timeMs)
+  setU64(view, 32, mark.journalRecord)
   view.setUint32(56, crc32(bytes.subarray(MARK_HEADER_BYTES)), true)
   sealStructure(header)
   return bytes
@@ -189,5 +201,5 @@ export function decodeMark(bytes: Uint8Array): Mark | null {
       lastTerm: getU64(all, start + 32),
     })
   }
-  return { sequence: getU64(view, 16), clean: view.getUint8(6) === 1, entries }
+  return { sequence: getU64(view, 16), clean: view.getUint8(6) === 1, journalRecord: getU64(view, 32), entries }
 }

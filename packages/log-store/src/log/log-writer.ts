@@ -38,6 +38,8 @@ export class LogWriter {
   #base: BaseRecord
   #segments: Segment[]
   #end: LogPosition
+  /** The end of the entries that are durable in the journal alone. */
+  #journaledEnd: LogPosition | undefined
   #configurations: readonly Frame[]
   #unreadConfiguration: number
   #generation: number
@@ -79,9 +81,34 @@ export class LogWriter {
     return this.#end
   }
 
+  /** The end of what is durable, in segments or in the journal. */
+  get acknowledged(): LogPosition {
+    return this.#journaledEnd ?? this.#end
+  }
+
+  get generation(): number {
+    return this.#generation
+  }
+
   /** Segments that count, in order. */
   get segments(): readonly Segment[] {
     return this.#segments
+  }
+
+  /** Whether the next append belongs in the newest segment, if that grows by `bytes` first. */
+  continuesSegment(bytes: number): boolean {
+    const last = this.#segments.at(-1)
+    if (last === undefined || this.#closed || last.isGone === true) return false
+    if (last.end + bytes >= this.#context.limits.segmentBytesMax) return false
+    const ageMs = this.#context.clock.wallMs() - last.header.createdMs
+    // A clock was ahead when the segment was created. Without this check, it would be written to until that time has
+    // come.
+    return ageMs < this.segmentAgeMaxMs && ageMs >= -CREATED_AHEAD_MS
+  }
+
+  noteJournaled(end: LogPosition): void {
+    this.#journaledEnd = end
+    this.#updateMark()
   }
 
   /** Writes one round. Frames at or below the end replace everything from there on. */
@@ -99,6 +126,7 @@ export class LogWriter {
     if (!written) return false
     this.#configurations = configurations
     this.#unreadConfiguration = unread
+    if (this.#end.index === this.#journaledEnd?.index) this.#journaledEnd = undefined
     this.#updateMark()
     return true
   }
@@ -161,13 +189,9 @@ export class LogWriter {
   }
 
   #needsSegment(truncates: boolean): boolean {
-    const last = this.#segments.at(-1)
-    if (last === undefined || truncates || this.#closed || last.isGone === true) return true
-    if (last.end >= this.#context.limits.segmentBytesMax) return true
-    const ageMs = this.#context.clock.wallMs() - last.header.createdMs
-    // A clock was ahead when the segment was created. Without this check, it would be written to until that time has
-    // come.
-    return ageMs >= this.segmentAgeMaxMs || ageMs < -CREATED_AHEAD_MS
+    // Journaled frames go to the segment for which they were accepted, so that retention finds them there.
+    if (this.#journaledEnd !== undefined) return this.#segments.at(-1)!.isGone === true
+    return truncates || !this.continuesSegment(0)
   }
 
   async #appendInPlace(content: RoundContent): Promise<boolean> {
@@ -331,8 +355,8 @@ export class LogWriter {
     this.#context.mark.note(this.#state.group, {
       generation: this.#generation,
       position: last?.end ?? 0,
-      lastIndex: this.#end.index,
-      lastTerm: this.#end.term,
+      lastIndex: this.acknowledged.index,
+      lastTerm: this.acknowledged.term,
     })
   }
 

@@ -38,3 +38,23 @@ export function nextRound(queue: readonly (QueuedWrite | QueuedChange)[], roundB
   }
   return batch
 }
+
+export function changesSegments(operation: QueuedWrite | QueuedChange): boolean {
+  return operation.kind === 'change' || operation.write.frames.length > 0
+}
+
+/** Removes the writes at the head of the queue that need no round. */
+export function takeReadyWithoutFrames(queue: (QueuedWrite | QueuedChange)[]): QueuedWrite[] {
+  const end = queue.findIndex(operation => !isReady(operation) || changesSegments(operation))
+  return queue.splice(0, end === -1 ? queue.length : end) as QueuedWrite[]
+}
+
+/** The lowest index that the queue writes; Infinity if it has no frames. */
+export function firstQueuedIndex(queue: readonly (QueuedWrite | QueuedChange)[]): number {
+  let lowest = Number.POSITIVE_INFINITY
+  for (const queued of queue) {
+    const first = queued.kind === 'write' ? queued.write.frames[0] : undefined
+    if (first !== undefined) lowest = Math.min(lowest, first.header.index)
+  }
+  return lowest
+}

@@ -1,6 +1,6 @@
 /**
  * The log of one group on files: a queue of writes, the newest frames in memory, and segments on disk. When a flush
- * slot is free, everything in the queue is written as one round.
+ * slot is free, everything in the queue is written as one round. While the journal is open, it takes the small appends.
  *
  * Invariant: operations become durable and are answered in the order of the calls. A ballot is in both copies of the
  * vote file before the frames of the same write, or of a later one, are written.
@@ -22,11 +22,20 @@ import type {
 import type { FlushTask } from '../resources/flush-scheduler.ts'
 import { extentsOf } from '../segments/segment-extents.ts'
 import type { GroupTail } from '../segments/tail-cache.ts'
+import { JournaledWrites } from './journaled-writes.ts'
 import { LogReader } from './log-reader.ts'
 import type { LogRepair } from './log-repair.ts'
 import type { RecoveredGroup } from './log-state.ts'
 import { LogWriter } from './log-writer.ts'
-import { isReady, nextRound, type QueuedChange, type QueuedWrite } from './queued-writes.ts'
+import {
+  changesSegments,
+  firstQueuedIndex,
+  isReady,
+  nextRound,
+  type QueuedChange,
+  type QueuedWrite,
+  takeReadyWithoutFrames,
+} from './queued-writes.ts'
 import type { StoreContext } from './store-context.ts'
 
 export class SegmentedGroupLog implements GroupLog, FlushTask {
@@ -37,6 +46,8 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
   readonly #reader: LogReader
   readonly tail: GroupTail
   readonly #queue: (QueuedWrite | QueuedChange)[] = []
+  readonly #journaled: JournaledWrites
+  #isWritingQueue = false
   #base: BaseRecord
   #end: LogPosition
   /** Number of queued resets. */
@@ -67,6 +78,15 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
     this.#commit = state.commit
     this.#newborn = group.newborn === true
     this.#reader = new LogReader(this, context.reader)
+    this.#journaled = new JournaledWrites(context, {
+      group: state.group,
+      replicaId: state.replicaId,
+      writer: this.#writer,
+      queue: this.#queue,
+      answer: writes => this.#answer(writes),
+      changed: () => this.#dispatch(),
+      checkpointed: (frames, bytes) => this.#releaseFrames(frames, bytes),
+    })
   }
 
   get base(): BaseRecord {
@@ -80,7 +100,7 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
   }
 
   get durable(): LogPosition {
-    return this.#writer.end
+    return this.#writer.acknowledged
   }
 
   get repair(): LogRepair {
@@ -90,11 +110,11 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
   get holes(): readonly Hole[] {
     if (this.#resets > 0) return []
     const { holes } = this.repair
-    return holes.length === 0 ? holes : holes.filter(({ before }) => before.index < this.#lastKeptIndex())
+    return holes.length === 0 ? holes : holes.filter(({ before }) => before.index < firstQueuedIndex(this.#queue) - 1)
   }
 
   segments(): readonly SegmentExtent[] {
-    return this.#resets > 0 ? [] : extentsOf(this.repair)
+    return this.#resets > 0 ? [] : extentsOf(this.repair, this.durable, this.#journaled.storedBytes)
   }
 
   limitSegmentAge(ageMs: number): void {
@@ -115,9 +135,12 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
 
   get dirty(): boolean {
     const [head] = this.#queue
-    return (
-      head !== undefined && isReady(head) && !this.#closed && this.#failure === null && !this.#context.faults.halted
-    )
+    const isQueueReady = head !== undefined && isReady(head) && !this.#journaled.hasUnanswered
+    return (isQueueReady || this.#journaled.isCheckpointDue) && this.#isRunning
+  }
+
+  get #isRunning(): boolean {
+    return !this.#closed && this.#failure === null && !this.#context.faults.halted
   }
 
   /** Writes the last round again, before the log is used. @returns false after a fatal error */
@@ -139,7 +162,7 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
       const certain = clearsUncertain === true ? { uncertainIndex: 0, uncertainTerm: 0 } : {}
       this.#context.votes.change(this.group, { ...ballot, ...certain }, () => {
         queued.ballotDurable = true
-        if (this.dirty) this.#context.scheduler.request(this)
+        this.#dispatch()
       })
     }
     this.#enqueue(queued)
@@ -248,6 +271,7 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
   async close(): Promise<void> {
     this.#subtractPending(this.#pendingBytes)
     this.#closed = true
+    this.#journaled.close()
     this.tail.clear()
     this.repair.close()
     await this.#writer.close()
@@ -257,6 +281,20 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
   }
 
   async #flush(): Promise<void> {
+    // The journal may have taken the queue while this flush waited for its slot.
+    if (!this.dirty) return
+    const journaled = this.#journaled
+    if (journaled.isCheckpointDue || (journaled.storedBytes > 0 && this.#queue.some(changesSegments))) {
+      await journaled.writeCheckpoint(this.#ballot, this.#commit)
+      return
+    }
+    this.#isWritingQueue = true
+    await this.#writeQueue()
+    this.#isWritingQueue = false
+    this.#dispatch()
+  }
+
+  async #writeQueue(): Promise<void> {
     const [head] = this.#queue
     if (head?.kind === 'change') {
       if (!(await head.run())) return
@@ -274,16 +312,20 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
     }
     if (frames.length === 0) await new Promise<void>(resolve => this.#context.clock.later(resolve))
     else if (!(await this.#writer.append(frames, ballot, commit))) return
-    this.#ballot = ballot
-    this.#commit = commit
     this.#queue.splice(0, batch.length)
     const bytes = batch.reduce((sum, queued) => sum + queued.bytes, 0)
     this.#releaseFrames(frames, bytes)
+    if (frames.length > 0) this.#journaled.noteRound(bytes)
     // Writes without frames that became ready during this round need no round of their own.
-    const answered = [...batch, ...this.#takeReadyWithoutFrames()]
-    for (const queued of answered) {
-      this.#subtractPending(queued.bytes)
-      if (!this.#context.faults.halted) queued.done()
+    this.#answer([...batch, ...takeReadyWithoutFrames(this.#queue)])
+  }
+
+  #answer(writes: readonly QueuedWrite[]): void {
+    for (const { write, bytes, done } of writes) {
+      this.#ballot = write.ballot ?? this.#ballot
+      this.#commit = Math.max(this.#commit, write.commit)
+      this.#subtractPending(bytes)
+      if (this.#isRunning) done()
     }
   }
 
@@ -292,18 +334,6 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
     if (this.#closed) return
     this.#pendingBytes -= bytes
     this.#context.space.unqueue(bytes)
-  }
-
-  #takeReadyWithoutFrames(): QueuedWrite[] {
-    const taken: QueuedWrite[] = []
-    for (const queued of this.#queue) {
-      if (queued.kind !== 'write' || !queued.ballotDurable || queued.write.frames.length > 0) break
-      this.#ballot = queued.write.ballot ?? this.#ballot
-      this.#commit = Math.max(this.#commit, queued.write.commit)
-      taken.push(queued)
-    }
-    this.#queue.splice(0, taken.length)
-    return taken
   }
 
   /** Adds frames to memory and moves the end of the log at once. @returns their bytes */
@@ -324,16 +354,6 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
     return frames.reduce((sum, frame) => sum + frame.bytes.length, 0)
   }
 
-  /** The last entry that remains when the queue has been written, apart from entries in the queue itself. */
-  #lastKeptIndex(): number {
-    let lastKept = Number.POSITIVE_INFINITY
-    for (const queued of this.#queue) {
-      const first = queued.kind === 'write' ? queued.write.frames[0] : undefined
-      if (first !== undefined) lastKept = Math.min(lastKept, first.header.index - 1)
-    }
-    return lastKept
-  }
-
   /** The position of the log at `index`, if it is in memory. */
   #knownPosition(index: number): LogPosition | undefined {
     if (index === this.#end.index) return this.#end
@@ -342,14 +362,9 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
     return frame === undefined ? undefined : positionAfter(frame)
   }
 
-  /** Releases frames that have become durable, except those that are still queued. */
+  /** Releases frames that the segments have, except those that are still queued. */
   #releaseFrames(frames: readonly Frame[], bytes: number): void {
-    let pinnedFrom = Number.POSITIVE_INFINITY
-    for (const queued of this.#queue) {
-      const first = queued.kind === 'write' ? queued.write.frames[0] : undefined
-      if (first !== undefined) pinnedFrom = Math.min(pinnedFrom, first.header.index)
-    }
-    this.tail.pinFrom(pinnedFrom)
+    this.tail.pinFrom(Math.min(this.#journaled.firstIndex, firstQueuedIndex(this.#queue)))
     if (frames.length > 0) this.#context.tails.release(this.tail, frames.at(-1)!.header.index, bytes)
   }
 
@@ -372,6 +387,11 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
   #enqueue(operation: QueuedWrite | QueuedChange): void {
     this.#newborn = false
     this.#queue.push(operation)
+    this.#dispatch()
+  }
+
+  #dispatch(): void {
+    if (this.#isRunning && !this.#isWritingQueue) this.#journaled.takeQueue(this.#ballot, this.#commit)
     if (this.dirty) this.#context.scheduler.request(this)
   }
 

@@ -1,10 +1,12 @@
 /** Objects and limits that all groups of a store share. */
+
 import type { LogError } from '../contract/log-error.ts'
 import type { Clock, RandomFill } from '../disk/clock.ts'
 import type { Disk } from '../disk/disk.ts'
 import { listIfThere } from '../disk/disk.ts'
 import type { MarkFile } from '../files/mark-file.ts'
 import type { VoteFile } from '../files/vote-file.ts'
+import type { Journal } from '../journal/journal.ts'
 import type { FlushScheduler } from '../resources/flush-scheduler.ts'
 import type { SpaceWatch } from '../resources/space-watch.ts'
 import type { StorageFaults } from '../resources/storage-faults.ts'
@@ -33,6 +35,7 @@ export interface StoreContext {
   readonly space: SpaceWatch
   readonly votes: VoteFile
   readonly mark: MarkFile
+  readonly journal: Journal
   readonly tails: TailCache
   readonly reader: SegmentReader
   readonly writeFiles: WriteFiles

@@ -2,11 +2,16 @@
  * Lists the contents of the logs in a data folder, entry by entry, in the order of the log. Everything is verified
  * first; what fails verification is one item with its position. Only one round at a time is in memory.
  */
-import { type FrameHeader, FrameKind } from '@millrace/record'
+
+import { type Frame, type FrameHeader, FrameKind } from '@millrace/record'
+import { positionAfter } from '../contract/frame-sequence.ts'
 import { LogError } from '../contract/log-error.ts'
+import type { LogPosition } from '../contract/log-store.ts'
 import { type DiskFile, openIfThere } from '../disk/disk.ts'
+import { readMark } from '../files/mark-file.ts'
 import { ROUND_RECORD_BYTES, type RoundRecord } from '../files/round-record.ts'
 import type { SegmentHeader } from '../files/segment-header.ts'
+import { StoredJournal } from '../journal/stored-journal.ts'
 import { groupFolder, listGroups } from '../log/store-context.ts'
 import { limitPatch } from '../recovery/recovered-patches.ts'
 import type { LiveSegmentName } from '../segments/live-segments.ts'
@@ -67,18 +72,34 @@ export async function* dumpLog(path: string, options: DumpOptions = {}): AsyncGe
     const { group } = options
     if (group !== undefined && !groups.includes(group))
       throw new LogError('OUT_OF_RANGE', `${folder.path} has no group ${group}; it has ${groups.join(', ') || 'none'}`)
-    for (const each of group === undefined ? groups : [group]) yield* dumpGroup(folder, each, options.from ?? 0)
+    const journal = await StoredJournal.read(folder.disk, folder.logDir, await readMark(folder.disk, folder.logDir))
+    for (const { path: file, position } of journal.damage)
+      yield { type: 'damage', file: shownPath(folder, file), position, what: 'a record of the journal is unreadable' }
+    for (const each of group === undefined ? groups : [group])
+      yield* dumpGroup(folder, each, options.from ?? 0, journal)
   } finally {
     await folder.close()
   }
 }
 
-async function* dumpGroup(folder: OfflineFolder, group: number, from: number): AsyncGenerator<DumpItem> {
+async function* dumpGroup(
+  folder: OfflineFolder,
+  group: number,
+  from: number,
+  journal: StoredJournal,
+): AsyncGenerator<DumpItem> {
   const files = await listGroupFiles(folder.disk, groupFolder(folder.logDir, group), group)
   const first = Math.max(from, files.baseIndex + 1)
   const patches = await patchesOf(folder, files, group)
+  let end: LogPosition | undefined
   for (const name of files.segments.live)
-    if (name.limit >= first) yield* dumpSegment(folder, files.folder, group, name, first, patches)
+    if (name.limit >= first) end = yield* dumpSegment(folder, files.folder, group, name, first, patches)
+  if (end !== undefined && files.base !== null && typeof files.base !== 'string') {
+    const { generation } = files.segments.live.at(-1)!
+    const { frames } = journal.redo({ group, replicaId: files.base.replicaId, generation, end })
+    for (const { path, position, frame } of frames)
+      if (frame.header.index >= first) yield frameItem(shownPath(folder, path), position, frame)
+  }
   for (const { source } of patches) {
     const file = await folder.disk.open(source.path, 'read')
     try {
@@ -100,6 +121,7 @@ async function patchesOf({ disk }: OfflineFolder, files: GroupFiles, group: numb
   return patches
 }
 
+/** @returns the position after the last complete round, if the segment was read to its end */
 async function* dumpSegment(
   folder: OfflineFolder,
   groupDir: string,
@@ -107,22 +129,22 @@ async function* dumpSegment(
   name: LiveSegmentName,
   first: number,
   patches: readonly Patch[],
-): AsyncGenerator<DumpItem> {
+): AsyncGenerator<DumpItem, LogPosition | undefined> {
   const path = segmentPath(groupDir, name.base, name.generation)
-  const shown = path.slice(folder.path.length + 1)
+  const shown = shownPath(folder, path)
   const type = isPatched(patches, Math.max(first, name.base + 1), name.limit) ? 'repaired' : 'damage'
   const file = await openIfThere(folder.disk, path, 'read')
   if (file === null) {
     yield { type, file: shown, position: 0, what: FILE_MISSING }
-    return
+    return undefined
   }
   try {
     const header = await readSegmentHeader(file, group, name)
     if ('what' in header) {
       yield { type, file: shown, ...header }
-      return
+      return undefined
     }
-    yield* dumpRounds(folder, { path, file, header, limit: name.limit }, first, patches)
+    return yield* dumpRounds(folder, { path, file, header, limit: name.limit }, first, patches)
   } finally {
     await file.close()
   }
@@ -140,25 +162,35 @@ async function* dumpRounds(
   { path, file, header, limit }: DumpedFile,
   first: number,
   patches: readonly Patch[],
-): AsyncGenerator<DumpItem> {
-  const shown = path.slice(folder.path.length + 1)
+): AsyncGenerator<DumpItem, LogPosition | undefined> {
+  const shown = shownPath(folder, path)
   yield { type: 'segment', file: shown, limit, header }
+  let end = header.base
   for await (const step of walkRounds(file, header)) {
     if (step.kind === 'fault') {
       yield { type: typeOfFault(step, limit, patches), file: shown, ...step.fault }
       continue
     }
     const { record, frames } = step
-    if (record.firstIndex > limit) return
+    if (record.firstIndex > limit) return undefined
+    if (frames.length > 0) end = positionAfter(frames.at(-1)!)
     if (record.firstIndex + record.frameCount <= first) continue
     yield { type: 'round', file: shown, record }
     let position = record.position + ROUND_RECORD_BYTES
-    for (const { header: frame, bytes } of frames) {
-      if (frame.index >= first && frame.index <= limit)
-        yield { type: 'frame', file: shown, position, bytes: bytes.length, kind: kindName(frame.kind), header: frame }
-      position += bytes.length
+    for (const frame of frames) {
+      if (frame.header.index >= first && frame.header.index <= limit) yield frameItem(shown, position, frame)
+      position += frame.bytes.length
     }
   }
+  return end
+}
+
+function frameItem(file: string, position: number, { header, bytes }: Frame): DumpedFrame {
+  return { type: 'frame', file, position, bytes: bytes.length, kind: kindName(header.kind), header }
+}
+
+function shownPath(folder: OfflineFolder, path: string): string {
+  return path.slice(folder.path.length + 1)
 }
 
 function typeOfFault(

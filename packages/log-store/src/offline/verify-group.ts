@@ -3,8 +3,10 @@
  * and the end of its log compared with the mark. Uses the decisions of recovery, so that a log is intact here exactly
  * if a start would lose nothing.
  */
-import type { BaseRecord, LogPosition } from '../contract/log-store.ts'
+
+import type { BaseRecord } from '../contract/log-store.ts'
 import type { BaseFile } from '../files/base-file.ts'
+import type { Redo } from '../journal/stored-journal.ts'
 import { groupFolder } from '../log/store-context.ts'
 import { judgeEnd, judgeReplica } from '../recovery/recovery-table.ts'
 import type { LiveSegmentName } from '../segments/live-segments.ts'
@@ -45,10 +47,22 @@ export async function verifyGroup(context: VerifyContext, group: number, evidenc
     before = segment
   }
   if (base === null) return
-  findings.extents.push({ group, baseIndex: base.index, lastIndex: lastIndexOf(files, base, before) })
+  const redo = evidence.journal.redo({
+    group,
+    replicaId: evidence.slots.get(group)?.replicaId ?? 0,
+    generation: before?.header.generation ?? base.voidBelow,
+    end: before === null || before.scan.last.index < base.index ? base : before.scan.last,
+  })
+  findings.counts.frames += redo.frames.length
+  const isEmpty = files.segments.live.length === 0
+  findings.extents.push({ group, baseIndex: base.index, lastIndex: isEmpty || before?.whole ? redo.end.index : null })
   await verifyBase(context, `${folder}/base`, base, checked)
-  if (before !== null) verifyLastSegment(context, before, patches, base, group, evidence)
-  else if (files.segments.live.length === 0) verifyEmptyLog(context, folder, base, group, evidence)
+  if (before !== null) verifyLastSegment(context, before, patches, base, group, { ...evidence, redo })
+  else if (isEmpty) verifyEmptyLog(context, folder, base, group, { ...evidence, redo })
+}
+
+interface GroupEvidence extends NodeEvidence {
+  readonly redo: Redo
 }
 
 /** Reports a missing segment that a later one continues. */
@@ -63,11 +77,6 @@ function reportMissing(
   if (isPatched(patches, first, limit))
     findings.repairedBy(path, 0, `${FILE_MISSING}; entries ${first} to ${limit} are in patches`)
   else findings.damaged(path, 0, `${FILE_MISSING}; entries ${first} to ${limit} are missing`)
-}
-
-function lastIndexOf({ segments }: GroupFiles, base: BaseRecord, last: CheckedSegment | null): number | null {
-  if (segments.live.length === 0) return base.index
-  return last?.whole === true ? Math.max(base.index, last.scan.last.index) : null
 }
 
 /** @returns the base record to compare with, null if there is none, `gone` if there is nothing to verify */
@@ -144,7 +153,7 @@ function verifyLastSegment(
   patches: readonly Patch[],
   base: BaseRecord,
   group: number,
-  evidence: NodeEvidence,
+  evidence: GroupEvidence,
 ): void {
   const { findings, logDir } = context
   const { header, scan, path } = segment
@@ -156,7 +165,7 @@ function verifyLastSegment(
   }
   const slot = evidence.slots.get(group)
   const votedTerm = slot?.term ?? Number.POSITIVE_INFINITY
-  if (newest !== null && newest.term > votedTerm)
+  if (Math.max(newest?.term ?? 0, evidence.redo.ballotTerm) > votedTerm)
     findings.damaged(
       `${logDir}/votes`,
       0,
@@ -164,7 +173,7 @@ function verifyLastSegment(
     )
   if (!segment.whole) return
   verifyConfiguration(context, segment, patches, base)
-  const ended: LogPosition = last.index < base.index ? base : last
+  const ended = evidence.redo.end
   const endsClean = stop.kind === 'end'
   const found = {
     generation: header.generation,
@@ -174,11 +183,9 @@ function verifyLastSegment(
     endsClean,
   }
   reportEnd(context, path, { position, what }, found, group, evidence)
-  if (stop.kind === 'incomplete' && !isBelowMark(found, group, evidence)) {
-    findings.note(
-      path,
-      `byte ${position}: ${what}; an incomplete last round, which was never acknowledged and will be dropped`,
-    )
+  if (stop.kind === 'incomplete' && !isBelowMark(found, evidence)) {
+    const fate = evidence.redo.frames.length > 0 ? 'the journal replaces' : 'was never acknowledged and will be dropped'
+    findings.note(path, `byte ${position}: ${what}; an incomplete last round, which ${fate}`)
   }
 }
 
@@ -187,7 +194,7 @@ function verifyEmptyLog(
   folder: string,
   base: BaseRecord,
   group: number,
-  evidence: NodeEvidence,
+  evidence: GroupEvidence,
 ): void {
   const found = { generation: base.voidBelow, lastIndex: base.index, lastTerm: base.term, position: 0, endsClean: true }
   reportEnd(context, folder, { position: 0, what: 'there is no segment' }, found, group, evidence)
@@ -201,10 +208,10 @@ function reportEnd(
   { position, what }: { readonly position: number; readonly what: string },
   found: FoundEnd,
   group: number,
-  evidence: NodeEvidence,
+  evidence: GroupEvidence,
 ): void {
-  const mark = evidence.mark?.entries.get(group)
-  if (isBelowMark(found, group, evidence)) {
+  const mark = evidence.redo.promised
+  if (isBelowMark(found, evidence)) {
     const known = `entry ${mark?.lastIndex}, generation ${mark?.generation}, is known to have been durable`
     findings.damaged(path, position, `${what}; the log ends at entry ${found.lastIndex}, but ${known}`)
   } else if (judgeEnd(found, mark, evidence.mark?.clean ?? false) === 'contradiction') {
@@ -222,8 +229,8 @@ function reportEnd(
     )
 }
 
-function isBelowMark(found: FoundEnd, group: number, { mark }: NodeEvidence): boolean {
-  return judgeEnd(found, mark?.entries.get(group), mark?.clean ?? false) === 'uncertain'
+function isBelowMark(found: FoundEnd, { mark, redo }: GroupEvidence): boolean {
+  return judgeEnd(found, redo.promised, mark?.clean ?? false) === 'uncertain'
 }
 
 /** The configuration that the last round names must be in the segment, in its header, or in a patch. */

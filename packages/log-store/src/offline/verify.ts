@@ -2,12 +2,14 @@
  * Verifies a data folder that no process uses: every checksum in the files of this package, and whether the files
  * agree. Reads everything once, changes nothing, and continues after damage.
  */
+
 import { LogError } from '../contract/log-error.ts'
 import { isClaimName } from '../data-folder/folder-claim.ts'
 import { LOG_FOLDER, SNAPSHOTS_FOLDER } from '../data-folder/folder-layout.ts'
 import { LOCK_FILE_NAME, OWNER_FILE_NAME } from '../data-folder/folder-lock.ts'
 import { type FolderIdentity, IDENTITY_FILE_NAME, readIdentity } from '../data-folder/identity-file.ts'
 import { errnoOf, openIfThere } from '../disk/disk.ts'
+import { JOURNAL_FOLDER } from '../files/journal-record.ts'
 import { MARK_FILE_NAMES } from '../files/mark-file.ts'
 import { VOTE_FILE_NAME } from '../files/vote-file.ts'
 import { listGroups } from '../log/store-context.ts'
@@ -17,6 +19,7 @@ import { type Damage, Findings, type LogExtent, type Remark, type VerifyCounts }
 import { listSorted, type OfflineFolder, openOffline } from './offline-folder.ts'
 import type { VerifyContext } from './verify-context.ts'
 import { verifyGroup } from './verify-group.ts'
+import { verifyJournal } from './verify-journal.ts'
 import { verifyMark } from './verify-mark.ts'
 import { verifySnapshots } from './verify-snapshots.ts'
 import { verifyVotes } from './verify-votes.ts'
@@ -30,7 +33,7 @@ const KNOWN_HERE: ReadonlySet<string> = new Set([
   SNAPSHOTS_FOLDER,
   'lost+found',
 ])
-const KNOWN_IN_LOG: ReadonlySet<string> = new Set([VOTE_FILE_NAME, ...MARK_FILE_NAMES, 'groups'])
+const KNOWN_IN_LOG: ReadonlySet<string> = new Set([VOTE_FILE_NAME, ...MARK_FILE_NAMES, JOURNAL_FOLDER, 'groups'])
 /** Folders whose files belong to no log. */
 const KEPT_IN_LOG: ReadonlyMap<string, string> = new Map([
   [TRASH_FOLDER, 'removed files, deleted after a delay'],
@@ -109,8 +112,9 @@ async function verifyFolder(
   const mark = await verifyMark(context)
   const cleanStop = mark?.clean ?? false
   const slots = await verifyVotes(context, cleanStop)
+  const journal = await verifyJournal(context, mark)
   const groups = new Set([...(await listGroups(disk, logDir)), ...slots.keys()])
-  for (const group of [...groups].sort((a, b) => a - b)) await verifyGroup(context, group, { mark, slots })
+  for (const group of [...groups].sort((a, b) => a - b)) await verifyGroup(context, group, { mark, slots, journal })
   await verifySnapshots(context, path)
   await listNotChecked(context, path, new Set(beside.map(({ name }) => name)))
   for (const each of beside) {

@@ -2,7 +2,7 @@
  * The decisions of recovery, as pure functions of what was found. They follow the tables in
  * docs/internals/log-format.md, "Recovery", row by row. Nothing else decides what damage means.
  */
-import type { Hole } from '../contract/log-store.ts'
+import type { Hole, LogPosition } from '../contract/log-store.ts'
 import type { MarkEntry } from '../files/mark-file.ts'
 import type { SegmentHeader } from '../files/segment-header.ts'
 import { ReplicaState, type VoteSlot } from '../files/vote-slot.ts'
@@ -99,4 +99,22 @@ export function judgeEnd(found: EndEvidence, mark: MarkEntry | undefined, cleanS
   if (found.lastIndex > mark.lastIndex) return 'rewriteLastRound'
   if (found.lastTerm !== mark.lastTerm) return 'contradiction'
   return cleanStop && found.endsClean && found.position === mark.position ? 'writeOn' : 'newGeneration'
+}
+
+/**
+ * The uncertain end to store; null if nothing is lost, or the slot has a later one already.
+ *
+ * @param lost the durable end that the log does not reach
+ * @param unattributedLoss so many more entries may have been in damaged records of the journal
+ */
+export function judgeUncertainEnd(
+  slot: VoteSlot,
+  last: LogPosition,
+  lost: MarkEntry | undefined,
+  unattributedLoss: number,
+): { readonly index: number; readonly term: number } | null {
+  if (lost === undefined && unattributedLoss === 0) return null
+  const index = (lost?.lastIndex ?? last.index) + unattributedLoss
+  const term = Math.max(lost?.lastTerm ?? last.term, unattributedLoss > 0 ? slot.term : 0)
+  return (term - slot.uncertainTerm || index - slot.uncertainIndex) > 0 ? { index, term } : null
 }

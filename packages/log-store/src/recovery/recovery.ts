@@ -3,6 +3,7 @@
  * mean. The only files that it changes or removes are those that no longer count: unfinished ones, whose names end in
  * `.new`, and void segments, which go to the trash.
  */
+
 import { LogError, REPLACE_NODE_ADVICE } from '../contract/log-error.ts'
 import type { BaseRecord, LogPosition, RecoveredLog } from '../contract/log-store.ts'
 import { type Disk, listIfThere } from '../disk/disk.ts'
@@ -10,6 +11,7 @@ import { readBaseFile } from '../files/base-file.ts'
 import type { MarkEntry } from '../files/mark-file.ts'
 import { segmentFileName } from '../files/segment-header.ts'
 import type { VoteSlot } from '../files/vote-slot.ts'
+import type { Redo, StoredJournal } from '../journal/stored-journal.ts'
 import type { LogState, RecoveredGroup, Rewrite } from '../log/log-state.ts'
 import { discardSegment } from '../log/segment-trash.ts'
 import { groupFolder, type StoreContext } from '../log/store-context.ts'
@@ -19,7 +21,7 @@ import type { SegmentScan } from '../segments/segment-scanner.ts'
 import { TermRuns } from '../segments/term-runs.ts'
 import { recoverConfigurations } from './recovered-configurations.ts'
 import { recoverPatches } from './recovered-patches.ts'
-import { type EndEvidence, judgeEnd, judgeNewest, judgeReplica } from './recovery-table.ts'
+import { type EndEvidence, judgeEnd, judgeNewest, judgeReplica, judgeUncertainEnd } from './recovery-table.ts'
 import { recoverSealed, segmentFrom } from './sealed-segments.ts'
 import { type ScannedSegment, scanFile } from './segment-scans.ts'
 
@@ -36,6 +38,7 @@ export type GroupRecovery =
 export interface StopEvidence {
   readonly mark: MarkEntry | undefined
   readonly cleanStop: boolean
+  readonly journal: StoredJournal
 }
 
 /** Recovers a group, or returns the reason why it must not run. */
@@ -115,25 +118,29 @@ async function recoverLog(
   const { patches, dead: deadPatches } = await recoverPatches(context, folder, group, base, names)
   for (const patch of patches) terms.addPatch(patch)
   const round = scan?.lastRound ?? null
-  const votedTerm = scan?.newest?.term ?? 0
+  const found = endEvidenceOf(end, lastSegment, scan, base)
+  const redo = evidence.journal.redo({ group, replicaId: slot.replicaId, generation: found.generation, end })
+  const last = redo.end
+  for (const { frame } of redo.frames) terms.add(frame.header.index, frame.header.term)
+  const votedTerm = Math.max(scan?.newest?.term ?? 0, redo.ballotTerm)
   if (votedTerm > slot.term) {
     return replicaLost(
       `${folder}: the vote file is older than the log (term ${slot.term}, the log was written in ${votedTerm})`,
     )
   }
-  const verdict = judgeEnd(endEvidenceOf(end, lastSegment, scan, base), evidence.mark, evidence.cleanStop)
+  const verdict = judgeEnd({ ...found, lastIndex: last.index, lastTerm: last.term }, redo.promised, evidence.cleanStop)
   if (verdict === 'contradiction')
-    throw damaged(folder, `entry ${end.index} has term ${end.term}, but the mark has another term for it`)
-  const commit = Math.max(base.index, Math.min(scan?.newest?.commit ?? 0, end.index))
+    throw damaged(folder, `entry ${last.index} has term ${last.term}, but the mark has another term for it`)
+  const commit = Math.max(base.index, Math.min(Math.max(scan?.newest?.commit ?? 0, redo.commit), last.index))
   if (lastSegment !== undefined && scan !== null) setLastSegmentEnd(lastSegment, scan, end)
   const parts = { base, segments, patches, durable: end }
   const { configurations, unread } = await recoverConfigurations(context, parts, scan, commit)
   const dead = [...named.dead.map(name => segmentPath(folder, name.base, name.generation)), ...deadPatches]
   for (const path of dead) await discardSegment(context, group, path)
-  const rewrites = verdict === 'rewriteLastRound' && end.index > base.index
-  const rewrite = rewrites ? removeLastRound(lastSegment!, scan, base) : null
-  const { mark } = evidence
-  const newUncertainEnd = verdict === 'uncertain' ? { index: mark!.lastIndex, term: mark!.lastTerm } : null
+  const rewrites = (verdict === 'rewriteLastRound' || redo.isJournaled) && end.index > base.index
+  const rewrite = withRedo(rewrites ? removeLastRound(lastSegment!, scan, base) : null, end, redo)
+  const lost = verdict === 'uncertain' ? redo.promised : undefined
+  const newUncertainEnd = judgeUncertainEnd(slot, last, lost, evidence.journal.unattributedLoss)
   const ballot = { term: slot.term, vote: slot.vote }
   const state: LogState = {
     group,
@@ -149,18 +156,18 @@ async function recoverLog(
     commit,
     // The file of the newest segment may be missing. If someone restores it, it must not have the same generation as
     // the next one.
-    generation: Math.max(named.highestGeneration, newUncertainEnd === null ? 0 : mark!.generation),
+    generation: Math.max(named.highestGeneration, lost?.generation ?? 0),
     roundNumber: round?.record.number ?? 0,
-    closedByRecovery: verdict !== 'writeOn' && lastSegment !== undefined,
+    closedByRecovery: (verdict !== 'writeOn' || redo.isJournaled) && lastSegment !== undefined,
   }
   const uncertainUntil = newUncertainEnd ?? uncertainEndOf(slot)
   const recovered: RecoveredLog = {
     replicaId: slot.replicaId,
     base,
-    last: end,
+    last,
     ballot,
     commit,
-    terms: terms.within(base.index, end.index),
+    terms: terms.within(base.index, last.index),
     configurations,
     ...(unread === 0 ? {} : { unreadConfiguration: unread }),
     ...(uncertainUntil === null ? {} : { uncertainUntil }),
@@ -255,6 +262,12 @@ function removeLastRound(segment: Segment, scan: SegmentScan | null, base: BaseR
   segment.limit = before.index
   segment.framesEnd = round.framesEndBefore
   return { frames: round.frames.filter(frame => frame.header.index > before.index), before }
+}
+
+/** One round takes both: its new generation voids the journal's frames in the same step that stores them. */
+function withRedo(lastRound: Rewrite | null, end: LogPosition, redo: Redo): Rewrite | null {
+  const frames = [...(lastRound?.frames ?? []), ...redo.frames.map(({ frame }) => frame)]
+  return frames.length === 0 ? null : { frames, before: lastRound?.before ?? end }
 }
 
 function replicaLost(what: string): GroupRecovery {

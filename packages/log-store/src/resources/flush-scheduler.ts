@@ -60,6 +60,11 @@ export class FlushScheduler {
     await new Promise<void>(start => this.#enqueue({ task, start }))
   }
 
+  /** Whether several tasks run or wait. */
+  get isContended(): boolean {
+    return this.#known.size > 1
+  }
+
   /** Milliseconds since the oldest running flush started; 0 if none is running. */
   stuckMs(): number {
     const [oldest] = this.#running.values()

@@ -18,9 +18,10 @@ class Pair {
   readonly source = new TestLog(GROUP, testBase())
   /** Entries at or below this index are never replaced. */
   commit = 1
+  journal: { savedWritesMin: number; fileBytesMax: number } | undefined
 
   async start(): Promise<void> {
-    this.segmented = await openOn(this.disk)
+    this.segmented = await openOn(this.disk, { journal: this.journal })
     const replica = { replicaId: 1, base: testBase() }
     this.logs = [await this.memory.create(GROUP, replica), await this.segmented.create(GROUP, replica)]
   }
@@ -34,7 +35,7 @@ class Pair {
     if (how === 'stop') await this.segmented.close()
     if (how === 'kill') this.disk = this.disk.kill()
     if (how === 'power') this.disk = this.disk.losePower()
-    this.segmented = await openOn(this.disk)
+    this.segmented = await openOn(this.disk, { journal: this.journal })
     expect(this.segmented.refused()).toEqual([])
     this.logs = [this.memory.groups()[0]!, this.segmented.groups()[0]!]
     const [expected, found] = this.logs
@@ -146,14 +147,19 @@ test('the segmented log equals the log in memory', { tags: ['slow'] }, async () 
     { arbitrary: compare, weight: 2 },
   )
   await fc.assert(
-    fc.asyncProperty(fc.array(operation, { minLength: 5, maxLength: 40, size: 'max' }), async operations => {
-      const pair = new Pair()
-      await pair.start()
-      for (const run of operations) await run(pair)
-      await pair.compare()
-      await pair.reopen('power')
-      await pair.compare()
-    }),
+    fc.asyncProperty(
+      fc.array(operation, { minLength: 5, maxLength: 40, size: 'max' }),
+      fc.boolean(),
+      async (operations, hasJournal) => {
+        const pair = new Pair()
+        if (hasJournal) pair.journal = { savedWritesMin: 0, fileBytesMax: 40_000 }
+        await pair.start()
+        for (const run of operations) await run(pair)
+        await pair.compare()
+        await pair.reopen('power')
+        await pair.compare()
+      },
+    ),
     { numRuns: 150 },
   )
 })

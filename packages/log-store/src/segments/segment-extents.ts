@@ -1,11 +1,16 @@
 /** Describes the segments of a log without reading them, so that callers can decide how much of it to trim. */
-import type { SegmentExtent } from '../contract/log-store.ts'
+import type { LogPosition, SegmentExtent } from '../contract/log-store.ts'
 import { alignToSector } from '../files/format.ts'
 import type { SegmentHeader } from '../files/segment-header.ts'
 import type { LogParts } from './log-pieces.ts'
 import type { Segment } from './segment.ts'
 
-export function extentsOf({ segments, patches, base, durable }: LogParts): readonly SegmentExtent[] {
+/** @param durable includes the entries in the journal, which count for the newest segment with `journaledBytes` */
+export function extentsOf(
+  { segments, patches, base }: LogParts,
+  durable: LogPosition,
+  journaledBytes: number,
+): readonly SegmentExtent[] {
   return segments.map((segment, at) => {
     const first = segment.header.base.index
     const next = segments[at + 1]?.header
@@ -13,12 +18,13 @@ export function extentsOf({ segments, patches, base, durable }: LogParts): reado
     const repairs = patches.filter(
       ({ source: { header } }) => first <= header.base.index && header.base.index < last.index,
     )
+    const ownBytes = readableBytes(segment, next) + (next === undefined ? journaledBytes : 0)
     return {
       firstIndex: Math.max(first, base.index) + 1,
       lastIndex: last.index,
       nextOffset: last.nextOffset,
       newestTimestamp: last.timestamp,
-      bytes: repairs.reduce((bytes, { source }) => bytes + source.end, readableBytes(segment, next)),
+      bytes: repairs.reduce((bytes, { source }) => bytes + source.end, ownBytes),
     }
   })
 }

@@ -10,7 +10,7 @@ import { Fifo, type Frame } from '@millrace/record'
 import type { Clock } from '../disk/clock.ts'
 
 /** Estimated size of the objects that belong to a frame, in addition to its bytes. */
-const FRAME_OVERHEAD_BYTES = 400
+export const FRAME_OVERHEAD_BYTES = 400
 /** Runs of one group are merged up to this size, so that small rounds do not need a run each. */
 const RUN_BYTES = 65_536
 /** The time that one run may span. */

@@ -3,8 +3,10 @@
  * share: flush slots, vote file, mark, tail cache, readers and trash.
  *
  * When it starts, each of these steps is durable before the next: the mark says "not clean"; after an unclean stop, all
- * votes are written again; uncertain ends are stored; last rounds are written again. Only then can the groups be used.
+ * votes are written again; uncertain ends are stored; last rounds are written again, with the frames of the journal; the
+ * journal is removed. Only then can the groups be used.
  */
+
 import { asError, LogError } from '../contract/log-error.ts'
 import type { GroupLog, LogStore, LogStoreStats, NewReplica } from '../contract/log-store.ts'
 import { errnoOf } from '../disk/disk.ts'
@@ -13,6 +15,7 @@ import { writeBaseFile } from '../files/base-file.ts'
 import type { Mark } from '../files/mark-file.ts'
 import type { VoteFile } from '../files/vote-file.ts'
 import { ReplicaState } from '../files/vote-slot.ts'
+import { StoredJournal } from '../journal/stored-journal.ts'
 import type { RecoveredGroup } from '../log/log-state.ts'
 import { SegmentedGroupLog } from '../log/segmented-group-log.ts'
 import { groupFolder, listGroups, type StoreContext } from '../log/store-context.ts'
@@ -77,6 +80,7 @@ class SegmentedLogStore implements LogStore {
     }
     shared.disk.waitMs = Number.POSITIVE_INFINITY
     store.#startCheck(options)
+    if (options.journal !== undefined) store.allowJournal()
     return store
   }
 
@@ -129,15 +133,19 @@ class SegmentedLogStore implements LogStore {
     this.#damageFound = found
   }
 
+  allowJournal(): void {
+    this.#context.journal.allow()
+  }
+
   stats(): LogStoreStats {
-    const { faults, counters, scheduler } = this.#context
+    const { faults, counters, scheduler, journal } = this.#context
     const { fsyncs, fsyncMsTotal } = faults.syncStats
     const { bytesWritten } = counters
     return {
       fsyncs,
       fsyncMsTotal,
       bytesWritten,
-      stuckMs: scheduler.stuckMs(),
+      stuckMs: Math.max(scheduler.stuckMs(), journal.stuckMs),
       diskFreeBytes: this.#context.space.freeBytes,
       diskSizeBytes: this.#context.space.sizeBytes,
       ...(this.#check !== null && { storedData: this.#check.progress }),
@@ -153,6 +161,7 @@ class SegmentedLogStore implements LogStore {
     this.#context.space.stop()
     trash.stop()
     if (this.#check !== null) await faults.orHalted(this.#check.stop())
+    await this.#context.journal.close()
     const groups = [...this.#groups.values()]
     await faults.orHalted(Promise.all(groups.map(log => log.idle())))
     for (const log of groups) await log.close()
@@ -200,19 +209,37 @@ class SegmentedLogStore implements LogStore {
     await mark.write(false)
     await trash.open()
     if (!cleanStop) await votes.rewriteAll()
+    const journal = await StoredJournal.read(disk, this.#dir, found)
     const groups = new Set(await listGroups(disk, this.#dir))
     for (const slot of votes.slots()) groups.add(slot.group)
     for (const group of [...groups].sort((a, b) => a - b)) {
       const recovery = await recoverGroup(this.#context, this.#dir, group, {
         mark: found?.entries.get(group),
         cleanStop,
+        journal,
       })
       if (recovery.kind === 'log' && !cleanStop) await disk.syncFolder(groupFolder(this.#dir, group))
       await this.#addRecovered(group, recovery)
     }
+    await this.#takeOverJournal(journal)
     if (cleanStop) return
     await disk.syncFolder(`${this.#dir}/groups`)
     await disk.syncFolder(this.#dir)
+  }
+
+  async #takeOverJournal(stored: StoredJournal): Promise<void> {
+    const { journal, votes, onProblem } = this.#context
+    for (const { path, position } of stored.damage)
+      onProblem(new LogError('DAMAGED', `${path}: the record at byte ${position} is unreadable`))
+    // A refused group may open at a later start, when the mark has moved past the loss.
+    for (const { group, term } of votes.slots())
+      if (stored.unattributedLoss > 0 && this.#refused.has(group))
+        await this.#changeSlot(group, { uncertainIndex: Number.MAX_SAFE_INTEGER, uncertainTerm: term })
+    const uncertain = this.groups().filter(({ recovered }) => recovered.uncertainUntil !== undefined)
+    await journal.takeOver(
+      stored,
+      [...this.refused(), ...uncertain].map(({ group }) => group),
+    )
   }
 
   async #addRecovered(group: number, recovery: GroupRecovery): Promise<void> {
@@ -250,11 +277,9 @@ class SegmentedLogStore implements LogStore {
       throw new LogError('REPLICA_LOST', `replica ${replicaId} of group ${group} was dropped; use a new replica id`)
     }
     if (slot !== undefined) {
-      // The mark may still describe the dropped replica, which must not affect the new one. It is written twice because
-      // it has two copies, and the old one would count if the other were damaged.
+      // The mark may still describe the dropped replica, which must not affect the new one.
       mark.forget(group)
-      await mark.write(false)
-      await mark.write(false)
+      await mark.writeBothCopies()
     }
     const first = { ...ballot, uncertainIndex: 0, uncertainTerm: 0 }
     await this.#changeSlot(group, { replicaId, state: ReplicaState.intended, ...first })
@@ -272,8 +297,9 @@ class SegmentedLogStore implements LogStore {
   async #dropReplica(group: number, log: SegmentedGroupLog | undefined): Promise<void> {
     const { mark, trash, disk, votes } = this.#context
     await log?.abandon()
-    await log?.close()
     if (votes.slotOf(group) !== undefined) await this.#changeSlot(group, { state: ReplicaState.dropped })
+    // Only now may the journal discard the replica's frames.
+    await log?.close()
     mark.forget(group)
     await trash.take(groupFolder(this.#dir, group), `group-${group}`)
     await disk.syncFolder(`${this.#dir}/groups`)

@@ -1,6 +1,7 @@
 /**
  * Creates what all groups of a store share: the vote file, the mark, limits on the use of the disk, caches and the trash.
  */
+
 import { dirname } from 'node:path'
 import { systemClock, systemRandom } from '../disk/clock.ts'
 import { nodeDisk } from '../disk/node-disk.ts'
@@ -9,6 +10,7 @@ import { withUnreadableSectors } from '../disk/unreadable-sectors.ts'
 import type { Mark } from '../files/mark-file.ts'
 import { MarkFile, readMark } from '../files/mark-file.ts'
 import { VoteFile } from '../files/vote-file.ts'
+import { Journal } from '../journal/journal.ts'
 import type { StoreContext, StoreLimits } from '../log/store-context.ts'
 import { Ballast } from '../resources/ballast.ts'
 import { FlushScheduler } from '../resources/flush-scheduler.ts'
@@ -87,6 +89,7 @@ export async function openSharedParts(
     const lastMark = await readMark(disk, dir)
     votes = await VoteFile.open(disk, dir, faults, scheduler)
     const mark = await MarkFile.open(disk, dir, lastMark, clock, scheduler, faults)
+    const counters = { bytesWritten: 0 }
     const context: StoreContext = {
       disk,
       clock,
@@ -96,12 +99,13 @@ export async function openSharedParts(
       space,
       votes,
       mark,
+      journal: new Journal({ disk, clock, random, faults, space, mark, counters, storeFolder: dir }, options.journal),
       tails: new TailCache(options.tailCacheBytesMax ?? 32 * MIB, clock),
       reader: new SegmentReader(disk, readFiles, onProblem),
       writeFiles,
       trash,
       limits,
-      counters: { bytesWritten: 0 },
+      counters,
       refuse,
       onProblem,
     }

@@ -1,7 +1,9 @@
 /** Options of the `LogStore` on files. */
+
 import type { LogError } from '../contract/log-error.ts'
 import type { Clock, RandomFill } from '../disk/clock.ts'
 import type { Disk } from '../disk/disk.ts'
+import type { JournalLimits } from '../journal/journal.ts'
 import type { StoreLimits } from '../log/store-context.ts'
 import type { SpaceChange } from '../resources/space-watch.ts'
 
@@ -26,6 +28,8 @@ export interface SegmentedLogStoreOptions extends Partial<StoreLimits> {
   readonly diskReserveBytes?: number
   /** Space held back for a quota that is used up, a multiple of 1 MiB. Default 0: none. */
   readonly ballastBytes?: number
+  /** Experimental: allows the journal from the start, with these limits. Default: none until `LogStore.allowJournal`. */
+  readonly journal?: Partial<JournalLimits> | undefined
   /** Flushes that may run at the same time. Default 2. */
   readonly flushSlots?: number
   /** Reads from disk that may run at the same time. Default 2. */

@@ -16,17 +16,21 @@ import { TestLog, testBase } from './test-log.ts'
 const REPLICA = 9
 
 /** The options with which every process of an exploration opens the store. */
-export type CrashOptions = Pick<SegmentedLogStoreOptions, 'recoveryScanBytesMin' | 'segmentBytesMax' | 'trashKeepMs'>
+export type CrashOptions = Pick<
+  SegmentedLogStoreOptions,
+  'recoveryScanBytesMin' | 'segmentBytesMax' | 'trashKeepMs' | 'journal'
+>
 
 /**
  * Depend on the seed: recovery reads whole segments or as little as possible; segments are small or prepare space for
- * many rounds; trimmed segments are reused soon or kept.
+ * many rounds; trimmed segments are reused soon or kept; the journal is off, or on with short-lived files.
  */
 export function crashOptions(seed: number): CrashOptions {
   return {
     recoveryScanBytesMin: seed % 2 === 0 ? 0 : 1 << 20,
     segmentBytesMax: seed % 4 < 2 ? 3_000 : 20_000,
     trashKeepMs: seed % 3 === 2 ? 600_000 : 1,
+    journal: seed % 5 < 2 ? undefined : { savedWritesMin: 0, fileMs: 2_000 },
   }
 }
 
@@ -153,9 +157,26 @@ export type WorkloadName =
   | 'reset below the end'
   | 'restart'
   | 'roll and trim'
+  | 'small writes'
 
 const WORKLOADS: Readonly<Record<WorkloadName, readonly Step[]>> = {
   append: [append(1, 10), append(2, 600), together(append(1, 10), append(3, 300), append(1, 2_000)), append(1, 10)],
+  'small writes': [
+    each(6, 10),
+    together(append(1, 10), append(1, 5_000), vote(2), append(1, 10)),
+    each(2, 10),
+    each(2, 10),
+    each(4, 10),
+    together(append(1, 10), reset(-1), append(1, 10)),
+    each(2, 10),
+    replace(1),
+    each(2, 10),
+    trim(4),
+    each(3, 10),
+    drop,
+    createReplica(REPLICA + 1),
+    each(3, 10),
+  ],
   roll: [append(2, 1_000), configure, append(1, 1_500), append(2, 1_000), append(1, 2_500), append(1, 1), append(1, 1)],
   truncate: [
     append(3, 200),

@@ -1,0 +1,127 @@
+/** File names and records of the journal. Layout: docs/internals/log-format.md, "Journal". */
+import { crc32, type Frame } from '@millrace/record'
+import { getU64, hex16, Magic, openStructure, sealStructure, setU64, startStructure, viewOf } from './format.ts'
+
+export const JOURNAL_FOLDER = 'journal'
+/** Records start at multiples of this size, so that one bad block of a disk damages only one of them. */
+export const JOURNAL_BLOCK_BYTES = 4_096
+/** The most bytes of frames in one record. */
+export const JOURNAL_FRAMES_BYTES_MAX = 1_048_576
+const HEADER_BYTES = 48
+const CLAIM_BYTES = 56
+
+/** States that the log of a replica is durable up to an entry. */
+export interface JournalClaim {
+  readonly group: number
+  readonly replicaId: number
+  /** The generation of the replica's newest segment. */
+  readonly generation: number
+  readonly lastIndex: number
+  readonly lastTerm: number
+  readonly ballotTerm: number
+  readonly commit: number
+}
+
+export interface JournalWrite {
+  readonly claim: JournalClaim
+  readonly frames: readonly Frame[]
+  /** The total length of the frames. */
+  readonly bytes: number
+}
+
+export interface StoredClaim extends JournalClaim {
+  /** Encoded. Empty if the claim is repeated from the previous record. */
+  readonly frames: Uint8Array
+  /** The position of the frames in the file. */
+  readonly position: number
+}
+
+export interface JournalRecord {
+  readonly number: number
+  readonly end: number
+  /** Null: only the header is valid, which still proves that the records before it were durable. */
+  readonly claims: readonly StoredClaim[] | null
+}
+
+export function journalFileName(number: number, salt: Uint8Array): string {
+  return `${hex16(number)}-${Buffer.from(salt).toString('hex')}`
+}
+
+export function parseJournalFileName(name: string): { readonly number: number; readonly salt: Uint8Array } | null {
+  const match = /^([0-9a-f]{16})-([0-9a-f]{16})$/.exec(name)
+  return match && { number: Number.parseInt(match[1]!, 16), salt: Buffer.from(match[2]!, 'hex') }
+}
+
+/** @param previous the claims of the previous record, which tell what was lost if that one is damaged */
+export function encodeJournalRecord(
+  { number, salt, position }: { readonly number: number; readonly salt: Uint8Array; readonly position: number },
+  previous: readonly JournalClaim[],
+  writes: readonly JournalWrite[],
+): Uint8Array {
+  const end = writes.reduce((sum, { bytes }) => sum + CLAIM_BYTES + bytes, HEADER_BYTES + previous.length * CLAIM_BYTES)
+  const record = new Uint8Array(alignToBlock(end))
+  const view = startStructure(record, Magic.journal)
+  let at = HEADER_BYTES
+  for (const claim of previous) at = writeClaim(view, at, claim, 0)
+  for (const { claim, frames, bytes } of writes) {
+    at = writeClaim(view, at, claim, bytes)
+    for (const frame of frames) {
+      record.set(frame.bytes, at)
+      at += frame.bytes.length
+    }
+  }
+  view.setUint32(8, end, true)
+  record.set(salt, 16)
+  setU64(view, 24, number)
+  setU64(view, 32, position)
+  view.setUint32(40, crc32(record.subarray(HEADER_BYTES, end)), true)
+  sealStructure(record.subarray(0, HEADER_BYTES))
+  return record
+}
+
+/** @returns null unless a record of this file starts at the position */
+export function decodeJournalRecord(file: Uint8Array, salt: Uint8Array, position: number): JournalRecord | null {
+  const header = openStructure(file.subarray(position), HEADER_BYTES, Magic.journal)
+  if (typeof header === 'string' || getU64(header, 32) !== position) return null
+  if (Buffer.compare(file.subarray(position + 16, position + 24), salt) !== 0) return null
+  const end = position + header.getUint32(8, true)
+  const place = { number: getU64(header, 24), end: alignToBlock(end) }
+  const body = file.subarray(position + HEADER_BYTES, end)
+  if (end > file.length || crc32(body) !== header.getUint32(40, true)) return { ...place, claims: null }
+  const claims: StoredClaim[] = []
+  for (let at = position + HEADER_BYTES; at < end; at += CLAIM_BYTES + claims.at(-1)!.frames.length)
+    claims.push(readClaim(file, at))
+  return { ...place, claims }
+}
+
+function writeClaim(view: DataView, at: number, claim: JournalClaim, framesLength: number): number {
+  setU64(view, at, claim.group)
+  setU64(view, at + 8, claim.replicaId)
+  view.setUint32(at + 16, claim.generation, true)
+  view.setUint32(at + 20, framesLength, true)
+  setU64(view, at + 24, claim.lastIndex)
+  setU64(view, at + 32, claim.lastTerm)
+  setU64(view, at + 40, claim.ballotTerm)
+  setU64(view, at + 48, claim.commit)
+  return at + CLAIM_BYTES
+}
+
+function readClaim(file: Uint8Array, at: number): StoredClaim {
+  const view = viewOf(file)
+  const position = at + CLAIM_BYTES
+  return {
+    group: getU64(view, at),
+    replicaId: getU64(view, at + 8),
+    generation: view.getUint32(at + 16, true),
+    lastIndex: getU64(view, at + 24),
+    lastTerm: getU64(view, at + 32),
+    ballotTerm: getU64(view, at + 40),
+    commit: getU64(view, at + 48),
+    frames: file.subarray(position, position + view.getUint32(at + 20, true)),
+    position,
+  }
+}
+
+function alignToBlock(position: number): number {
+  return Math.ceil(position / JOURNAL_BLOCK_BYTES) * JOURNAL_BLOCK_BYTES
+}

@@ -1,0 +1,69 @@
+/** One file of the journal. It is only appended to, and never reused. */
+import type { RandomFill } from '../disk/clock.ts'
+import { type Disk, type DiskFile, removeIfThere } from '../disk/disk.ts'
+import {
+  encodeJournalRecord,
+  JOURNAL_FOLDER,
+  type JournalClaim,
+  type JournalWrite,
+  journalFileName,
+} from '../files/journal-record.ts'
+import { zeroesAfter } from '../files/prepared-space.ts'
+import { SALT_BYTES } from '../files/round-record.ts'
+
+export class JournalFile {
+  readonly path: string
+  readonly #salt: Uint8Array
+  readonly #file: DiskFile
+  #end = 0
+  #preparedEnd = 0
+
+  private constructor(path: string, salt: Uint8Array, file: DiskFile) {
+    this.path = path
+    this.#salt = salt
+    this.#file = file
+  }
+
+  /** Creates an empty file with a durable name. */
+  static async create(disk: Disk, storeFolder: string, number: number, random: RandomFill): Promise<JournalFile> {
+    const salt = new Uint8Array(SALT_BYTES)
+    random(salt)
+    const folder = `${storeFolder}/${JOURNAL_FOLDER}`
+    const path = `${folder}/${journalFileName(number, salt)}`
+    await disk.makeFolder(folder)
+    await disk.syncFolder(storeFolder)
+    await (await disk.open(path, 'create')).close()
+    try {
+      await disk.syncFolder(folder)
+      return new JournalFile(path, salt, await disk.open(path, 'writeThrough'))
+    } catch (error) {
+      await removeIfThere(disk, path)
+      throw error
+    }
+  }
+
+  /** The length of its records. */
+  get bytes(): number {
+    return this.#end
+  }
+
+  /** Appends one record, which is durable when the promise resolves. */
+  async append(number: number, previous: readonly JournalClaim[], writes: readonly JournalWrite[]): Promise<void> {
+    const start = this.#end
+    const record = encodeJournalRecord({ number, salt: this.#salt, position: start }, previous, writes)
+    const end = start + record.length
+    const zeroes = zeroesAfter({
+      start,
+      end,
+      segmentBytesMax: Number.POSITIVE_INFINITY,
+      preparedEnd: this.#preparedEnd,
+    })
+    await this.#file.writev(zeroes.length === 0 ? [record] : [record, zeroes], start)
+    this.#preparedEnd = Math.max(this.#preparedEnd, end + zeroes.length)
+    this.#end = end
+  }
+
+  close(): Promise<void> {
+    return this.#file.close()
+  }
+}

@@ -1,0 +1,196 @@
+/**
+ * A redo log in front of the segments, in which the small writes of all groups share one synced write. Only recovery reads it.
+ * It is open while groups compete for the disk: docs/decisions/0014-one-journal-for-all-groups.md.
+ *
+ * One file takes writes while its predecessor is checkpointed. Invariant: a file is removed only when the segments have all its
+ * frames, and both copies of the mark cover its records.
+ */
+import type { RandomFill } from '../disk/clock.ts'
+import { type Disk, lacksSpace, removeIfThere } from '../disk/disk.ts'
+import { JOURNAL_FOLDER } from '../files/journal-record.ts'
+import { FRAME_OVERHEAD_BYTES } from '../segments/tail-cache.ts'
+import { JournalFile } from './journal-file.ts'
+import {
+  type JournalUser,
+  JournalWriter,
+  type JournalWriterParts,
+  journalFailure,
+  type Submission,
+} from './journal-writer.ts'
+import type { StoredJournal } from './stored-journal.ts'
+
+/** A file takes at most this share of the free space. */
+const FREE_SPACE_SHARE = 1 / 64
+/** More would only queue up in front of the writes that wait for their acknowledgements. */
+const PARALLEL_CHECKPOINTS = 4
+
+export interface JournalLimits {
+  /** The journal is open while it saves so many synced writes per second. Default 100; 0: always. */
+  readonly savedWritesMin: number
+  /** How long a file takes writes. Default 10 s. */
+  readonly fileMs: number
+  /** Limits a file, and the memory of its frames. Its successor is due at half of this. Default 64 MiB. */
+  readonly fileBytesMax: number
+}
+
+export interface JournalParts extends JournalWriterParts {
+  readonly disk: Disk
+  readonly random: RandomFill
+  readonly storeFolder: string
+}
+
+interface OpenFile {
+  readonly file: JournalFile
+  readonly bytesMax: number
+  readonly users: Set<JournalUser>
+  readonly due: PromiseWithResolvers<void>
+  memoryBytes: number
+}
+
+export class Journal {
+  readonly #parts: JournalParts
+  readonly #limits: JournalLimits
+  readonly #writer: JournalWriter
+  readonly #files = new Set<JournalFile>()
+  #state: 'forbidden' | 'allowed' | 'stopped' = 'forbidden'
+  #current: OpenFile | undefined
+  #running: Promise<void> | undefined
+  #lastFile = 0
+  #contention = { untilMs: 0, writes: 0 }
+
+  constructor(parts: JournalParts, limits: Partial<JournalLimits> = {}) {
+    this.#parts = parts
+    this.#limits = { savedWritesMin: 100, fileMs: 10_000, fileBytesMax: 64 * 1_048_576, ...limits }
+    this.#writer = new JournalWriter(parts, () => this.#refuseWrites())
+  }
+
+  get stuckMs(): number {
+    return this.#writer.stuckMs
+  }
+
+  get hasRoom(): boolean {
+    const open = this.#current
+    return open !== undefined && loadOf(open) < open.bytesMax && this.#parts.faults.hasReserve
+  }
+
+  allow(): void {
+    if (this.#state === 'forbidden') this.#state = 'allowed'
+  }
+
+  /**
+   * Removes the files of the previous process, once recovery has written their frames to the segments.
+   *
+   * @param damagedGroups their files stay, since these may have the only copy of their entries
+   */
+  async takeOver(stored: StoredJournal, damagedGroups: readonly number[]): Promise<void> {
+    this.#lastFile = stored.lastFile
+    this.#parts.mark.journalRecord = stored.lastRecord
+    const needed = new Set(damagedGroups.flatMap(group => stored.pathsOf(group)))
+    if (stored.paths.length > 0) await this.#remove(stored.paths.filter(path => !needed.has(path)))
+  }
+
+  /** Notes a small write that has gone to a segment. @param wasContended another task has used the disk at the same time */
+  noteSmallWrite(wasContended: boolean): void {
+    if (this.#state !== 'allowed' || this.#running !== undefined) return
+    const nowMs = this.#parts.clock.monotonicMs()
+    if (nowMs >= this.#contention.untilMs) this.#contention = { untilMs: nowMs + 1_000, writes: 0 }
+    if (wasContended) this.#contention.writes++
+    if (this.#contention.writes < this.#limits.savedWritesMin) return
+    this.#contention.writes = 0
+    this.#running = this.#run()
+      .catch((error: unknown) => this.#parts.faults.raise(journalFailure(error)))
+      .finally(() => (this.#running = undefined))
+  }
+
+  /** Only while {@link hasRoom}. */
+  submit(submission: Submission): void {
+    const open = this.#current!
+    open.users.add(submission.user)
+    open.memoryBytes += submission.bytes + submission.frames.length * FRAME_OVERHEAD_BYTES
+    if (2 * loadOf(open) >= open.bytesMax) open.due.resolve()
+    this.#writer.submit(open.file, submission)
+  }
+
+  /** Checkpoints and removes all files, unless the store is halted. */
+  async close(): Promise<void> {
+    this.#state = 'stopped'
+    this.#refuseWrites()
+    if (this.#running !== undefined) await this.#parts.faults.orHalted(this.#running)
+    // A write that has not returned must keep its descriptor.
+    if (this.stuckMs === 0) for (const file of this.#files) await this.#closeFile(file)
+  }
+
+  #refuseWrites(): void {
+    this.#current?.due.resolve()
+    this.#current = undefined
+  }
+
+  async #run(): Promise<void> {
+    const { clock } = this.#parts
+    let open = await this.#rotate(true)
+    for (let sinceMs = clock.monotonicMs(); open !== undefined; ) {
+      await open.due.promise
+      const seconds = (clock.monotonicMs() - sinceMs) / 1_000
+      const isUseful = this.#writer.savedWrites >= this.#limits.savedWritesMin * seconds
+      const next = await this.#rotate(isUseful && this.#current === open && open.users.size > 0)
+      sinceMs = clock.monotonicMs()
+      await this.#retire(open)
+      open = next
+    }
+  }
+
+  /** Directs further writes to a new file, or to the segments. */
+  async #rotate(wantsFile: boolean): Promise<OpenFile | undefined> {
+    const open = wantsFile && this.#parts.faults.hasReserve ? await this.#createFile() : undefined
+    this.#current = open
+    this.#writer.savedWrites = 0
+    if (this.#state === 'stopped') this.#refuseWrites()
+    return open
+  }
+
+  /** @returns undefined on a full disk */
+  async #createFile(): Promise<OpenFile | undefined> {
+    const { disk, storeFolder, random, space, clock } = this.#parts
+    try {
+      const file = await JournalFile.create(disk, storeFolder, ++this.#lastFile, random)
+      this.#files.add(file)
+      const due = Promise.withResolvers<void>()
+      const timer = clock.after(this.#limits.fileMs, due.resolve)
+      void due.promise.then(() => timer.cancel())
+      const bytesMax = Math.min(this.#limits.fileBytesMax, space.freeBytes * FREE_SPACE_SHARE)
+      return { file, bytesMax, users: new Set(), due, memoryBytes: 0 }
+    } catch (error) {
+      if (lacksSpace(error)) return undefined
+      throw error
+    }
+  }
+
+  async #retire({ file, users }: OpenFile): Promise<void> {
+    await this.#writer.finish(file)
+    const remaining = users.values()
+    const checkpointRemaining = async (): Promise<void> => {
+      for (const user of remaining) await user.checkpoint()
+    }
+    await Promise.all(Array.from({ length: PARALLEL_CHECKPOINTS }, checkpointRemaining))
+    // A halted store closes its logs without a checkpoint.
+    if (this.#parts.faults.halted) return
+    await this.#closeFile(file)
+    await this.#remove([file.path])
+  }
+
+  async #closeFile(file: JournalFile): Promise<void> {
+    if (this.#files.delete(file)) await file.close()
+  }
+
+  async #remove(paths: readonly string[]): Promise<void> {
+    const { disk, mark, space, storeFolder } = this.#parts
+    await mark.writeBothCopies()
+    for (const path of paths) await removeIfThere(disk, path)
+    await disk.syncFolder(`${storeFolder}/${JOURNAL_FOLDER}`)
+    space.freed()
+  }
+}
+
+function loadOf({ file, memoryBytes }: OpenFile): number {
+  return Math.max(file.bytes, memoryBytes)
+}

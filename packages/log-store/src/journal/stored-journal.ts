@@ -1,0 +1,143 @@
+/** Reads the journal that a stopped process has left, and decides what it adds to each log. Changes nothing. */
+import { decodeFrame, FRAME_HEADER_BYTES, type Frame } from '@millrace/record'
+import { frameMisfit, positionAfter } from '../contract/frame-sequence.ts'
+import type { LogPosition } from '../contract/log-store.ts'
+import { type Disk, listIfThere, readWhole } from '../disk/disk.ts'
+import {
+  decodeJournalRecord,
+  JOURNAL_BLOCK_BYTES,
+  JOURNAL_FOLDER,
+  JOURNAL_FRAMES_BYTES_MAX,
+  parseJournalFileName,
+  type StoredClaim,
+} from '../files/journal-record.ts'
+import type { Mark, MarkEntry } from '../files/mark-file.ts'
+
+const RECORD_ENTRIES_MAX = Math.ceil(JOURNAL_FRAMES_BYTES_MAX / FRAME_HEADER_BYTES)
+
+export interface JournalPlace {
+  readonly path: string
+  readonly position: number
+}
+
+/** A log as its segments have it. */
+export interface SegmentsEnd {
+  readonly group: number
+  readonly replicaId: number
+  readonly generation: number
+  readonly end: LogPosition
+}
+
+export interface Redo {
+  /** The frames that continue the segments. */
+  readonly frames: readonly (JournalPlace & { readonly frame: Frame })[]
+  /** The end of the log with them. */
+  readonly end: LogPosition
+  readonly commit: number
+  readonly ballotTerm: number
+  /** Whether the journal has claims for this generation. The mark then does not prove that the last round is durable. */
+  readonly isJournaled: boolean
+  /** The entry of the mark, or the newest claim if that says more. */
+  readonly promised: MarkEntry | undefined
+}
+
+export class StoredJournal {
+  readonly paths: string[] = []
+  /** Unreadable places that a later record proves to have been durable. */
+  readonly damage: JournalPlace[] = []
+  /** The highest numbers in use. */
+  lastFile = 0
+  lastRecord: number
+  /** An upper bound of the lost entries whose groups neither the mark nor a later record names. */
+  unattributedLoss = 0
+  /** The highest number of a valid header. */
+  #lastBegun = 0
+  readonly #mark: Mark | null
+  readonly #claims = new Map<number, { readonly path: string; readonly claim: StoredClaim }[]>()
+
+  private constructor(mark: Mark | null) {
+    this.#mark = mark
+    this.lastRecord = mark?.journalRecord ?? 0
+  }
+
+  static async read(disk: Disk, storeFolder: string, mark: Mark | null): Promise<StoredJournal> {
+    const journal = new StoredJournal(mark)
+    const folder = `${storeFolder}/${JOURNAL_FOLDER}`
+    for (const name of ((await listIfThere(disk, folder)) ?? []).toSorted()) {
+      const file = parseJournalFileName(name)
+      const bytes = file && (await readWhole(disk, `${folder}/${name}`))
+      if (file === null || bytes === null) continue
+      journal.lastFile = file.number
+      journal.#scan(`${folder}/${name}`, bytes, file.salt)
+    }
+    journal.#countUnattributed(journal.#lastBegun - 1)
+    return journal
+  }
+
+  /** The files with claims of the group. */
+  pathsOf(group: number): readonly string[] {
+    return [...new Set(this.#claims.get(group)?.map(({ path }) => path))]
+  }
+
+  redo({ group, replicaId, generation, end }: SegmentsEnd): Redo {
+    const ofReplica = this.#claims.get(group)?.filter(({ claim }) => claim.replicaId === replicaId) ?? []
+    const current = ofReplica.filter(({ claim }) => claim.generation === generation)
+    const frames: (JournalPlace & { readonly frame: Frame })[] = []
+    let last = end
+    let commit = 0
+    for (const { path, claim } of current) {
+      if (claim.lastIndex <= last.index) continue
+      for (const { frame, position } of framesOf(claim)) {
+        if (frameMisfit(frame, last, group) !== null) continue
+        frames.push({ path, position, frame })
+        last = positionAfter(frame)
+        commit = claim.commit
+      }
+    }
+    const newest = ofReplica.at(-1)?.claim
+    const promised = laterOf(this.#mark?.entries.get(group), newest && { ...newest, position: 0 })
+    return { frames, end: last, commit, ballotTerm: newest?.ballotTerm ?? 0, isJournaled: current.length > 0, promised }
+  }
+
+  #scan(path: string, bytes: Uint8Array, salt: Uint8Array): void {
+    this.paths.push(path)
+    let validEnd = 0
+    for (let position = 0; position < bytes.length; position = Math.max(validEnd, position + JOURNAL_BLOCK_BYTES)) {
+      const record = decodeJournalRecord(bytes, salt, position)
+      if (record === null) continue
+      // Without a mark, earlier files may have been removed in order.
+      if (this.#mark === null && this.#lastBegun === 0)
+        this.lastRecord = Math.max(0, record.number - 1 - position / JOURNAL_BLOCK_BYTES)
+      this.#lastBegun = Math.max(this.#lastBegun, record.number)
+      if (record.claims === null) continue
+      if (position > validEnd) this.damage.push({ path, position: validEnd })
+      validEnd = record.end
+      // The record repeats the claims of one predecessor.
+      this.#countUnattributed(record.number - 2)
+      this.lastRecord = Math.max(this.lastRecord, record.number)
+      for (const claim of record.claims) {
+        if (!this.#claims.has(claim.group)) this.#claims.set(claim.group, [])
+        this.#claims.get(claim.group)!.push({ path, claim })
+      }
+    }
+  }
+
+  #countUnattributed(upToRecord: number): void {
+    this.unattributedLoss += Math.max(0, upToRecord - this.lastRecord) * RECORD_ENTRIES_MAX
+  }
+}
+
+function* framesOf({ frames, position }: StoredClaim): Generator<{ readonly frame: Frame; readonly position: number }> {
+  for (let at = 0; at < frames.length; ) {
+    const frame = decodeFrame(frames.subarray(at))
+    // The log then ends below the claim, which makes its end uncertain.
+    if (typeof frame === 'string') return
+    yield { frame, position: position + at }
+    at += frame.bytes.length
+  }
+}
+
+function laterOf(a: MarkEntry | undefined, b: MarkEntry | undefined): MarkEntry | undefined {
+  if (a === undefined || b === undefined) return a ?? b
+  return (a.generation - b.generation || a.lastIndex - b.lastIndex) >= 0 ? a : b
+}

@@ -1,0 +1,175 @@
+/**
+ * The writes of one group that the journal has taken and its segments lack. They precede everything in the group's queue.
+ *
+ * Invariant: they continue the newest segment, and no other operation changes the segments before their checkpoint.
+ */
+import { type Frame, FrameKind } from '@millrace/record'
+import { positionAfter } from '../contract/frame-sequence.ts'
+import type { Ballot } from '../contract/log-store.ts'
+import type { JournalUser, Submission } from '../journal/journal-writer.ts'
+import type { LogWriter } from './log-writer.ts'
+import type { QueuedChange, QueuedWrite } from './queued-writes.ts'
+import type { StoreContext } from './store-context.ts'
+
+/** A larger round is worth a synced write of its own. */
+const SMALL_BYTES_MAX = 65_536
+/** So many stored bytes are checkpointed without waiting for the end of the journal's file. */
+const CHECKPOINT_BYTES = 524_288
+
+export interface JournaledOwner {
+  readonly group: number
+  readonly replicaId: number
+  readonly writer: LogWriter
+  readonly queue: (QueuedWrite | QueuedChange)[]
+  readonly answer: (writes: readonly QueuedWrite[]) => void
+  /** Called when the log may have something to flush. */
+  readonly changed: () => void
+  /** Called with frames that the segments have now. */
+  readonly checkpointed: (frames: readonly Frame[], bytes: number) => void
+}
+
+export class JournaledWrites implements JournalUser {
+  readonly #context: StoreContext
+  readonly #owner: JournaledOwner
+  readonly #unanswered: (Submission & { readonly writes: readonly QueuedWrite[] })[] = []
+  #unansweredBytes = 0
+  readonly #stored: Frame[] = []
+  #storedBytes = 0
+  /** The journal waits for the segments to reach this index. */
+  #wanted: { readonly index: number; readonly reached: () => void } | undefined
+  /** Whether the last round was large. The next large one would have to wait for a checkpoint. */
+  #isBulk = false
+  #isClosed = false
+
+  constructor(context: StoreContext, owner: JournaledOwner) {
+    this.#context = context
+    this.#owner = owner
+  }
+
+  get hasUnanswered(): boolean {
+    return this.#unanswered.length > 0
+  }
+
+  /** The length of the frames that are durable in the journal alone. */
+  get storedBytes(): number {
+    return this.#storedBytes
+  }
+
+  get isCheckpointDue(): boolean {
+    return this.#wanted !== undefined || this.#storedBytes >= CHECKPOINT_BYTES
+  }
+
+  /** Readers find the frames from this index on only in memory. */
+  get firstIndex(): number {
+    return (this.#stored[0] ?? this.#unanswered[0]?.frames[0])?.header.index ?? Number.POSITIVE_INFINITY
+  }
+
+  /** Moves the whole queue to the journal if it consists of small appends. No flush may be working on the queue. */
+  takeQueue(ballot: Ballot, knownCommit: number): void {
+    const { journal, limits } = this.#context
+    const { group, replicaId, queue, writer } = this.#owner
+    if (!journal.hasRoom || this.#isBulk) return
+    const appends = smallAppends(queue, this.#unanswered.at(-1)?.claim.lastIndex ?? writer.acknowledged.index)
+    const heldBytes = this.#storedBytes + this.#unansweredBytes
+    if (
+      appends === undefined ||
+      heldBytes + appends.bytes > limits.roundBytesMax ||
+      !writer.continuesSegment(heldBytes)
+    )
+      return
+    const { frames, bytes } = appends
+    const writes = queue.splice(0) as QueuedWrite[]
+    const { index: lastIndex, term: lastTerm } = frames.at(-1)!.header
+    const commit = writes.reduce((highest, { write }) => Math.max(highest, write.commit), knownCommit)
+    const claim = {
+      group,
+      replicaId,
+      generation: writer.generation,
+      lastIndex,
+      lastTerm,
+      ballotTerm: ballot.term,
+      commit,
+    }
+    const submission = { user: this, claim, frames, bytes, writes }
+    this.#unanswered.push(submission)
+    this.#unansweredBytes += bytes
+    journal.submit(submission)
+  }
+
+  /** Notes a round that bypassed the journal. */
+  noteRound(bytes: number): void {
+    const { journal, scheduler } = this.#context
+    this.#isBulk = bytes > SMALL_BYTES_MAX
+    if (!this.#isBulk) journal.noteSmallWrite(scheduler.isContended)
+  }
+
+  /** Writes the stored frames to the segments, as one round. Only a flush of the log may call it. */
+  async writeCheckpoint(ballot: Ballot, commit: number): Promise<void> {
+    const { writer, checkpointed } = this.#owner
+    const frames = [...this.#stored]
+    const bytes = this.#storedBytes
+    if (!(await writer.append(frames, ballot, commit)) || this.#isClosed) return
+    this.#stored.splice(0, frames.length)
+    this.#storedBytes -= bytes
+    this.#context.space.unqueue(bytes)
+    checkpointed(frames, bytes)
+    if (writer.end.index < (this.#wanted?.index ?? 0)) return
+    this.#wanted?.reached()
+    this.#wanted = undefined
+  }
+
+  stored(): void {
+    if (this.#isClosed) return
+    const { frames, bytes, writes } = this.#unanswered.shift()!
+    this.#stored.push(...frames)
+    this.#unansweredBytes -= bytes
+    this.#storedBytes += bytes
+    this.#owner.writer.noteJournaled(positionAfter(frames.at(-1)!))
+    this.#context.space.queue(bytes)
+    this.#owner.answer(writes)
+    this.#owner.changed()
+  }
+
+  returned(): void {
+    this.#owner.queue.unshift(...this.#unanswered.splice(0).flatMap(({ writes }) => writes))
+    this.#unansweredBytes = 0
+    this.#owner.changed()
+  }
+
+  async checkpoint(): Promise<void> {
+    const index = this.#stored.at(-1)?.header.index
+    if (index === undefined) return
+    await new Promise<void>(reached => {
+      this.#wanted = { index, reached }
+      this.#owner.changed()
+    })
+  }
+
+  /** Lets the journal remove the frames without a checkpoint. */
+  close(): void {
+    this.#isClosed = true
+    this.#context.space.unqueue(this.#storedBytes)
+    this.#stored.length = 0
+    this.#storedBytes = 0
+    this.#wanted?.reached()
+  }
+}
+
+/** @returns undefined unless the queue does nothing but append a few ordinary frames after `lastIndex` */
+function smallAppends(
+  queue: readonly (QueuedWrite | QueuedChange)[],
+  lastIndex: number,
+): { readonly frames: readonly Frame[]; readonly bytes: number } | undefined {
+  const frames: Frame[] = []
+  let bytes = 0
+  for (const queued of queue) {
+    if (queued.kind !== 'write' || queued.write.ballot !== undefined || !queued.ballotDurable) return undefined
+    bytes += queued.bytes
+    if (bytes > SMALL_BYTES_MAX) return undefined
+    for (const frame of queued.write.frames) {
+      const { index, kind } = frame.header
+      if (index !== lastIndex + frames.push(frame) || kind === FrameKind.configuration) return undefined
+    }
+  }
+  return frames.length === 0 ? undefined : { frames, bytes }
+}
