@@ -143,6 +143,10 @@ export class NodeDisk {
     return newest === undefined || this.#files.isDurable(newest)
   }
 
+  get hasDurableJournal(): boolean {
+    return this.#files.files('log/journal/').some(path => this.#files.isDurable(path))
+  }
+
   /** Segment files of a folder, oldest generation first. */
   #segments(folder: string): string[] {
     return this.#files

@@ -169,7 +169,8 @@ export class ReplicaStorage {
   #checkSynced(): void {
     const { group, node } = this.#replica
     invariant(
-      node.disk.isNewestSegmentDurable(`log/groups/${group.id}`),
+      // A checkpoint may be under way when the journal confirms a write.
+      node.disk.isNewestSegmentDurable(`log/groups/${group.id}`) || node.disk.hasDurableJournal,
       'a write is confirmed only after its sync',
       () => `${this.#replica.name} was told that ${this.#record.durable.lastIndex} is durable`,
     )

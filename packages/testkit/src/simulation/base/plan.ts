@@ -79,6 +79,7 @@ export interface StorePlan {
   readonly flushSlots: number
   readonly openFilesMax: number
   readonly trashKeepMs: number
+  readonly journal?: { readonly savedWritesMin: number; readonly fileMs: number }
 }
 
 /** Syncs between a request and its response: two for a vote or a new segment, and those that were queued before. */
@@ -119,7 +120,7 @@ export function planOf(schedule: Schedule): Plan {
     priorities,
     network,
     disk,
-    store: storeOf(random),
+    store: { ...storeOf(random), ...(schedule.seed % 3 === 0 && { journal: { savedWritesMin: 0, fileMs: 1_000 } }) },
     trailingEntries: random.pick([5, 20, 100]),
     snapshotsOfBase: random.chance(0.5),
     hasInitialLeader: random.chance(0.5),
