@@ -7,7 +7,6 @@
  */
 import type { RandomFill } from '../disk/clock.ts'
 import { type Disk, lacksSpace, removeIfThere } from '../disk/disk.ts'
-import { JOURNAL_FOLDER } from '../files/journal-record.ts'
 import { FRAME_OVERHEAD_BYTES } from '../segments/tail-cache.ts'
 import { JournalFile } from './journal-file.ts'
 import {
@@ -182,11 +181,11 @@ export class Journal {
     if (this.#files.delete(file)) await file.close()
   }
 
+  /** Needs no sync: recovery finds nothing to redo in a file that comes back. */
   async #remove(paths: readonly string[]): Promise<void> {
-    const { disk, mark, space, storeFolder } = this.#parts
+    const { disk, mark, space } = this.#parts
     await mark.writeBothCopies()
     for (const path of paths) await removeIfThere(disk, path)
-    await disk.syncFolder(`${storeFolder}/${JOURNAL_FOLDER}`)
     space.freed()
   }
 }
