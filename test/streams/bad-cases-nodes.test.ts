@@ -1,7 +1,9 @@
 /** Trouble at the nodes: a full disk, a deleted topic, a stop, and a node that has no replica. */
+
 import { text } from '@millrace/client'
 import { nodeDisk } from '@millrace/log-store'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { PartitionReplica } from '../../packages/topics/src/features/partition-replica.ts'
 import { Chats, expectRefusal, forkOf, producer, startChats, TEXT, TOPIC } from './bad-cases.ts'
 
 test('a full disk refuses appends with 507, serves reads, and accepts the same numbers later', {
@@ -57,6 +59,19 @@ test('a full disk takes a stop beside appends, also from the client of the write
   await topic.stream('answer').close()
   await refused
   await expect.poll(() => writer.signal.aborted).toBe(true)
+})
+
+test('a node that ignores leaseMs leaves the name free', async () => {
+  const { client } = await startChats()
+  const create = () => client.topic(TOPIC, { value: text }).stream('answer').create({ leaseMs: 60_000 })
+  const { runStreamStep } = PartitionReplica.prototype
+  using spy = vi.spyOn(PartitionReplica.prototype, 'runStreamStep')
+  spy.mockImplementation(function (this: PartitionReplica, name, step) {
+    return runStreamStep.call(this, name, step.type === 'create' ? { ...step, leaseMs: undefined } : step)
+  })
+  await expect(create()).rejects.toMatchObject({ code: 'UNSUPPORTED', outcome: 'not_stored' })
+  spy.mockRestore()
+  expect(await create()).toMatchObject({ created: true })
 })
 
 test('a deleted topic ends its readers, who are not told that the stream is complete', async () => {
