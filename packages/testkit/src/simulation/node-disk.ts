@@ -143,8 +143,9 @@ export class NodeDisk {
     return newest === undefined || this.#files.isDurable(newest)
   }
 
-  get hasDurableJournal(): boolean {
-    return this.#files.files('log/journal/').some(path => this.#files.isDurable(path))
+  isDurableInJournal(frame: Uint8Array): boolean {
+    const hasFrame = (path: string): boolean => Buffer.from(this.#files.contentOf(path)).indexOf(frame) >= 0
+    return this.#files.files('log/journal/').some(path => this.#files.isDurable(path) && hasFrame(path))
   }
 
   /** Segment files of a folder, oldest generation first. */

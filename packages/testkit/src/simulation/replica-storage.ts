@@ -156,7 +156,8 @@ export class ReplicaStorage {
       this.#log.write(write, () => {
         this.#record.confirm(request)
         this.#guarded(() => {
-          if (entries.length > 0 && ++this.#writes % WRITES_PER_CHECK === 0) this.#checkSynced()
+          if (entries.length > 0 && ++this.#writes % WRITES_PER_CHECK === 0)
+            this.#checkSynced(write.frames.at(-1)!.bytes)
           done()
         })
       })
@@ -166,11 +167,11 @@ export class ReplicaStorage {
   }
 
   /** What the store has confirmed must survive a power loss. */
-  #checkSynced(): void {
+  #checkSynced(frame: Uint8Array): void {
     const { group, node } = this.#replica
     invariant(
       // A checkpoint may be under way when the journal confirms a write.
-      node.disk.isNewestSegmentDurable(`log/groups/${group.id}`) || node.disk.hasDurableJournal,
+      node.disk.isNewestSegmentDurable(`log/groups/${group.id}`) || node.disk.isDurableInJournal(frame),
       'a write is confirmed only after its sync',
       () => `${this.#replica.name} was told that ${this.#record.durable.lastIndex} is durable`,
     )
