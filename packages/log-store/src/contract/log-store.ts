@@ -280,7 +280,7 @@ export interface LogStore {
    */
   readonly acceptsRecords: boolean
   /**
-   * Experimental: lets the small writes of all groups share synced writes from now on. The caller must keep versions without a journal from
+   * Lets the small writes of all groups share synced writes from now on. The caller must keep versions without a journal from
    * opening the folder. Absent in stores without files.
    */
   allowJournal?(): void

@@ -1,13 +1,7 @@
 /** One file of the journal. It is only appended to, and never reused. */
 import type { RandomFill } from '../disk/clock.ts'
 import { type Disk, type DiskFile, removeIfThere } from '../disk/disk.ts'
-import {
-  encodeJournalRecord,
-  JOURNAL_FOLDER,
-  type JournalClaim,
-  type JournalWrite,
-  journalFileName,
-} from '../files/journal-record.ts'
+import { encodeJournalRecord, type JournalClaim, type JournalWrite, journalFileName } from '../files/journal-record.ts'
 import { zeroesAfter } from '../files/prepared-space.ts'
 import { SALT_BYTES } from '../files/round-record.ts'
 
@@ -25,13 +19,10 @@ export class JournalFile {
   }
 
   /** Creates an empty file with a durable name. */
-  static async create(disk: Disk, storeFolder: string, number: number, random: RandomFill): Promise<JournalFile> {
+  static async create(disk: Disk, folder: string, number: number, random: RandomFill): Promise<JournalFile> {
     const salt = new Uint8Array(SALT_BYTES)
     random(salt)
-    const folder = `${storeFolder}/${JOURNAL_FOLDER}`
     const path = `${folder}/${journalFileName(number, salt)}`
-    await disk.makeFolder(folder)
-    await disk.syncFolder(storeFolder)
     await (await disk.open(path, 'create')).close()
     try {
       await disk.syncFolder(folder)

@@ -5,8 +5,11 @@
  * One file takes writes while its predecessor is checkpointed. Invariant: a file is removed only when the segments have all its
  * frames, and both copies of the mark cover its records.
  */
+import { Semaphore } from '@millrace/record'
 import type { RandomFill } from '../disk/clock.ts'
 import { type Disk, lacksSpace, removeIfThere } from '../disk/disk.ts'
+import { JOURNAL_BLOCK_BYTES, JOURNAL_FOLDER } from '../files/journal-record.ts'
+import type { Ballast } from '../resources/ballast.ts'
 import { FRAME_OVERHEAD_BYTES } from '../segments/tail-cache.ts'
 import { JournalFile } from './journal-file.ts'
 import {
@@ -22,6 +25,8 @@ import type { StoredJournal } from './stored-journal.ts'
 const FREE_SPACE_SHARE = 1 / 64
 /** More would only queue up in front of the writes that wait for their acknowledgements. */
 const PARALLEL_CHECKPOINTS = 4
+/** The ballast stays so far ahead of what checkpoints need. */
+const BALLAST_AHEAD_BYTES = 2 * 1_048_576
 
 export interface JournalLimits {
   /** The journal is open while it saves so many synced writes per second. Default 100; 0: always. */
@@ -34,6 +39,7 @@ export interface JournalLimits {
 
 export interface JournalParts extends JournalWriterParts {
   readonly disk: Disk
+  readonly ballast: Ballast
   readonly random: RandomFill
   readonly storeFolder: string
 }
@@ -44,6 +50,8 @@ interface OpenFile {
   readonly users: Set<JournalUser>
   readonly due: PromiseWithResolvers<void>
   memoryBytes: number
+  /** The space that its frames will take in segments. */
+  checkpointBytes: number
 }
 
 export class Journal {
@@ -55,12 +63,16 @@ export class Journal {
   #current: OpenFile | undefined
   #running: Promise<void> | undefined
   #lastFile = 0
+  #hasFolder = false
+  /** The sum over all open files. */
+  #checkpointBytes = 0
+  #isGrowingBallast = false
   #contention = { untilMs: 0, writes: 0 }
 
   constructor(parts: JournalParts, limits: Partial<JournalLimits> = {}) {
     this.#parts = parts
     this.#limits = { savedWritesMin: 100, fileMs: 10_000, fileBytesMax: 64 * 1_048_576, ...limits }
-    this.#writer = new JournalWriter(parts, () => this.#refuseWrites())
+    this.#writer = new JournalWriter(parts, () => this.refuseWrites())
   }
 
   get stuckMs(): number {
@@ -69,7 +81,8 @@ export class Journal {
 
   get hasRoom(): boolean {
     const open = this.#current
-    return open !== undefined && loadOf(open) < open.bytesMax && this.#parts.faults.hasReserve
+    if (open === undefined || loadOf(open) >= open.bytesMax) return false
+    return this.#checkpointBytes < this.#parts.ballast.checkpointBytes && this.#parts.faults.hasReserve
   }
 
   allow(): void {
@@ -84,7 +97,9 @@ export class Journal {
   async takeOver(stored: StoredJournal, damagedGroups: readonly number[]): Promise<void> {
     this.#lastFile = stored.lastFile
     this.#parts.mark.journalRecord = stored.lastRecord
-    const needed = new Set(damagedGroups.flatMap(group => stored.pathsOf(group)))
+    const needed = new Set(
+      stored.unattributedLoss > 0 ? stored.paths : damagedGroups.flatMap(group => stored.pathsOf(group)),
+    )
     if (stored.paths.length > 0) await this.#remove(stored.paths.filter(path => !needed.has(path)))
   }
 
@@ -104,6 +119,10 @@ export class Journal {
   /** Only while {@link hasRoom}. */
   submit(submission: Submission): void {
     const open = this.#current!
+    const checkpointBytes = submission.bytes + (open.users.has(submission.user) ? 0 : JOURNAL_BLOCK_BYTES)
+    open.checkpointBytes += checkpointBytes
+    this.#checkpointBytes += checkpointBytes
+    this.#growBallast()
     open.users.add(submission.user)
     open.memoryBytes += submission.bytes + submission.frames.length * FRAME_OVERHEAD_BYTES
     if (2 * loadOf(open) >= open.bytesMax) open.due.resolve()
@@ -113,19 +132,30 @@ export class Journal {
   /** Checkpoints and removes all files, unless the store is halted. */
   async close(): Promise<void> {
     this.#state = 'stopped'
-    this.#refuseWrites()
+    this.refuseWrites()
     if (this.#running !== undefined) await this.#parts.faults.orHalted(this.#running)
     // A write that has not returned must keep its descriptor.
     if (this.stuckMs === 0) for (const file of this.#files) await this.#closeFile(file)
   }
 
-  #refuseWrites(): void {
+  /** Ends the current file, which starts its checkpoints. */
+  refuseWrites(): void {
     this.#current?.due.resolve()
     this.#current = undefined
   }
 
+  #growBallast(): void {
+    const { ballast, faults } = this.#parts
+    if (this.#isGrowingBallast || ballast.checkpointBytes >= this.#checkpointBytes + BALLAST_AHEAD_BYTES) return
+    this.#isGrowingBallast = true
+    void ballast
+      .holdForCheckpoints(this.#checkpointBytes + 2 * BALLAST_AHEAD_BYTES)
+      .catch((error: unknown) => (lacksSpace(error) ? this.refuseWrites() : faults.raise(journalFailure(error))))
+      .finally(() => (this.#isGrowingBallast = false))
+  }
+
   async #run(): Promise<void> {
-    const { clock } = this.#parts
+    const { clock, ballast } = this.#parts
     let open = await this.#rotate(true)
     for (let sinceMs = clock.monotonicMs(); open !== undefined; ) {
       await open.due.promise
@@ -136,6 +166,7 @@ export class Journal {
       await this.#retire(open)
       open = next
     }
+    await ballast.releaseCheckpointSpace()
   }
 
   /** Directs further writes to a new file, or to the segments. */
@@ -143,34 +174,39 @@ export class Journal {
     const open = wantsFile && this.#parts.faults.hasReserve ? await this.#createFile() : undefined
     this.#current = open
     this.#writer.savedWrites = 0
-    if (this.#state === 'stopped') this.#refuseWrites()
+    if (this.#state === 'stopped') this.refuseWrites()
     return open
   }
 
   /** @returns undefined on a full disk */
   async #createFile(): Promise<OpenFile | undefined> {
-    const { disk, storeFolder, random, space, clock } = this.#parts
+    const { disk, storeFolder, random, space, ballast, clock } = this.#parts
+    const folder = `${storeFolder}/${JOURNAL_FOLDER}`
     try {
-      const file = await JournalFile.create(disk, storeFolder, ++this.#lastFile, random)
+      if (!this.#hasFolder) {
+        await disk.makeFolder(folder)
+        await disk.syncFolder(storeFolder)
+        this.#hasFolder = true
+      }
+      await ballast.holdForCheckpoints(this.#checkpointBytes + BALLAST_AHEAD_BYTES)
+      const file = await JournalFile.create(disk, folder, ++this.#lastFile, random)
       this.#files.add(file)
       const due = Promise.withResolvers<void>()
       const timer = clock.after(this.#limits.fileMs, due.resolve)
       void due.promise.then(() => timer.cancel())
       const bytesMax = Math.min(this.#limits.fileBytesMax, space.freeBytes * FREE_SPACE_SHARE)
-      return { file, bytesMax, users: new Set(), due, memoryBytes: 0 }
+      return { file, bytesMax, users: new Set(), due, memoryBytes: 0, checkpointBytes: 0 }
     } catch (error) {
       if (lacksSpace(error)) return undefined
       throw error
     }
   }
 
-  async #retire({ file, users }: OpenFile): Promise<void> {
+  async #retire({ file, users, checkpointBytes }: OpenFile): Promise<void> {
     await this.#writer.finish(file)
-    const remaining = users.values()
-    const checkpointRemaining = async (): Promise<void> => {
-      for (const user of remaining) await user.checkpoint()
-    }
-    await Promise.all(Array.from({ length: PARALLEL_CHECKPOINTS }, checkpointRemaining))
+    const turns = new Semaphore(PARALLEL_CHECKPOINTS)
+    await Promise.all(Array.from(users, user => turns.run(() => user.checkpoint())))
+    this.#checkpointBytes -= checkpointBytes
     // A halted store closes its logs without a checkpoint.
     if (this.#parts.faults.halted) return
     await this.#closeFile(file)

@@ -35,7 +35,7 @@ export interface Redo {
   readonly end: LogPosition
   readonly commit: number
   readonly ballotTerm: number
-  /** Whether the journal has claims for this generation. The mark then does not prove that the last round is durable. */
+  /** Whether the journal has claims for this generation. The mark's index may then be ahead of the last round. */
   readonly isJournaled: boolean
   /** The entry of the mark, or the newest claim if that says more. */
   readonly promised: MarkEntry | undefined
@@ -124,6 +124,7 @@ export class StoredJournal {
 
   #countUnattributed(upToRecord: number): void {
     this.unattributedLoss += Math.max(0, upToRecord - this.lastRecord) * RECORD_ENTRIES_MAX
+    this.lastRecord = Math.max(this.lastRecord, upToRecord)
   }
 }
 

@@ -110,7 +110,9 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
   get holes(): readonly Hole[] {
     if (this.#resets > 0) return []
     const { holes } = this.repair
-    return holes.length === 0 ? holes : holes.filter(({ before }) => before.index < firstQueuedIndex(this.#queue) - 1)
+    if (holes.length === 0) return holes
+    const keptUpTo = firstQueuedIndex(this.#queue) - 1
+    return holes.filter(({ before }) => before.index < keptUpTo)
   }
 
   segments(): readonly SegmentExtent[] {

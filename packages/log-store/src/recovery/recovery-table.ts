@@ -2,7 +2,7 @@
  * The decisions of recovery, as pure functions of what was found. They follow the tables in
  * docs/internals/log-format.md, "Recovery", row by row. Nothing else decides what damage means.
  */
-import type { Hole, LogPosition } from '../contract/log-store.ts'
+import type { Ballot, Hole, LogPosition } from '../contract/log-store.ts'
 import type { MarkEntry } from '../files/mark-file.ts'
 import type { SegmentHeader } from '../files/segment-header.ts'
 import { ReplicaState, type VoteSlot } from '../files/vote-slot.ts'
@@ -117,4 +117,12 @@ export function judgeUncertainEnd(
   const index = (lost?.lastIndex ?? last.index) + unattributedLoss
   const term = Math.max(lost?.lastTerm ?? last.term, unattributedLoss > 0 ? slot.term : 0)
   return (term - slot.uncertainTerm || index - slot.uncertainIndex) > 0 ? { index, term } : null
+}
+
+/**
+ * After an unattributed loss the uncertain end is only a bound, which the present leader may never reach. A higher term makes
+ * that leader step down, and the first entry of its successor ends the uncertainty.
+ */
+export function judgeBallot({ term, vote }: VoteSlot, unattributedLoss: number): Ballot {
+  return unattributedLoss > 0 ? { term: term + 1, vote: 0 } : { term, vote }
 }

@@ -21,7 +21,14 @@ import type { SegmentScan } from '../segments/segment-scanner.ts'
 import { TermRuns } from '../segments/term-runs.ts'
 import { recoverConfigurations } from './recovered-configurations.ts'
 import { recoverPatches } from './recovered-patches.ts'
-import { type EndEvidence, judgeEnd, judgeNewest, judgeReplica, judgeUncertainEnd } from './recovery-table.ts'
+import {
+  type EndEvidence,
+  judgeBallot,
+  judgeEnd,
+  judgeNewest,
+  judgeReplica,
+  judgeUncertainEnd,
+} from './recovery-table.ts'
 import { recoverSealed, segmentFrom } from './sealed-segments.ts'
 import { type ScannedSegment, scanFile } from './segment-scans.ts'
 
@@ -137,11 +144,12 @@ async function recoverLog(
   const { configurations, unread } = await recoverConfigurations(context, parts, scan, commit)
   const dead = [...named.dead.map(name => segmentPath(folder, name.base, name.generation)), ...deadPatches]
   for (const path of dead) await discardSegment(context, group, path)
-  const rewrites = (verdict === 'rewriteLastRound' || redo.isJournaled) && end.index > base.index
+  const isMarked = evidence.mark?.generation === found.generation && evidence.mark.position === found.position
+  const rewrites = (verdict === 'rewriteLastRound' || (redo.isJournaled && !isMarked)) && end.index > base.index
   const rewrite = withRedo(rewrites ? removeLastRound(lastSegment!, scan, base) : null, end, redo)
   const lost = verdict === 'uncertain' ? redo.promised : undefined
   const newUncertainEnd = judgeUncertainEnd(slot, last, lost, evidence.journal.unattributedLoss)
-  const ballot = { term: slot.term, vote: slot.vote }
+  const ballot = judgeBallot(slot, evidence.journal.unattributedLoss)
   const state: LogState = {
     group,
     replicaId: slot.replicaId,

@@ -5,6 +5,8 @@
  *
  * It is created again after something was deleted, and at the next start. Trying that at other times would briefly use
  * up the last of the space, and then a process that writes to a mapped page, as the state store does, is killed.
+ *
+ * A second file holds the space for the checkpoints of the journal. Trims and the next start have to wait for those.
  */
 import type { RandomFill } from '../disk/clock.ts'
 import { type Disk, lacksSpace, openIfThere, removeIfThere } from '../disk/disk.ts'
@@ -16,14 +18,17 @@ const PIECE_BYTES = 1_048_576
 export class Ballast {
   readonly #disk: Disk
   readonly #path: string
+  readonly #checkpointPath: string
   readonly #bytes: number
   readonly #random: RandomFill
   #work: Promise<unknown> = Promise.resolve()
+  #checkpointBytes = 0
 
   /** @param bytes a multiple of 1 MiB; 0: no space is held back */
   constructor(disk: Disk, storeFolder: string, bytes: number, random: RandomFill) {
     this.#disk = disk
     this.#path = `${storeFolder}/${BALLAST_FILE_NAME}`
+    this.#checkpointPath = `${this.#path}-checkpoints`
     this.#bytes = bytes
     this.#random = random
   }
@@ -40,9 +45,36 @@ export class Ballast {
     return this.#afterOthers(async () => !this.isUsed || (await this.#isThere()) || (await this.#make()))
   }
 
-  /** Deletes the file, so that others can use its space. */
-  release(): Promise<void> {
-    return this.#afterOthers(() => removeIfThere(this.#disk, this.#path))
+  /** The space that is held for checkpoints. */
+  get checkpointBytes(): number {
+    return this.isUsed ? this.#checkpointBytes : Number.POSITIVE_INFINITY
+  }
+
+  /** Raises {@link checkpointBytes}. It needs no sync: what a power cut takes from the file is free. */
+  holdForCheckpoints(bytes: number): Promise<void> {
+    return this.#afterOthers(async () => {
+      if (this.checkpointBytes >= bytes) return
+      const path = this.#checkpointPath
+      const file = (await openIfThere(this.#disk, path, 'write')) ?? (await this.#disk.open(path, 'create'))
+      try {
+        for (const piece = this.#newPiece(); this.#checkpointBytes < bytes; this.#checkpointBytes += PIECE_BYTES)
+          await file.writev([piece], this.#checkpointBytes)
+      } finally {
+        await file.close()
+      }
+    })
+  }
+
+  releaseCheckpointSpace(): Promise<void> {
+    return this.#afterOthers(async () => {
+      this.#checkpointBytes = 0
+      if (this.isUsed) await removeIfThere(this.#disk, this.#checkpointPath)
+    })
+  }
+
+  /** Deletes both files, so that others can use their space. */
+  async release(): Promise<void> {
+    await Promise.all([this.#afterOthers(() => removeIfThere(this.#disk, this.#path)), this.releaseCheckpointSpace()])
   }
 
   async #isThere(): Promise<boolean> {
@@ -58,8 +90,7 @@ export class Ballast {
   async #make(): Promise<boolean> {
     const temporaryPath = `${this.#path}.new`
     await removeIfThere(this.#disk, temporaryPath)
-    const piece = new Uint8Array(PIECE_BYTES)
-    this.#random(piece)
+    const piece = this.#newPiece()
     try {
       const file = await this.#disk.open(temporaryPath, 'create')
       try {
@@ -75,6 +106,12 @@ export class Ballast {
       if (lacksSpace(error)) return false
       throw error
     }
+  }
+
+  #newPiece(): Uint8Array {
+    const piece = new Uint8Array(PIECE_BYTES)
+    this.#random(piece)
+    return piece
   }
 
   #afterOthers<T>(work: () => Promise<T>): Promise<T> {

@@ -4,10 +4,12 @@ import { type FaultDisk, openOn, readAll, TestLog, written } from '../testing/in
 import { exploreJournalDamage } from '../testing/journal-damage.ts'
 import { JournaledStore } from '../testing/journaled-store.ts'
 
+const MIB = 1_048_576
+
 async function expectRecovered(at: JournaledStore, disk: FaultDisk = at.disk.losePower()) {
   const logs = (await openOn(disk)).groups()
-  const found = await Promise.all(logs.map(async log => Buffer.concat(await readAll(log))))
-  expect(found).toEqual(at.acknowledged.map(frames => Buffer.concat(frames.map(({ bytes }) => bytes))))
+  const found = await Promise.all(logs.map(async log => Buffer.concat(await readAll(log)).toString('hex')))
+  expect(found).toEqual(at.acknowledged.map(frames => Buffer.concat(frames.map(({ bytes }) => bytes)).toString('hex')))
   expect(logs.filter(({ recovered }) => recovered.uncertainUntil)).toEqual([])
   expect(disk.files('log/journal/')).toEqual([])
   return logs
@@ -161,6 +163,37 @@ test('a damaged file is reported and kept, and its loss also counts for a group 
   expect(disk.files('log/journal/')).toEqual(at.files)
   disk.replace('log/groups/1/base', base)
   expect((await openOn(disk)).groups()[1]!.recovered.uncertainUntil).toBeDefined()
+})
+
+test('a loss of unknown groups raises each term once, and keeps the file', async () => {
+  const at = await JournaledStore.open()
+  for (const group of [0, 1, 2]) await at.append(group)
+  const disk = at.disk.clone()
+  disk.replace(
+    at.files[0]!,
+    disk.contentOf(at.files[0]!).map((byte, i) => (i % 4_096 === 100 ? ~byte : byte)),
+  )
+  await openOn(disk)
+  expect(disk.files('log/journal/')).toEqual(at.files)
+  const logs = (await openOn(disk.losePower())).groups()
+  expect(logs.map(({ recovered }) => recovered.ballot.term)).toEqual([1, 1, 1])
+})
+
+test.each(['goes on', 'is killed'])('checkpoints find space in a used-up quota if the process %s', async end => {
+  const options = { ballastBytes: MIB, onProblem: vi.fn() }
+  const at = await JournaledStore.open(options)
+  at.payloadBytes = 50_000
+  for (let i = 0; i < 10; i++) await at.append(0, 1, 2)
+  const disk = end === 'is killed' ? at.disk.kill() : at.disk
+  const usedBytes = () => disk.files().reduce((sum, path) => sum + disk.contentOf(path).length, 0)
+  const quota = usedBytes()
+  disk.faults.failing = (call, path) =>
+    call === 'writev' && path.includes('groups') && usedBytes() + 600_000 > quota ? 'EDQUOT' : undefined
+  const opened = end === 'is killed' && openOn(disk, { ...options, clock: at.clock })
+  for (let i = 0; i < 25; i++) await at.advance(1_000)
+  expect(disk.files().filter(path => /journal|checkpoints/.test(path))).toEqual([])
+  await opened
+  await expectRecovered(at, disk.losePower())
 })
 
 test('damage is never taken for the end, and no stale record is believed', async () => {

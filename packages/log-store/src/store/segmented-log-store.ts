@@ -21,6 +21,7 @@ import { SegmentedGroupLog } from '../log/segmented-group-log.ts'
 import { groupFolder, listGroups, type StoreContext } from '../log/store-context.ts'
 import { newReplica } from '../recovery/new-replica.ts'
 import { type GroupRecovery, recoverGroup } from '../recovery/recovery.ts'
+import { judgeBallot } from '../recovery/recovery-table.ts'
 import type { ReadFiles } from '../resources/read-files.ts'
 import { openSharedParts, type SharedParts } from './shared-parts.ts'
 import type { SegmentedLogStoreOptions } from './store-options.ts'
@@ -232,9 +233,15 @@ class SegmentedLogStore implements LogStore {
     for (const { path, position } of stored.damage)
       onProblem(new LogError('DAMAGED', `${path}: the record at byte ${position} is unreadable`))
     // A refused group may open at a later start, when the mark has moved past the loss.
-    for (const { group, term } of votes.slots())
-      if (stored.unattributedLoss > 0 && this.#refused.has(group))
-        await this.#changeSlot(group, { uncertainIndex: Number.MAX_SAFE_INTEGER, uncertainTerm: term })
+    for (const slot of votes.slots()) {
+      if (stored.unattributedLoss === 0 || !this.#refused.has(slot.group)) continue
+      const ballot = judgeBallot(slot, stored.unattributedLoss)
+      await this.#changeSlot(slot.group, {
+        ...ballot,
+        uncertainIndex: Number.MAX_SAFE_INTEGER,
+        uncertainTerm: slot.term,
+      })
+    }
     const uncertain = this.groups().filter(({ recovered }) => recovered.uncertainUntil !== undefined)
     await journal.takeOver(
       stored,
@@ -262,6 +269,8 @@ class SegmentedLogStore implements LogStore {
     if (newUncertainEnd !== null) {
       await this.#changeSlot(group, { uncertainIndex: newUncertainEnd.index, uncertainTerm: newUncertainEnd.term })
     }
+    const { ballot } = recovery.state
+    if (ballot.term !== this.#context.votes.slotOf(group)?.term) await this.#changeSlot(group, ballot)
     if (finishCreation) await this.#changeSlot(group, { state: ReplicaState.created })
     const log = new SegmentedGroupLog(this.#context, recovery)
     if (rewrite !== null && !(await log.rewrite(rewrite.frames))) return null

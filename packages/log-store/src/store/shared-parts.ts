@@ -71,13 +71,19 @@ export async function openSharedParts(
     onRemoved: () => space.freed(),
     onProblem,
   })
+  let journal: Journal | undefined
+  const ballast = new Ballast(disk, dir, options.ballastBytes ?? 0, random)
+  await ballast.releaseCheckpointSpace()
   const space: SpaceWatch = new SpaceWatch({
     disk,
     clock,
     folder: dir,
     reserveBytes: options.diskReserveBytes ?? 256 * MIB,
-    ballast: new Ballast(disk, dir, options.ballastBytes ?? 0, random),
-    onLow: () => void trash.empty().catch(onProblem),
+    ballast,
+    onLow: () => {
+      trash.empty().catch(onProblem)
+      journal?.refuseWrites()
+    },
     onChange: options.onSpaceChange ?? (() => undefined),
     onProblem,
   })
@@ -90,6 +96,10 @@ export async function openSharedParts(
     votes = await VoteFile.open(disk, dir, faults, scheduler)
     const mark = await MarkFile.open(disk, dir, lastMark, clock, scheduler, faults)
     const counters = { bytesWritten: 0 }
+    journal = new Journal(
+      { disk, clock, random, faults, space, ballast, mark, counters, storeFolder: dir },
+      options.journal,
+    )
     const context: StoreContext = {
       disk,
       clock,
@@ -99,7 +109,7 @@ export async function openSharedParts(
       space,
       votes,
       mark,
-      journal: new Journal({ disk, clock, random, faults, space, mark, counters, storeFolder: dir }, options.journal),
+      journal,
       tails: new TailCache(options.tailCacheBytesMax ?? 32 * MIB, clock),
       reader: new SegmentReader(disk, readFiles, onProblem),
       writeFiles,

@@ -28,7 +28,7 @@ export interface SegmentedLogStoreOptions extends Partial<StoreLimits> {
   readonly diskReserveBytes?: number
   /** Space held back for a quota that is used up, a multiple of 1 MiB. Default 0: none. */
   readonly ballastBytes?: number
-  /** Experimental: allows the journal from the start, with these limits. Default: none until `LogStore.allowJournal`. */
+  /** Allows the journal from the start, with these limits. Default: none until `LogStore.allowJournal`. */
   readonly journal?: Partial<JournalLimits> | undefined
   /** Flushes that may run at the same time. Default 2. */
   readonly flushSlots?: number

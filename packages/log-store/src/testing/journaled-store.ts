@@ -15,6 +15,7 @@ export class JournaledStore {
   readonly logs: GroupLog[] = []
   readonly acknowledged: readonly Frame[][] = [[], [], []]
   store!: LogStore
+  payloadBytes = 20
 
   /** Each group has one entry, in a segment, and the mark knows it. */
   static async open(options: Partial<SegmentedLogStoreOptions> = {}): Promise<JournaledStore> {
@@ -36,7 +37,7 @@ export class JournaledStore {
   async append(...groups: readonly number[]): Promise<void> {
     const appendOne = async (group: number): Promise<void> => {
       const log = this.logs[group]!
-      const frame = new TestLog(group, log.end).next()
+      const frame = new TestLog(group, log.end).next({ payload: new Uint8Array(this.payloadBytes).fill(log.end.index) })
       await written(log, { frames: [frame], commit: log.durable.index })
       this.acknowledged[group]!.push(frame)
     }

@@ -28,6 +28,8 @@ import { readRestored } from './restored.ts'
 import { SpaceLog } from './space-log.ts'
 import { checkFinished, markFeatureLevel } from './unfinished.ts'
 
+const JOURNAL_LEVEL = 18
+
 export interface Storage {
   readonly identity: NodeIdentity
   readonly logStore: LogStore
@@ -174,7 +176,11 @@ async function openStores(options: StorageOptions, folder: DataFolder): Promise<
       firstIdentity: notesIn(folder.path, NOTES.firstIdentity),
       providerKeys: notesIn(folder.path, NOTES.providerKeys),
       beginServing: () => markServed(folder.path),
-      markFeatureLevel: level => markFeatureLevel(folder.path, level),
+      markFeatureLevel: async level => {
+        await markFeatureLevel(folder.path, level)
+        // Versions that would ignore a journal refuse the folder now.
+        if (level >= JOURNAL_LEVEL) logStore.allowJournal?.()
+      },
       close,
     }
   } catch (error) {
