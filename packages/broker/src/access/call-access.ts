@@ -63,6 +63,13 @@ export class CallAccess implements CallRights {
     return this.#control.isOutOfTouch ? Permission.MONITOR : Permission.KNOWN
   }
 
+  /** For one of the calls that this one carries. It counts as a request of its own, and shares the held bytes. */
+  forSharedCall(): CallRights {
+    const access = new CallAccess(this.#control, this.caller, this.address)
+    access.#held = this.held
+    return access
+  }
+
   /** From now on, `require` throws this error where it would have succeeded. */
   refuse(error: MillraceError): void {
     this.#problem ??= error

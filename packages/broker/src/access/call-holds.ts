@@ -6,7 +6,7 @@ import type { MillraceError } from '@millrace/record'
 import type { Allowance, Hold, Stage } from './allowance.ts'
 
 /** What Node keeps for a call. */
-const CALL_BYTES = 4_096
+export const CALL_BYTES = 4_096
 
 export class CallHolds implements Allowance {
   /** Whether a part of a request has arrived, and the call waits for the rest. */

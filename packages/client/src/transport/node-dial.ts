@@ -8,6 +8,7 @@ import type { Wire } from './connection.ts'
 import { Http2Connection } from './http2-connection.ts'
 import { http2Transport } from './http2-transport.ts'
 import { ProtocolChoice } from './protocol-choice.ts'
+import { withSharedAppends } from './shared-appends.ts'
 
 /** The largest message: a few record sets with what is around them. */
 const MESSAGE_BYTES_MAX = 16 * 1_048_576
@@ -23,7 +24,7 @@ export function nodeDial(url: string, credentials: Credentials = new Credentials
   })
   const agent = credentials.agent(url, { keepAlive: true })
   const http1 = createConnectTransport({ ...common, httpVersion: '1.1', nodeOptions: { agent } })
-  const choice = new ProtocolChoice(url, { connection, http2, http1 })
+  const choice = new ProtocolChoice(url, { connection, http2: withSharedAppends(http2), http1 })
   return {
     transport: choice,
     isOneWay: () => choice.isHttp1,

@@ -42,6 +42,10 @@ export const LIMITS = {
   streamProducersMax: 1_000,
   /** Streams from which one fork inherits. */
   streamSourcesMax: 256,
+  /** Unanswered calls in one `AppendToStreams`. */
+  sharedCallsMax: 1_024,
+  /** Of the request of such a call. */
+  sharedCallBytesMax: 16_384,
   /** Items before the end of a stream at which a read may begin. The leader walks back over each. */
   streamLastMax: 10_000,
   /** Leases of streams that one call renews. */

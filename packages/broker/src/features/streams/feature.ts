@@ -37,6 +37,7 @@ export const STREAMS: BrokerFeature<'streams'> = {
   requestLimits: {
     lists: {
       'RunStepsRequest.steps': 256,
+      'AppendToStreamsRequest.calls': 256,
       'RenewLeasesRequest.partitions': PARTITION_ITEMS_MAX,
       'StreamOrigin.parts': LIMITS.streamSourcesMax,
       'FindCreationsRequest.ends': PARTITION_ITEMS_MAX,

@@ -11,8 +11,8 @@ import { requireKeys } from '../../core/catalogue/keyed-topic.ts'
 import { checkPartition, findTopic, localPartition } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import { notLeader } from '../../core/cluster/not-leader.ts'
+import { answerCalls, type SharedAnswer } from './answer-calls.ts'
 import { chunkBytes } from './chunk-bytes.ts'
-import { Outbox } from './outbox.ts'
 import { type AnswerInit, answerMessage, stepOf } from './step-messages.ts'
 
 export function partitionOfStream(topic: TopicInfo, name: string): number {
@@ -36,62 +36,40 @@ export async function runLocally(
   return answer
 }
 
-/** StreamLeaderService/RunSteps. Each step is answered when it is done, so no partition waits for another one. */
+/** StreamLeaderService/RunSteps. */
 export async function* runSteps(
   context: BrokerContext,
   requests: AsyncIterable<RunStepsRequest>,
   signal: AbortSignal,
   held: Allowance,
 ): AsyncGenerator<MessageInitShape<typeof RunStepsResponseSchema>> {
-  const outbox = new Outbox<{ readonly answer: AnswerInit; readonly bytes: number }>()
   // The asking node has reserved memory for each page. Waiting for it here too could deadlock two nodes.
   const hold = held.count('answer', 0)
   let unsentBytes = 0
-  let open = 0
-  let isReceiving = true
-  let failure: { readonly error: unknown } | undefined
-  const endIfDone = (): void => {
-    if (open === 0 && (!isReceiving || signal.aborted)) outbox.end()
+  const count = (bytes: number): void => {
+    unsentBytes += bytes
+    hold.resize(unsentBytes)
   }
-  const answer = async (message: StepMessage): Promise<void> => {
+  const run = async (message: StepMessage): Promise<SharedAnswer<AnswerInit>> => {
     const { number } = message
-    open++
     try {
       const found = await runStep(context, message)
       const bytes = chunkBytes(found.chunks ?? [])
-      unsentBytes += bytes
-      hold.resize(unsentBytes)
-      outbox.add({ answer: answerMessage(number, found), bytes }, bytes)
+      count(bytes)
+      return { answer: answerMessage(number, found), bytes, sent: () => count(-bytes) }
     } catch (cause) {
       const error = toMillraceError(cause)
       if (error.code === 'INTERNAL') context.log.error({ err: cause }, 'a step of a stream failed')
-      outbox.add({ answer: { number, error: errorDetail(error) }, bytes: 0 }, 0)
+      return { answer: { number, error: errorDetail(error) }, bytes: 0, sent: () => undefined }
     }
-    open--
-    endIfDone()
   }
-  const receive = async (): Promise<void> => {
-    try {
-      for await (const { steps } of requests) for (const step of steps) void answer(step)
-    } catch (error) {
-      failure = { error }
-    }
-    isReceiving = false
-    endIfDone()
-  }
-  signal.addEventListener('abort', endIfDone, { once: true })
-  void receive()
-  endIfDone()
+  const callsMax = Number.POSITIVE_INFINITY
   try {
-    for (let items = await outbox.take(); items.length > 0; items = await outbox.take()) {
-      yield { answers: items.map(item => item.answer) }
-      for (const { bytes } of items) unsentBytes -= bytes
-      hold.resize(unsentBytes)
-    }
+    for await (const answers of answerCalls({ requests, callsOf: ({ steps }) => steps, run, callsMax, signal }))
+      yield { answers }
   } finally {
     hold.release()
   }
-  if (failure !== undefined) throw failure.error
 }
 
 async function runStep(context: BrokerContext, message: StepMessage): Promise<StepAnswer> {

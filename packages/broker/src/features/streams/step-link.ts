@@ -1,11 +1,10 @@
 /** The one call on which this node passes steps of streams to another node. After a failure it is replaced. */
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import type { RunStepsRequestSchema } from '@millrace/proto'
-import { MillraceError } from '@millrace/record'
+import { MillraceError, SendQueue } from '@millrace/record'
 import type { StepAnswer, StreamStep } from '@millrace/topics'
 import { fromErrorDetail, toMillraceError } from '../../base/support/connect-error.ts'
 import type { PeerClients } from '../../core/cluster/node-directory.ts'
-import { Outbox } from './outbox.ts'
 import { answerOf, type StepInit, stepFields } from './step-messages.ts'
 import type { StreamRef } from './streams.ts'
 
@@ -21,7 +20,7 @@ export interface PassedStep {
 
 export class StepLink {
   readonly #node: number
-  readonly #outbox = new Outbox<number>()
+  readonly #unsent = new SendQueue<number>()
   readonly #unanswered = new Map<number, PassedStep>()
   readonly #over = new AbortController()
   #lastNumber = 0
@@ -45,12 +44,12 @@ export class StepLink {
   pass(passed: PassedStep): () => void {
     const number = ++this.#lastNumber
     this.#unanswered.set(number, passed)
-    this.#outbox.add(number, bytesOf(passed.step))
+    this.#unsent.add(number, bytesOf(passed.step))
     return () => this.#unanswered.delete(number)
   }
 
   close(reason: MillraceError = this.#lost()): void {
-    this.#outbox.end()
+    this.#unsent.end()
     this.#over.abort()
     const unsent = new MillraceError('UNREACHABLE', reason.message, { cause: reason })
     for (const [number, { reject }] of this.#unanswered) reject(number > this.#lastSent ? unsent : reason)
@@ -76,7 +75,7 @@ export class StepLink {
   }
 
   async *#requests(): AsyncGenerator<MessageInitShape<typeof RunStepsRequestSchema>> {
-    for (let numbers = await this.#outbox.take(); numbers.length > 0; numbers = await this.#outbox.take()) {
+    for (let numbers = await this.#unsent.take(); numbers.length > 0; numbers = await this.#unsent.take()) {
       this.#lastSent = numbers.at(-1)!
       yield { steps: numbers.flatMap(number => this.#message(number) ?? []) }
     }

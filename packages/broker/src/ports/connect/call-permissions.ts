@@ -18,6 +18,12 @@ const NEED_SIGNS_OF_LIFE: ReadonlySet<DescMethod> = new Set([
 /** How often such a caller hears from the node while it is slowed down. */
 const SIGN_OF_LIFE_MS = 1_000
 
+/** They check each write themselves, and its answer must reach the caller. */
+const ANSWER_WRITES: ReadonlySet<DescMethod> = new Set([
+  LogService.method.appendStream,
+  StreamService.method.appendToStreams,
+])
+
 /** Set for every call. */
 export const CALL_ACCESS: ContextKey<CallAccess | undefined> = createContextKey<CallAccess | undefined>(undefined)
 
@@ -28,13 +34,19 @@ export function accessOf({ values }: Pick<HandlerContext, 'values'>): CallAccess
   return access
 }
 
+/** The permission that a call needs before its body is read. */
+export function needToBegin(method: DescMethod): Permission {
+  return method.parent === StreamService ? Permission.KNOWN_OR_SIGNED : Permission.KNOWN
+}
+
 /** For connect-es, before it reads the body. @throws ConnectError, as `CallAccess.require` */
 export function checkCaller(call: HandlerContext): void {
   try {
     const access = accessOf(call)
     const { needForState } = access
-    const known = call.method.parent === StreamService ? Permission.KNOWN_OR_SIGNED : Permission.KNOWN
-    access.require(needForState !== Permission.KNOWN && showsState(call.method) ? needForState : known)
+    access.require(
+      needForState !== Permission.KNOWN && showsState(call.method) ? needForState : needToBegin(call.method),
+    )
   } catch (error) {
     throw toConnectError(error)
   }
@@ -82,7 +94,7 @@ export function whileAllowed<T>(
   empty: T,
 ): AsyncIterable<T> {
   // Nothing of this costs anything without authentication.
-  if (access.caller.type === 'anyone' || method === LogService.method.appendStream) return answers
+  if (access.caller.type === 'anyone' || ANSWER_WRITES.has(method)) return answers
   const needsSigns = NEED_SIGNS_OF_LIFE.has(method) && access.isLimited
   return checkedAnswers(access, answers, size, needsSigns ? empty : undefined)
 }

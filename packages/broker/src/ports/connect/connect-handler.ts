@@ -39,6 +39,7 @@ import { backUpGroup } from '../../core/members/backup-stream.ts'
 import { readPartitions } from '../../core/read/read-partitions.ts'
 import { consumeStream } from '../../features/groups/consume-stream.ts'
 import { runSteps } from '../../features/streams/local-steps.ts'
+import { appendToStreams } from '../../features/streams/shared-appends.ts'
 import { serveStreamRead } from '../../features/streams/stream-service.ts'
 import { dropLongLimits } from './call-limit.ts'
 import { accessOf, CALL_ACCESS, checkCaller, checkPermissions } from './call-permissions.ts'
@@ -175,6 +176,9 @@ function addMethods(router: ConnectRouter, context: BrokerContext, roundRobin: R
     )
     .rpc(StreamService.method.readStream, (request, call) =>
       serveStreamRead(context, request, until(call), accessOf(call)),
+    )
+    .rpc(StreamService.method.appendToStreams, (requests, call) =>
+      appendToStreams(context, requests, until(call), accessOf(call)),
     )
     .rpc(StreamLeaderService.method.runSteps, (requests, call) =>
       runSteps(context, requests, until(call), accessOf(call).held),

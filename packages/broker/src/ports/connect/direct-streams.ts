@@ -1,5 +1,5 @@
 /**
- * Serves the streams that carry records (AppendStream, Read, ReadPartitions, Consume, RunSteps) directly on node:http2. The
+ * Serves the streams that carry records directly on node:http2. The
  * bytes are those of the Connect protocol, but messages pass fewer layers, and Read and Consume send frames as they were stored. Handles
  * Connect with binary messages over HTTP/2 only; gRPC, gRPC-Web, JSON, HTTP/1.1, compression and timeouts are left to
  * connect-es.
@@ -21,10 +21,10 @@ import {
   AppendStreamResponseSchema,
   GroupService,
   LogService,
-  Permission,
   ReadPartitionsResponseSchema,
   RunStepsResponseSchema,
   StreamLeaderService,
+  StreamService,
 } from '@millrace/proto'
 import { consumeResponseParts, type MessageParts } from '@millrace/proto/message-parts'
 import { FRAME_ROOM, MillraceError } from '@millrace/record'
@@ -42,7 +42,8 @@ import { readPartitions } from '../../core/read/read-partitions.ts'
 import { readMessageParts, readStream } from '../../core/read/read-stream.ts'
 import { consumeStream } from '../../features/groups/consume-stream.ts'
 import { runSteps } from '../../features/streams/local-steps.ts'
-import { whileAllowed } from './call-permissions.ts'
+import { appendToStreams } from '../../features/streams/shared-appends.ts'
+import { needToBegin, whileAllowed } from './call-permissions.ts'
 import { type ConnectHandler, MESSAGE_BYTES_MAX } from './connect-handler.ts'
 import { RequestDecoder } from './request-decoder.ts'
 
@@ -69,6 +70,7 @@ export function directStreams(context: BrokerContext): ConnectHandler {
     [LogService.method.readPartitions, call => partitionReads(context, call)],
     [GroupService.method.consume, call => consumes(context, call)],
     [StreamLeaderService.method.runSteps, call => streamSteps(context, call)],
+    [StreamService.method.appendToStreams, call => sharedAppends(context, call)],
   ]
   const methods = new Map(handlers.map(([method, handle]) => [pathOf(method), { method, handle }]))
   return (request, response, path, access) => {
@@ -78,7 +80,7 @@ export function directStreams(context: BrokerContext): ConnectHandler {
     response.writeHead(200, { ...RESPONSE_HEADERS })
     const forwarded = header(request, FORWARDED_HEADER) !== undefined
     const { stream } = request as { stream: ServerHttp2Stream }
-    void answer(context, path, stream, access, call =>
+    void answer(context, method, stream, access, call =>
       whileAllowed(access, method, handle({ ...call, access, forwarded }), lengthOf, []),
     )
     return true
@@ -110,7 +112,7 @@ function isDirect(request: NodeRequest): boolean {
 
 async function answer(
   context: BrokerContext,
-  path: string,
+  method: DescMethod,
   stream: ServerHttp2Stream,
   access: CallAccess,
   handle: (call: Omit<DirectCall, 'access' | 'forwarded'>) => AsyncIterable<MessageParts>,
@@ -126,13 +128,13 @@ async function answer(
     holds.receive(bytes + (isPaused ? STREAM_WINDOW_BYTES : 0), isIncomplete)
   let error: ConnectError | undefined
   try {
-    access.require(Permission.KNOWN)
+    access.require(needToBegin(method))
     const requests = new MessageReader(stream, { ...limits, room: FRAME_ROOM, onHeld })
     for await (const parts of handle({ requests, signal: AbortSignal.any([closed.signal, context.stopping]) })) {
       await writer.send(0, parts)
     }
   } catch (reason) {
-    error = handlerError(context.log, path, reason, closed.signal.aborted)
+    error = handlerError(context.log, pathOf(method), reason, closed.signal.aborted)
     // Otherwise a call that was refused at once would keep what its client sends.
     stream.resume()
   }
@@ -171,6 +173,16 @@ async function* streamSteps(
   const steps = requestsIn(messages(StreamLeaderService.method.runSteps, requests, access, signal))
   for await (const response of runSteps(context, steps, signal, access.held))
     yield [toBinary(RunStepsResponseSchema, create(RunStepsResponseSchema, response))]
+}
+
+async function* sharedAppends(
+  context: BrokerContext,
+  { requests, signal, access }: DirectCall,
+): AsyncGenerator<MessageParts> {
+  const method = StreamService.method.appendToStreams
+  const calls = requestsIn(messages(method, requests, access, signal))
+  for await (const response of appendToStreams(context, calls, signal, access))
+    yield [toBinary(method.output, create(method.output, response))]
 }
 
 async function* requestsIn<T>(incoming: AsyncIterable<{ readonly request: T }>): AsyncGenerator<T> {

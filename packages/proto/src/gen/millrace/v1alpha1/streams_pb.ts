@@ -4,6 +4,8 @@
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
+import type { ErrorDetail } from "./errors_pb.ts";
+import { file_millrace_v1alpha1_errors } from "./errors_pb.ts";
 import { file_millrace_v1alpha1_permissions } from "./permissions_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
@@ -11,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/streams.proto.
  */
 export const file_millrace_v1alpha1_streams: GenFile = /*@__PURE__*/
-  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9zdHJlYW1zLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSLSAgoKU3RyZWFtSW5mbxIMCgRuYW1lGAEgASgJEhQKDGNvbnRlbnRfdHlwZRgCIAEoCRIOCgZvZmZzZXQYAyABKAkSEQoJaXNfY2xvc2VkGAQgASgIEhgKC3R0bF9zZWNvbmRzGAUgASgESACIAQESGAoLZXhwaXJlX3RpbWUYBiABKANIAYgBARITCgtjcmVhdGVfdGltZRgHIAEoAxITCgt1cGRhdGVfdGltZRgIIAEoAxIRCglwYXJ0aXRpb24YCSABKA0SFAoMcmV0ZW50aW9uX21zGAogASgEEhQKDGlzX2FiYW5kb25lZBgLIAEoCBIVCghsZWFzZV9tcxgMIAEoDUgCiAEBEhIKBWJ5dGVzGA0gASgESAOIAQFCDgoMX3R0bF9zZWNvbmRzQg4KDF9leHBpcmVfdGltZUILCglfbGVhc2VfbXNCCAoGX2J5dGVzIp4CChNDcmVhdGVTdHJlYW1SZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg4KBnN0cmVhbRgCIAEoCRIUCgxjb250ZW50X3R5cGUYAyABKAkSGAoLdHRsX3NlY29uZHMYBCABKARIAIgBARIYCgtleHBpcmVfdGltZRgFIAEoA0gBiAEBEhEKCWlzX2Nsb3NlZBgGIAEoCBIMCgRib2R5GAcgASgMEioKBGZvcmsYCCABKAsyHC5taWxscmFjZS52MWFscGhhMS5Gb3JrUG9pbnQSFQoIbGVhc2VfbXMYCSABKA1IAogBARINCgVub25jZRgKIAEoDEIOCgxfdHRsX3NlY29uZHNCDgoMX2V4cGlyZV90aW1lQgsKCV9sZWFzZV9tcyJSCglGb3JrUG9pbnQSDgoGc291cmNlGAEgASgJEg4KBm9mZnNldBgCIAEoCRISCgpzdWJfb2Zmc2V0GAMgASgNEhEKCXNvdXJjZV9pZBgEIAEoBCJqChRDcmVhdGVTdHJlYW1SZXNwb25zZRIrCgRpbmZvGAEgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtSW5mbxISCgppc19jcmVhdGVkGAIgASgIEhEKCXNvdXJjZV9pZBgDIAEoBCLoAQoVQXBwZW5kVG9TdHJlYW1SZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg4KBnN0cmVhbRgCIAEoCRIUCgxjb250ZW50X3R5cGUYAyABKAkSDAoEYm9keRgEIAEoDBIOCgZjbG9zZXMYBSABKAgSEwoLcHJvZHVjZXJfaWQYBiABKAkSFgoOcHJvZHVjZXJfZXBvY2gYByABKAQSGQoRcHJvZHVjZXJfc2VxdWVuY2UYCCABKAQSDwoHY3JlYXRlcxgJIAEoCBIRCglzdHJlYW1faWQYCiABKAQSEAoIYWJhbmRvbnMYCyABKAgijQEKFkFwcGVuZFRvU3RyZWFtUmVzcG9uc2USDgoGb2Zmc2V0GAEgASgJEhEKCWlzX2Nsb3NlZBgCIAEoCBIUCgxpc19kdXBsaWNhdGUYAyABKAgSFgoJaXNfbGVhZGVyGAQgASgISACIAQESFAoMaXNfYWJhbmRvbmVkGAUgASgIQgwKCl9pc19sZWFkZXIiawoSUmVuZXdMZWFzZXNSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg4KBnN0cmVhbRgCIAEoCRI2CgpwYXJ0aXRpb25zGAMgAygLMiIubWlsbHJhY2UudjFhbHBoYTEuUGFydGl0aW9uTGVhc2VzIjEKD1BhcnRpdGlvbkxlYXNlcxIRCglwYXJ0aXRpb24YASABKA0SCwoDaWRzGAIgASgMIkoKE1JlbmV3TGVhc2VzUmVzcG9uc2USDQoFZW5kZWQYASADKAESFgoJaXNfbGVhZGVyGAIgASgISACIAQFCDAoKX2lzX2xlYWRlciJHChNEZWxldGVTdHJlYW1SZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg4KBnN0cmVhbRgCIAEoCRIRCglzdHJlYW1faWQYAyABKAQiFgoURGVsZXRlU3RyZWFtUmVzcG9uc2UiNgoVRGVzY3JpYmVTdHJlYW1SZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg4KBnN0cmVhbRgCIAEoCSJFChZEZXNjcmliZVN0cmVhbVJlc3BvbnNlEisKBGluZm8YASABKAsyHS5taWxscmFjZS52MWFscGhhMS5TdHJlYW1JbmZvIlwKEVJlYWRTdHJlYW1SZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg4KBnN0cmVhbRgCIAEoCRIMCgRmcm9tGAMgASgJEgwKBGxpdmUYBCABKAgSDAoEbGFzdBgFIAEoDSKUAgoSUmVhZFN0cmVhbVJlc3BvbnNlEi4KBmNodW5rcxgBIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLlN0cmVhbUNodW5rEg4KBm9mZnNldBgCIAEoCRIVCg1pc191cF90b19kYXRlGAMgASgIEhEKCWlzX2Nsb3NlZBgEIAEoCBIUCgxjb250ZW50X3R5cGUYBSABKAkSDwoHaWRsZV9tcxgGIAEoDRIWCglpc19sZWFkZXIYByABKAhIAIgBARIRCglzdHJlYW1faWQYCCABKAQSFAoMaXNfYWJhbmRvbmVkGAkgASgIEg0KBXN0YXJ0GAogASgJEg8KB3NraXBwZWQYCyABKA1CDAoKX2lzX2xlYWRlciJRCgtTdHJlYW1DaHVuaxIMCgRkYXRhGAEgASgMEg4KBm9mZnNldBgCIAEoCRIRCgl0aW1lc3RhbXAYAyABKAMSEQoJaXNfcGFja2VkGAQgASgIIm8KEkxpc3RTdHJlYW1zUmVxdWVzdBINCgV0b3BpYxgBIAEoCRIOCgZwcmVmaXgYAiABKAkSEgoFc2luY2UYAyABKANIAIgBARIOCgZjdXJzb3IYBCABKAwSDAoEc2l6ZRgFIAEoDUIICgZfc2luY2UiegoTTGlzdFN0cmVhbXNSZXNwb25zZRIuCgdzdHJlYW1zGAEgAygLMh0ubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtSW5mbxIOCgZjdXJzb3IYAiABKAwSDAoEbGVmdBgDIAEoBBIVCg1pc19pbmNvbXBsZXRlGAQgASgIIlMKEFN0cmVhbUxpc3RDdXJzb3ISEAoIdG9waWNfaWQYASABKAQSLQoEZW5kcxgCIAMoCzIfLm1pbGxyYWNlLnYxYWxwaGExLlBhcnRpdGlvbkVuZCI7CgxQYXJ0aXRpb25FbmQSEQoJcGFydGl0aW9uGAEgASgNEhAKA2VuZBgCIAEoBEgAiAEBQgYKBF9lbmQivgEKFEZpbmRDcmVhdGlvbnNSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhAKCHRvcGljX2lkGAIgASgEEi0KBGVuZHMYAyADKAsyHy5taWxscmFjZS52MWFscGhhMS5QYXJ0aXRpb25FbmQSDgoGcHJlZml4GAQgASgJEhIKBXNpbmNlGAUgASgDSACIAQESFQoNY3JlYXRpb25zX21heBgGIAEoDRIRCglieXRlc19tYXgYByABKA1CCAoGX3NpbmNlIlIKFUZpbmRDcmVhdGlvbnNSZXNwb25zZRI5CgpwYXJ0aXRpb25zGAEgAygLMiUubWlsbHJhY2UudjFhbHBoYTEuUGFydGl0aW9uQ3JlYXRpb25zIqIBChJQYXJ0aXRpb25DcmVhdGlvbnMSEQoJcGFydGl0aW9uGAEgASgNEjQKCWNyZWF0aW9ucxgCIAMoCzIhLm1pbGxyYWNlLnYxYWxwaGExLlN0cmVhbUNyZWF0aW9uEg0KBWZpcnN0GAMgASgEEgsKA2VuZBgEIAEoBBIQCghlbmRfdGltZRgFIAEoAxIVCg1pc19pbmNvbXBsZXRlGAYgASgIIk0KDlN0cmVhbUNyZWF0aW9uEgwKBG5hbWUYASABKAkSCgoCaWQYAiABKAQSDgoGb2Zmc2V0GAMgASgEEhEKCXRpbWVzdGFtcBgEIAEoAzLMBgoNU3RyZWFtU2VydmljZRJlCgxDcmVhdGVTdHJlYW0SJi5taWxscmFjZS52MWFscGhhMS5DcmVhdGVTdHJlYW1SZXF1ZXN0GicubWlsbHJhY2UudjFhbHBoYTEuQ3JlYXRlU3RyZWFtUmVzcG9uc2UiBODgGAESawoOQXBwZW5kVG9TdHJlYW0SKC5taWxscmFjZS52MWFscGhhMS5BcHBlbmRUb1N0cmVhbVJlcXVlc3QaKS5taWxscmFjZS52MWFscGhhMS5BcHBlbmRUb1N0cmVhbVJlc3BvbnNlIgTg4BgBEmUKDERlbGV0ZVN0cmVhbRImLm1pbGxyYWNlLnYxYWxwaGExLkRlbGV0ZVN0cmVhbVJlcXVlc3QaJy5taWxscmFjZS52MWFscGhhMS5EZWxldGVTdHJlYW1SZXNwb25zZSIE4OAYARJiCgtSZW5ld0xlYXNlcxIlLm1pbGxyYWNlLnYxYWxwaGExLlJlbmV3TGVhc2VzUmVxdWVzdBomLm1pbGxyYWNlLnYxYWxwaGExLlJlbmV3TGVhc2VzUmVzcG9uc2UiBODgGAESawoORGVzY3JpYmVTdHJlYW0SKC5taWxscmFjZS52MWFscGhhMS5EZXNjcmliZVN0cmVhbVJlcXVlc3QaKS5taWxscmFjZS52MWFscGhhMS5EZXNjcmliZVN0cmVhbVJlc3BvbnNlIgTg4BgCEmEKClJlYWRTdHJlYW0SJC5taWxscmFjZS52MWFscGhhMS5SZWFkU3RyZWFtUmVxdWVzdBolLm1pbGxyYWNlLnYxYWxwaGExLlJlYWRTdHJlYW1SZXNwb25zZSIE4OAYAjABEmIKC0xpc3RTdHJlYW1zEiUubWlsbHJhY2UudjFhbHBoYTEuTGlzdFN0cmVhbXNSZXF1ZXN0GiYubWlsbHJhY2UudjFhbHBoYTEuTGlzdFN0cmVhbXNSZXNwb25zZSIE4OAYAhJoCg1GaW5kQ3JlYXRpb25zEicubWlsbHJhY2UudjFhbHBoYTEuRmluZENyZWF0aW9uc1JlcXVlc3QaKC5taWxscmFjZS52MWFscGhhMS5GaW5kQ3JlYXRpb25zUmVzcG9uc2UiBODgGGZiBnByb3RvMw", [file_millrace_v1alpha1_permissions]);
+  fileDesc("Ch9taWxscmFjZS92MWFscGhhMS9zdHJlYW1zLnByb3RvEhFtaWxscmFjZS52MWFscGhhMSLSAgoKU3RyZWFtSW5mbxIMCgRuYW1lGAEgASgJEhQKDGNvbnRlbnRfdHlwZRgCIAEoCRIOCgZvZmZzZXQYAyABKAkSEQoJaXNfY2xvc2VkGAQgASgIEhgKC3R0bF9zZWNvbmRzGAUgASgESACIAQESGAoLZXhwaXJlX3RpbWUYBiABKANIAYgBARITCgtjcmVhdGVfdGltZRgHIAEoAxITCgt1cGRhdGVfdGltZRgIIAEoAxIRCglwYXJ0aXRpb24YCSABKA0SFAoMcmV0ZW50aW9uX21zGAogASgEEhQKDGlzX2FiYW5kb25lZBgLIAEoCBIVCghsZWFzZV9tcxgMIAEoDUgCiAEBEhIKBWJ5dGVzGA0gASgESAOIAQFCDgoMX3R0bF9zZWNvbmRzQg4KDF9leHBpcmVfdGltZUILCglfbGVhc2VfbXNCCAoGX2J5dGVzIp4CChNDcmVhdGVTdHJlYW1SZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg4KBnN0cmVhbRgCIAEoCRIUCgxjb250ZW50X3R5cGUYAyABKAkSGAoLdHRsX3NlY29uZHMYBCABKARIAIgBARIYCgtleHBpcmVfdGltZRgFIAEoA0gBiAEBEhEKCWlzX2Nsb3NlZBgGIAEoCBIMCgRib2R5GAcgASgMEioKBGZvcmsYCCABKAsyHC5taWxscmFjZS52MWFscGhhMS5Gb3JrUG9pbnQSFQoIbGVhc2VfbXMYCSABKA1IAogBARINCgVub25jZRgKIAEoDEIOCgxfdHRsX3NlY29uZHNCDgoMX2V4cGlyZV90aW1lQgsKCV9sZWFzZV9tcyJSCglGb3JrUG9pbnQSDgoGc291cmNlGAEgASgJEg4KBm9mZnNldBgCIAEoCRISCgpzdWJfb2Zmc2V0GAMgASgNEhEKCXNvdXJjZV9pZBgEIAEoBCJqChRDcmVhdGVTdHJlYW1SZXNwb25zZRIrCgRpbmZvGAEgASgLMh0ubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtSW5mbxISCgppc19jcmVhdGVkGAIgASgIEhEKCXNvdXJjZV9pZBgDIAEoBCLoAQoVQXBwZW5kVG9TdHJlYW1SZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg4KBnN0cmVhbRgCIAEoCRIUCgxjb250ZW50X3R5cGUYAyABKAkSDAoEYm9keRgEIAEoDBIOCgZjbG9zZXMYBSABKAgSEwoLcHJvZHVjZXJfaWQYBiABKAkSFgoOcHJvZHVjZXJfZXBvY2gYByABKAQSGQoRcHJvZHVjZXJfc2VxdWVuY2UYCCABKAQSDwoHY3JlYXRlcxgJIAEoCBIRCglzdHJlYW1faWQYCiABKAQSEAoIYWJhbmRvbnMYCyABKAgijQEKFkFwcGVuZFRvU3RyZWFtUmVzcG9uc2USDgoGb2Zmc2V0GAEgASgJEhEKCWlzX2Nsb3NlZBgCIAEoCBIUCgxpc19kdXBsaWNhdGUYAyABKAgSFgoJaXNfbGVhZGVyGAQgASgISACIAQESFAoMaXNfYWJhbmRvbmVkGAUgASgIQgwKCl9pc19sZWFkZXIiSAoWQXBwZW5kVG9TdHJlYW1zUmVxdWVzdBIuCgVjYWxscxgBIAMoCzIfLm1pbGxyYWNlLnYxYWxwaGExLlNoYXJlZEFwcGVuZCIvCgxTaGFyZWRBcHBlbmQSDgoGbnVtYmVyGAEgASgNEg8KB3JlcXVlc3QYAiABKAwiUQoXQXBwZW5kVG9TdHJlYW1zUmVzcG9uc2USNgoHYW5zd2VycxgBIAMoCzIlLm1pbGxyYWNlLnYxYWxwaGExLlNoYXJlZEFwcGVuZEFuc3dlciKQAQoSU2hhcmVkQXBwZW5kQW5zd2VyEg4KBm51bWJlchgBIAEoDRI7CghyZXNwb25zZRgCIAEoCzIpLm1pbGxyYWNlLnYxYWxwaGExLkFwcGVuZFRvU3RyZWFtUmVzcG9uc2USLQoFZXJyb3IYAyABKAsyHi5taWxscmFjZS52MWFscGhhMS5FcnJvckRldGFpbCJrChJSZW5ld0xlYXNlc1JlcXVlc3QSDQoFdG9waWMYASABKAkSDgoGc3RyZWFtGAIgASgJEjYKCnBhcnRpdGlvbnMYAyADKAsyIi5taWxscmFjZS52MWFscGhhMS5QYXJ0aXRpb25MZWFzZXMiMQoPUGFydGl0aW9uTGVhc2VzEhEKCXBhcnRpdGlvbhgBIAEoDRILCgNpZHMYAiABKAwiSgoTUmVuZXdMZWFzZXNSZXNwb25zZRINCgVlbmRlZBgBIAMoARIWCglpc19sZWFkZXIYAiABKAhIAIgBAUIMCgpfaXNfbGVhZGVyIkcKE0RlbGV0ZVN0cmVhbVJlcXVlc3QSDQoFdG9waWMYASABKAkSDgoGc3RyZWFtGAIgASgJEhEKCXN0cmVhbV9pZBgDIAEoBCIWChREZWxldGVTdHJlYW1SZXNwb25zZSI2ChVEZXNjcmliZVN0cmVhbVJlcXVlc3QSDQoFdG9waWMYASABKAkSDgoGc3RyZWFtGAIgASgJIkUKFkRlc2NyaWJlU3RyZWFtUmVzcG9uc2USKwoEaW5mbxgBIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLlN0cmVhbUluZm8iXAoRUmVhZFN0cmVhbVJlcXVlc3QSDQoFdG9waWMYASABKAkSDgoGc3RyZWFtGAIgASgJEgwKBGZyb20YAyABKAkSDAoEbGl2ZRgEIAEoCBIMCgRsYXN0GAUgASgNIpQCChJSZWFkU3RyZWFtUmVzcG9uc2USLgoGY2h1bmtzGAEgAygLMh4ubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtQ2h1bmsSDgoGb2Zmc2V0GAIgASgJEhUKDWlzX3VwX3RvX2RhdGUYAyABKAgSEQoJaXNfY2xvc2VkGAQgASgIEhQKDGNvbnRlbnRfdHlwZRgFIAEoCRIPCgdpZGxlX21zGAYgASgNEhYKCWlzX2xlYWRlchgHIAEoCEgAiAEBEhEKCXN0cmVhbV9pZBgIIAEoBBIUCgxpc19hYmFuZG9uZWQYCSABKAgSDQoFc3RhcnQYCiABKAkSDwoHc2tpcHBlZBgLIAEoDUIMCgpfaXNfbGVhZGVyIlEKC1N0cmVhbUNodW5rEgwKBGRhdGEYASABKAwSDgoGb2Zmc2V0GAIgASgJEhEKCXRpbWVzdGFtcBgDIAEoAxIRCglpc19wYWNrZWQYBCABKAgibwoSTGlzdFN0cmVhbXNSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg4KBnByZWZpeBgCIAEoCRISCgVzaW5jZRgDIAEoA0gAiAEBEg4KBmN1cnNvchgEIAEoDBIMCgRzaXplGAUgASgNQggKBl9zaW5jZSJ6ChNMaXN0U3RyZWFtc1Jlc3BvbnNlEi4KB3N0cmVhbXMYASADKAsyHS5taWxscmFjZS52MWFscGhhMS5TdHJlYW1JbmZvEg4KBmN1cnNvchgCIAEoDBIMCgRsZWZ0GAMgASgEEhUKDWlzX2luY29tcGxldGUYBCABKAgiUwoQU3RyZWFtTGlzdEN1cnNvchIQCgh0b3BpY19pZBgBIAEoBBItCgRlbmRzGAIgAygLMh8ubWlsbHJhY2UudjFhbHBoYTEuUGFydGl0aW9uRW5kIjsKDFBhcnRpdGlvbkVuZBIRCglwYXJ0aXRpb24YASABKA0SEAoDZW5kGAIgASgESACIAQFCBgoEX2VuZCK+AQoURmluZENyZWF0aW9uc1JlcXVlc3QSDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQSLQoEZW5kcxgDIAMoCzIfLm1pbGxyYWNlLnYxYWxwaGExLlBhcnRpdGlvbkVuZBIOCgZwcmVmaXgYBCABKAkSEgoFc2luY2UYBSABKANIAIgBARIVCg1jcmVhdGlvbnNfbWF4GAYgASgNEhEKCWJ5dGVzX21heBgHIAEoDUIICgZfc2luY2UiUgoVRmluZENyZWF0aW9uc1Jlc3BvbnNlEjkKCnBhcnRpdGlvbnMYASADKAsyJS5taWxscmFjZS52MWFscGhhMS5QYXJ0aXRpb25DcmVhdGlvbnMiogEKElBhcnRpdGlvbkNyZWF0aW9ucxIRCglwYXJ0aXRpb24YASABKA0SNAoJY3JlYXRpb25zGAIgAygLMiEubWlsbHJhY2UudjFhbHBoYTEuU3RyZWFtQ3JlYXRpb24SDQoFZmlyc3QYAyABKAQSCwoDZW5kGAQgASgEEhAKCGVuZF90aW1lGAUgASgDEhUKDWlzX2luY29tcGxldGUYBiABKAgiTQoOU3RyZWFtQ3JlYXRpb24SDAoEbmFtZRgBIAEoCRIKCgJpZBgCIAEoBBIOCgZvZmZzZXQYAyABKAQSEQoJdGltZXN0YW1wGAQgASgDMsAHCg1TdHJlYW1TZXJ2aWNlEmUKDENyZWF0ZVN0cmVhbRImLm1pbGxyYWNlLnYxYWxwaGExLkNyZWF0ZVN0cmVhbVJlcXVlc3QaJy5taWxscmFjZS52MWFscGhhMS5DcmVhdGVTdHJlYW1SZXNwb25zZSIE4OAYARJrCg5BcHBlbmRUb1N0cmVhbRIoLm1pbGxyYWNlLnYxYWxwaGExLkFwcGVuZFRvU3RyZWFtUmVxdWVzdBopLm1pbGxyYWNlLnYxYWxwaGExLkFwcGVuZFRvU3RyZWFtUmVzcG9uc2UiBODgGAEScgoPQXBwZW5kVG9TdHJlYW1zEikubWlsbHJhY2UudjFhbHBoYTEuQXBwZW5kVG9TdHJlYW1zUmVxdWVzdBoqLm1pbGxyYWNlLnYxYWxwaGExLkFwcGVuZFRvU3RyZWFtc1Jlc3BvbnNlIgTg4BhoKAEwARJlCgxEZWxldGVTdHJlYW0SJi5taWxscmFjZS52MWFscGhhMS5EZWxldGVTdHJlYW1SZXF1ZXN0GicubWlsbHJhY2UudjFhbHBoYTEuRGVsZXRlU3RyZWFtUmVzcG9uc2UiBODgGAESYgoLUmVuZXdMZWFzZXMSJS5taWxscmFjZS52MWFscGhhMS5SZW5ld0xlYXNlc1JlcXVlc3QaJi5taWxscmFjZS52MWFscGhhMS5SZW5ld0xlYXNlc1Jlc3BvbnNlIgTg4BgBEmsKDkRlc2NyaWJlU3RyZWFtEigubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVTdHJlYW1SZXF1ZXN0GikubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVTdHJlYW1SZXNwb25zZSIE4OAYAhJhCgpSZWFkU3RyZWFtEiQubWlsbHJhY2UudjFhbHBoYTEuUmVhZFN0cmVhbVJlcXVlc3QaJS5taWxscmFjZS52MWFscGhhMS5SZWFkU3RyZWFtUmVzcG9uc2UiBODgGAIwARJiCgtMaXN0U3RyZWFtcxIlLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RTdHJlYW1zUmVxdWVzdBomLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RTdHJlYW1zUmVzcG9uc2UiBODgGAISaAoNRmluZENyZWF0aW9ucxInLm1pbGxyYWNlLnYxYWxwaGExLkZpbmRDcmVhdGlvbnNSZXF1ZXN0GigubWlsbHJhY2UudjFhbHBoYTEuRmluZENyZWF0aW9uc1Jlc3BvbnNlIgTg4BhmYgZwcm90bzM", [file_millrace_v1alpha1_errors, file_millrace_v1alpha1_permissions]);
 
 /**
  * @generated from message millrace.v1alpha1.StreamInfo
@@ -367,6 +369,95 @@ export const AppendToStreamResponseSchema: GenMessage<AppendToStreamResponse> = 
   messageDesc(file_millrace_v1alpha1_streams, 5);
 
 /**
+ * @generated from message millrace.v1alpha1.AppendToStreamsRequest
+ */
+export type AppendToStreamsRequest = Message<"millrace.v1alpha1.AppendToStreamsRequest"> & {
+  /**
+   * @generated from field: repeated millrace.v1alpha1.SharedAppend calls = 1;
+   */
+  calls: SharedAppend[];
+};
+
+/**
+ * Describes the message millrace.v1alpha1.AppendToStreamsRequest.
+ * Use `create(AppendToStreamsRequestSchema)` to create a new message.
+ */
+export const AppendToStreamsRequestSchema: GenMessage<AppendToStreamsRequest> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_streams, 6);
+
+/**
+ * @generated from message millrace.v1alpha1.SharedAppend
+ */
+export type SharedAppend = Message<"millrace.v1alpha1.SharedAppend"> & {
+  /**
+   * Comes back with the answer.
+   *
+   * @generated from field: uint32 number = 1;
+   */
+  number: number;
+
+  /**
+   * An AppendToStreamRequest. It is encoded, so that an invalid one fails alone.
+   *
+   * @generated from field: bytes request = 2;
+   */
+  request: Uint8Array;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.SharedAppend.
+ * Use `create(SharedAppendSchema)` to create a new message.
+ */
+export const SharedAppendSchema: GenMessage<SharedAppend> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_streams, 7);
+
+/**
+ * @generated from message millrace.v1alpha1.AppendToStreamsResponse
+ */
+export type AppendToStreamsResponse = Message<"millrace.v1alpha1.AppendToStreamsResponse"> & {
+  /**
+   * @generated from field: repeated millrace.v1alpha1.SharedAppendAnswer answers = 1;
+   */
+  answers: SharedAppendAnswer[];
+};
+
+/**
+ * Describes the message millrace.v1alpha1.AppendToStreamsResponse.
+ * Use `create(AppendToStreamsResponseSchema)` to create a new message.
+ */
+export const AppendToStreamsResponseSchema: GenMessage<AppendToStreamsResponse> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_streams, 8);
+
+/**
+ * @generated from message millrace.v1alpha1.SharedAppendAnswer
+ */
+export type SharedAppendAnswer = Message<"millrace.v1alpha1.SharedAppendAnswer"> & {
+  /**
+   * @generated from field: uint32 number = 1;
+   */
+  number: number;
+
+  /**
+   * @generated from field: millrace.v1alpha1.AppendToStreamResponse response = 2;
+   */
+  response?: AppendToStreamResponse | undefined;
+
+  /**
+   * Instead of a response.
+   *
+   * @generated from field: millrace.v1alpha1.ErrorDetail error = 3;
+   */
+  error?: ErrorDetail | undefined;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.SharedAppendAnswer.
+ * Use `create(SharedAppendAnswerSchema)` to create a new message.
+ */
+export const SharedAppendAnswerSchema: GenMessage<SharedAppendAnswer> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_streams, 9);
+
+/**
  * @generated from message millrace.v1alpha1.RenewLeasesRequest
  */
 export type RenewLeasesRequest = Message<"millrace.v1alpha1.RenewLeasesRequest"> & {
@@ -393,7 +484,7 @@ export type RenewLeasesRequest = Message<"millrace.v1alpha1.RenewLeasesRequest">
  * Use `create(RenewLeasesRequestSchema)` to create a new message.
  */
 export const RenewLeasesRequestSchema: GenMessage<RenewLeasesRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 6);
+  messageDesc(file_millrace_v1alpha1_streams, 10);
 
 /**
  * @generated from message millrace.v1alpha1.PartitionLeases
@@ -417,7 +508,7 @@ export type PartitionLeases = Message<"millrace.v1alpha1.PartitionLeases"> & {
  * Use `create(PartitionLeasesSchema)` to create a new message.
  */
 export const PartitionLeasesSchema: GenMessage<PartitionLeases> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 7);
+  messageDesc(file_millrace_v1alpha1_streams, 11);
 
 /**
  * @generated from message millrace.v1alpha1.RenewLeasesResponse
@@ -443,7 +534,7 @@ export type RenewLeasesResponse = Message<"millrace.v1alpha1.RenewLeasesResponse
  * Use `create(RenewLeasesResponseSchema)` to create a new message.
  */
 export const RenewLeasesResponseSchema: GenMessage<RenewLeasesResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 8);
+  messageDesc(file_millrace_v1alpha1_streams, 12);
 
 /**
  * @generated from message millrace.v1alpha1.DeleteStreamRequest
@@ -472,7 +563,7 @@ export type DeleteStreamRequest = Message<"millrace.v1alpha1.DeleteStreamRequest
  * Use `create(DeleteStreamRequestSchema)` to create a new message.
  */
 export const DeleteStreamRequestSchema: GenMessage<DeleteStreamRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 9);
+  messageDesc(file_millrace_v1alpha1_streams, 13);
 
 /**
  * @generated from message millrace.v1alpha1.DeleteStreamResponse
@@ -485,7 +576,7 @@ export type DeleteStreamResponse = Message<"millrace.v1alpha1.DeleteStreamRespon
  * Use `create(DeleteStreamResponseSchema)` to create a new message.
  */
 export const DeleteStreamResponseSchema: GenMessage<DeleteStreamResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 10);
+  messageDesc(file_millrace_v1alpha1_streams, 14);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeStreamRequest
@@ -507,7 +598,7 @@ export type DescribeStreamRequest = Message<"millrace.v1alpha1.DescribeStreamReq
  * Use `create(DescribeStreamRequestSchema)` to create a new message.
  */
 export const DescribeStreamRequestSchema: GenMessage<DescribeStreamRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 11);
+  messageDesc(file_millrace_v1alpha1_streams, 15);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeStreamResponse
@@ -524,7 +615,7 @@ export type DescribeStreamResponse = Message<"millrace.v1alpha1.DescribeStreamRe
  * Use `create(DescribeStreamResponseSchema)` to create a new message.
  */
 export const DescribeStreamResponseSchema: GenMessage<DescribeStreamResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 12);
+  messageDesc(file_millrace_v1alpha1_streams, 16);
 
 /**
  * @generated from message millrace.v1alpha1.ReadStreamRequest
@@ -567,7 +658,7 @@ export type ReadStreamRequest = Message<"millrace.v1alpha1.ReadStreamRequest"> &
  * Use `create(ReadStreamRequestSchema)` to create a new message.
  */
 export const ReadStreamRequestSchema: GenMessage<ReadStreamRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 13);
+  messageDesc(file_millrace_v1alpha1_streams, 17);
 
 /**
  * @generated from message millrace.v1alpha1.ReadStreamResponse
@@ -648,7 +739,7 @@ export type ReadStreamResponse = Message<"millrace.v1alpha1.ReadStreamResponse">
  * Use `create(ReadStreamResponseSchema)` to create a new message.
  */
 export const ReadStreamResponseSchema: GenMessage<ReadStreamResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 14);
+  messageDesc(file_millrace_v1alpha1_streams, 18);
 
 /**
  * @generated from message millrace.v1alpha1.StreamChunk
@@ -686,7 +777,7 @@ export type StreamChunk = Message<"millrace.v1alpha1.StreamChunk"> & {
  * Use `create(StreamChunkSchema)` to create a new message.
  */
 export const StreamChunkSchema: GenMessage<StreamChunk> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 15);
+  messageDesc(file_millrace_v1alpha1_streams, 19);
 
 /**
  * @generated from message millrace.v1alpha1.ListStreamsRequest
@@ -731,7 +822,7 @@ export type ListStreamsRequest = Message<"millrace.v1alpha1.ListStreamsRequest">
  * Use `create(ListStreamsRequestSchema)` to create a new message.
  */
 export const ListStreamsRequestSchema: GenMessage<ListStreamsRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 16);
+  messageDesc(file_millrace_v1alpha1_streams, 20);
 
 /**
  * @generated from message millrace.v1alpha1.ListStreamsResponse
@@ -770,7 +861,7 @@ export type ListStreamsResponse = Message<"millrace.v1alpha1.ListStreamsResponse
  * Use `create(ListStreamsResponseSchema)` to create a new message.
  */
 export const ListStreamsResponseSchema: GenMessage<ListStreamsResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 17);
+  messageDesc(file_millrace_v1alpha1_streams, 21);
 
 /**
  * What `cursor` holds. Only nodes read it.
@@ -794,7 +885,7 @@ export type StreamListCursor = Message<"millrace.v1alpha1.StreamListCursor"> & {
  * Use `create(StreamListCursorSchema)` to create a new message.
  */
 export const StreamListCursorSchema: GenMessage<StreamListCursor> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 18);
+  messageDesc(file_millrace_v1alpha1_streams, 22);
 
 /**
  * The records of a partition below an offset.
@@ -820,7 +911,7 @@ export type PartitionEnd = Message<"millrace.v1alpha1.PartitionEnd"> & {
  * Use `create(PartitionEndSchema)` to create a new message.
  */
 export const PartitionEndSchema: GenMessage<PartitionEnd> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 19);
+  messageDesc(file_millrace_v1alpha1_streams, 23);
 
 /**
  * @generated from message millrace.v1alpha1.FindCreationsRequest
@@ -869,7 +960,7 @@ export type FindCreationsRequest = Message<"millrace.v1alpha1.FindCreationsReque
  * Use `create(FindCreationsRequestSchema)` to create a new message.
  */
 export const FindCreationsRequestSchema: GenMessage<FindCreationsRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 20);
+  messageDesc(file_millrace_v1alpha1_streams, 24);
 
 /**
  * @generated from message millrace.v1alpha1.FindCreationsResponse
@@ -886,7 +977,7 @@ export type FindCreationsResponse = Message<"millrace.v1alpha1.FindCreationsResp
  * Use `create(FindCreationsResponseSchema)` to create a new message.
  */
 export const FindCreationsResponseSchema: GenMessage<FindCreationsResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 21);
+  messageDesc(file_millrace_v1alpha1_streams, 25);
 
 /**
  * @generated from message millrace.v1alpha1.PartitionCreations
@@ -936,7 +1027,7 @@ export type PartitionCreations = Message<"millrace.v1alpha1.PartitionCreations">
  * Use `create(PartitionCreationsSchema)` to create a new message.
  */
 export const PartitionCreationsSchema: GenMessage<PartitionCreations> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 22);
+  messageDesc(file_millrace_v1alpha1_streams, 26);
 
 /**
  * A record that created a stream.
@@ -970,7 +1061,7 @@ export type StreamCreation = Message<"millrace.v1alpha1.StreamCreation"> & {
  * Use `create(StreamCreationSchema)` to create a new message.
  */
 export const StreamCreationSchema: GenMessage<StreamCreation> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_streams, 23);
+  messageDesc(file_millrace_v1alpha1_streams, 27);
 
 /**
  * Streams: one for each key of a topic with `keys` (docs/concepts/streams.md). Any node takes these calls. Each of them needs
@@ -999,6 +1090,17 @@ export const StreamService: GenService<{
     methodKind: "unary";
     input: typeof AppendToStreamRequestSchema;
     output: typeof AppendToStreamResponseSchema;
+  },
+  /**
+   * Carries many calls of AppendToStream, each with its own permission, limits and answer. Calls run and are answered in any
+   * order. The first message comes at once, and is empty. If the node ends this call, those without an answer have not run.
+   *
+   * @generated from rpc millrace.v1alpha1.StreamService.AppendToStreams
+   */
+  appendToStreams: {
+    methodKind: "bidi_streaming";
+    input: typeof AppendToStreamsRequestSchema;
+    output: typeof AppendToStreamsResponseSchema;
   },
   /**
    * @generated from rpc millrace.v1alpha1.StreamService.DeleteStream

@@ -1,12 +1,12 @@
 /** Items that wait to be sent. Those of one turn of the event loop share a message. */
-import { Fifo } from '@millrace/record'
-import { nextTurn } from '@millrace/record/real-timers'
+import { Fifo } from './fifo.ts'
+import { nextTurn } from './real-timers.ts'
 
 /** A message is full at either of these. */
 const MESSAGE_ITEMS_MAX = 256
 const MESSAGE_BYTES = 262_144
 
-export class Outbox<T> {
+export class SendQueue<T> {
   readonly #items = new Fifo<{ readonly item: T; readonly bytes: number }>()
   #wake: (() => void) | undefined
   #isEnded = false

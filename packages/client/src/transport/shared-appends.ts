@@ -1,0 +1,65 @@
+/**
+ * Sends small calls of AppendToStream over one stream. Calls are single until the node has answered on that stream, so earlier
+ * nodes and buffering proxies need no detection, and no call waits for the stream to open.
+ */
+import { create, type MessageInitShape, toBinary } from '@bufbuild/protobuf'
+import type { Transport } from '@connectrpc/connect'
+import { type AppendToStreamResponse, StreamService } from '@millrace/proto'
+import { LIMITS } from '@millrace/record'
+import { runningMs } from '../base/running-clock.ts'
+import { AppendLink } from './append-link.ts'
+
+const { appendToStream } = StreamService.method
+/** The shortest time between two attempts to open the stream. */
+const OPEN_INTERVAL_MS = 1_000
+
+type Request = MessageInitShape<typeof appendToStream.input>
+
+export function withSharedAppends(transport: Transport): Transport {
+  const noHeaders = new Headers()
+  let link: AppendLink | undefined
+  let nextOpenMs = 0
+
+  /** Follows a single call that has succeeded, which shows that the node is there and accepts the token. */
+  const open = (authorization: string | null): void => {
+    if (link?.isFor(authorization) === true || runningMs() < nextOpenMs) return
+    nextOpenMs = runningMs() + OPEN_INTERVAL_MS
+    link?.finish()
+    link = new AppendLink(transport, authorization)
+  }
+
+  const share = (
+    request: Request,
+    authorization: string | null,
+    signal: AbortSignal | undefined,
+  ): Promise<AppendToStreamResponse | undefined> | undefined => {
+    const max = LIMITS.sharedCallBytesMax
+    if (!link?.isFor(authorization) || !link.hasRoom || signal?.aborted || (request.body?.length ?? 0) > max)
+      return undefined
+    const bytes = toBinary(appendToStream.input, create(appendToStream.input, request))
+    return bytes.length > max ? undefined : link.call(bytes, signal)
+  }
+
+  const append: Transport['unary'] = async (...call) => {
+    const [method, signal, , header, input] = call
+    const authorization = (header instanceof Headers ? header : new Headers(header)).get('authorization')
+    const message = await share(input as Request, authorization, signal)
+    if (message !== undefined)
+      return {
+        stream: false,
+        service: method.parent,
+        method,
+        header: noHeaders,
+        trailer: noHeaders,
+        message: message as never,
+      }
+    const response = await transport.unary(...call)
+    open(authorization)
+    return response
+  }
+
+  return {
+    unary: (...call) => (Object.is(call[0], appendToStream) ? append(...call) : transport.unary(...call)),
+    stream: transport.stream.bind(transport),
+  }
+}
