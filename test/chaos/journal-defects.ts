@@ -2,7 +2,7 @@
 export const JOURNAL_DEFECTS: readonly (readonly [name: string, file: string, sound: string, defective: string])[] = [
   ['a record is acknowledged before its sync', 'journal/journal-file.ts', "'writeThrough'", "'write'"],
   ['the name of a file is not durable', 'journal/journal-file.ts', 'await disk.syncFolder(folder)', ''],
-  ['a file is removed without a checkpoint', 'journal/journal.ts', 'user.checkpoint()', 'Promise.resolve(user)'],
+  ['a file is removed without a checkpoint', 'journal/journal.ts', '[...users]', '[]'],
   ['a file is removed before the mark covers it', 'journal/journal.ts', 'await mark.writeBothCopies()', ''],
   ['the salt is not compared', 'files/journal-record.ts', 'salt) !== 0', 'salt) === 2'],
   ['the position is not compared', 'files/journal-record.ts', ' || getU64(header, 32) !== position', ''],

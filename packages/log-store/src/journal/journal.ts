@@ -5,12 +5,14 @@
  * One file takes writes while its predecessor is checkpointed. Invariant: a file is removed only when the segments have all its
  * frames, and both copies of the mark cover its records.
  */
-import { Semaphore } from '@millrace/record'
+
 import type { RandomFill } from '../disk/clock.ts'
 import { type Disk, lacksSpace, removeIfThere } from '../disk/disk.ts'
 import { JOURNAL_BLOCK_BYTES, JOURNAL_FOLDER } from '../files/journal-record.ts'
 import type { Ballast } from '../resources/ballast.ts'
+import type { FlushScheduler } from '../resources/flush-scheduler.ts'
 import { FRAME_OVERHEAD_BYTES } from '../segments/tail-cache.ts'
+import { checkpointAll } from './checkpoints.ts'
 import { JournalFile } from './journal-file.ts'
 import {
   type JournalUser,
@@ -23,8 +25,8 @@ import type { StoredJournal } from './stored-journal.ts'
 
 /** A file takes at most this share of the free space. */
 const FREE_SPACE_SHARE = 1 / 64
-/** More would only queue up in front of the writes that wait for their acknowledgements. */
-const PARALLEL_CHECKPOINTS = 4
+/** The checkpoints of a file should be done at this share of its successor's life. */
+const CHECKPOINTS_DONE_SHARE = 0.8
 /** The ballast stays so far ahead of what checkpoints need. */
 const BALLAST_AHEAD_BYTES = 2 * 1_048_576
 
@@ -40,6 +42,7 @@ export interface JournalLimits {
 export interface JournalParts extends JournalWriterParts {
   readonly disk: Disk
   readonly ballast: Ballast
+  readonly scheduler: FlushScheduler
   readonly random: RandomFill
   readonly storeFolder: string
 }
@@ -103,12 +106,12 @@ export class Journal {
     if (stored.paths.length > 0) await this.#remove(stored.paths.filter(path => !needed.has(path)))
   }
 
-  /** Notes a small write that has gone to a segment. @param wasContended another task has used the disk at the same time */
-  noteSmallWrite(wasContended: boolean): void {
+  /** Notes a small write that has gone to a segment. It could have shared a write with each task that competes for the disk. */
+  noteSmallWrite(): void {
     if (this.#state !== 'allowed' || this.#running !== undefined) return
     const nowMs = this.#parts.clock.monotonicMs()
     if (nowMs >= this.#contention.untilMs) this.#contention = { untilMs: nowMs + 1_000, writes: 0 }
-    if (wasContended) this.#contention.writes++
+    this.#contention.writes += this.#parts.scheduler.competitors
     if (this.#contention.writes < this.#limits.savedWritesMin) return
     this.#contention.writes = 0
     this.#running = this.#run()
@@ -163,7 +166,7 @@ export class Journal {
       const isUseful = this.#writer.savedWrites >= this.#limits.savedWritesMin * seconds
       const next = await this.#rotate(isUseful && this.#current === open && open.users.size > 0)
       sinceMs = clock.monotonicMs()
-      await this.#retire(open)
+      await this.#retire(open, sinceMs)
       open = next
     }
     await ballast.releaseCheckpointSpace()
@@ -202,15 +205,24 @@ export class Journal {
     }
   }
 
-  async #retire({ file, users, checkpointBytes }: OpenFile): Promise<void> {
+  async #retire({ file, users, checkpointBytes }: OpenFile, sinceMs: number): Promise<void> {
     await this.#writer.finish(file)
-    const turns = new Semaphore(PARALLEL_CHECKPOINTS)
-    await Promise.all(Array.from(users, user => turns.run(() => user.checkpoint())))
+    await checkpointAll([...users], this.#parts.scheduler, () => this.#lifeShare(sinceMs) / CHECKPOINTS_DONE_SHARE)
     this.#checkpointBytes -= checkpointBytes
     // A halted store closes its logs without a checkpoint.
     if (this.#parts.faults.halted) return
     await this.#closeFile(file)
     await this.#remove([file.path])
+  }
+
+  /** How much of its life the current file has behind it, by time or by size. Without one, checkpoints are due at once. */
+  #lifeShare(sinceMs: number): number {
+    const open = this.#current
+    if (open === undefined) return 1
+    return Math.max(
+      (this.#parts.clock.monotonicMs() - sinceMs) / this.#limits.fileMs,
+      (2 * loadOf(open)) / open.bytesMax,
+    )
   }
 
   async #closeFile(file: JournalFile): Promise<void> {

@@ -25,7 +25,7 @@ export interface JournaledOwner {
   /** Called when the log may have something to flush. */
   readonly changed: () => void
   /** Called with frames that the segments have now. */
-  readonly checkpointed: (frames: readonly Frame[], bytes: number) => void
+  readonly checkpointed: (frames: readonly Frame[]) => void
 }
 
 export class JournaledWrites implements JournalUser {
@@ -98,9 +98,8 @@ export class JournaledWrites implements JournalUser {
 
   /** Notes a round that bypassed the journal. */
   noteRound(bytes: number): void {
-    const { journal, scheduler } = this.#context
     this.#isBulk = bytes > SMALL_BYTES_MAX
-    if (!this.#isBulk) journal.noteSmallWrite(scheduler.isContended)
+    if (!this.#isBulk) this.#context.journal.noteSmallWrite()
   }
 
   /** Writes the stored frames to the segments, as one round. Only a flush of the log may call it. */
@@ -112,7 +111,7 @@ export class JournaledWrites implements JournalUser {
     this.#stored.splice(0, frames.length)
     this.#storedBytes -= bytes
     this.#context.space.unqueue(bytes)
-    checkpointed(frames, bytes)
+    checkpointed(frames)
     if (writer.end.index < (this.#wanted?.index ?? 0)) return
     this.#wanted?.reached()
     this.#wanted = undefined

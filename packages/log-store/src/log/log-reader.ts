@@ -85,6 +85,8 @@ export class LogReader {
       const nothingOlder =
         this.#log.tail.first <= this.#log.base.index + 1 || (oldest !== undefined && inTail !== oldest)
       if (nothingOlder || this.#log.end.index === this.#log.base.index) return inTail
+      const inRing = search.rises ? this.#log.tail.findOlder(reached) : undefined
+      if (inRing !== undefined) return inRing
       const { index: endIndex } = this.#log.end
       const epoch = this.#log.epoch
       const limit = this.#log.tail.first - 1

@@ -85,7 +85,7 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
       queue: this.#queue,
       answer: writes => this.#answer(writes),
       changed: () => this.#dispatch(),
-      checkpointed: (frames, bytes) => this.#releaseFrames(frames, bytes),
+      checkpointed: frames => this.#releaseFrames(frames),
     })
   }
 
@@ -283,7 +283,8 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
   }
 
   async #flush(): Promise<void> {
-    // The journal may have taken the queue while this flush waited for its slot.
+    // The journal may have opened, or taken the queue, while this flush waited for its slot.
+    this.#offerToJournal()
     if (!this.dirty) return
     const journaled = this.#journaled
     if (journaled.isCheckpointDue || (journaled.storedBytes > 0 && this.#queue.some(changesSegments))) {
@@ -316,7 +317,7 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
     else if (!(await this.#writer.append(frames, ballot, commit))) return
     this.#queue.splice(0, batch.length)
     const bytes = batch.reduce((sum, queued) => sum + queued.bytes, 0)
-    this.#releaseFrames(frames, bytes)
+    this.#releaseFrames(frames)
     if (frames.length > 0) this.#journaled.noteRound(bytes)
     // Writes without frames that became ready during this round need no round of their own.
     this.#answer([...batch, ...takeReadyWithoutFrames(this.#queue)])
@@ -365,9 +366,9 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
   }
 
   /** Releases frames that the segments have, except those that are still queued. */
-  #releaseFrames(frames: readonly Frame[], bytes: number): void {
+  #releaseFrames(frames: readonly Frame[]): void {
     this.tail.pinFrom(Math.min(this.#journaled.firstIndex, firstQueuedIndex(this.#queue)))
-    if (frames.length > 0) this.#context.tails.release(this.tail, frames.at(-1)!.header.index, bytes)
+    if (frames.length > 0) this.#context.tails.release(this.tail, frames)
   }
 
   #change(run: () => Promise<boolean>): Promise<void> {
@@ -392,8 +393,12 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
     this.#dispatch()
   }
 
-  #dispatch(): void {
+  #offerToJournal(): void {
     if (this.#isRunning && !this.#isWritingQueue) this.#journaled.takeQueue(this.#ballot, this.#commit)
+  }
+
+  #dispatch(): void {
+    this.#offerToJournal()
     if (this.dirty) this.#context.scheduler.request(this)
   }
 

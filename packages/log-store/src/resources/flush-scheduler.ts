@@ -28,6 +28,8 @@ interface Turn {
 }
 
 export class FlushScheduler {
+  /** Added to the slots while checkpoints of the journal are overdue. */
+  extraSlots = 0
   readonly #urgent: Turn[] = []
   readonly #waiting: Turn[] = []
   readonly #known = new Set<FlushTask>()
@@ -60,9 +62,9 @@ export class FlushScheduler {
     await new Promise<void>(start => this.#enqueue({ task, start }))
   }
 
-  /** Whether several tasks run or wait. */
-  get isContended(): boolean {
-    return this.#known.size > 1
+  /** The number of tasks that run or wait beside the calling one. */
+  get competitors(): number {
+    return this.#known.size - 1
   }
 
   /** Milliseconds since the oldest running flush started; 0 if none is running. */
@@ -85,7 +87,7 @@ export class FlushScheduler {
 
   #pump(): void {
     this.#pumpQueued = false
-    while (this.#running.size < this.#slots) {
+    while (this.#running.size < this.#slots + this.extraSlots) {
       const turn = this.#urgent.shift() ?? this.#waiting.shift()
       if (turn === undefined) return
       this.#running.set(turn.task, this.#nowMs())

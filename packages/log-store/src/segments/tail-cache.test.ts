@@ -1,7 +1,8 @@
 import type { Frame } from '@millrace/record'
 import { collectGarbage } from '@millrace/record/testing'
 import { expect, test } from 'vitest'
-import { TestLog, testBase } from '../testing/index.ts'
+import { positionAfter } from '../contract/frame-sequence.ts'
+import { seededRandom, TestLog, testBase } from '../testing/index.ts'
 import { type GroupTail, TailCache } from './tail-cache.ts'
 
 const PAYLOAD_BYTES = 10_000
@@ -23,39 +24,68 @@ async function indexesAlive(refs: readonly WeakRef<Frame>[]): Promise<number[]> 
 test('frees a forgotten frame at once, although most of its tail stays', async () => {
   const tail = new TailCache(0, STOPPED_CLOCK).newTail()
   const { refs, first } = appendWeakly(tail, 10)
-  tail.forgetUpTo(first + 3)
+  tail.forgetUpTo(first + 3, false)
   expect(tail.first).toBe(first + 4)
   expect(await indexesAlive(refs)).toEqual([4, 5, 6, 7, 8, 9].map(at => first + at))
   expect(tail.slice(first + 4, first + 10, 1e9)).toHaveLength(6)
 })
 
-test('the frames in memory use as much as the cache counts, and no more than its limit', async () => {
-  const cache = new TailCache(10 * PAYLOAD_BYTES, STOPPED_CLOCK)
+function store(cache: TailCache, tail: GroupTail, frames: readonly Frame[]) {
+  tail.append(frames)
+  cache.release(tail, frames)
+}
+
+test('keeps an eighth of its limit by reference, and the rest as bytes', async () => {
+  const cache = new TailCache(100 * PAYLOAD_BYTES, STOPPED_CLOCK)
   const tail = cache.newTail()
-  const { refs, first } = appendWeakly(tail, 16)
-  for (let at = 0; at < 16; at++) cache.release(tail, first + at, PAYLOAD_BYTES)
-  const alive = await indexesAlive(refs)
-  expect(alive.at(0)).toBe(Math.min(tail.first, first + 16))
-  expect(cache.bytes).toBeLessThanOrEqual(10 * PAYLOAD_BYTES)
-  expect(alive.length * PAYLOAD_BYTES).toBeLessThanOrEqual(cache.bytes)
+  const { refs, first } = appendWeakly(tail, 200)
+  cache.release(tail, tail.slice(first, first + 200, 1e9)!)
+  expect(await indexesAlive(refs)).toHaveLength(11)
+  expect(refs.filter((_, at) => tail.slice(first + at, first + 200, 0) !== null)).toHaveLength(97)
+})
+
+test('returns only the current frames of a group, and they outlast later laps of the ring', () => {
+  const random = seededRandom(7)
+  const below = (limit: number) => Math.floor(random() * limit)
+  const hex = (frames: readonly Frame[]) => frames.map(({ bytes }) => Buffer.from(bytes).toString('hex'))
+  const cache = new TailCache(8_000, STOPPED_CLOCK)
+  const groups = [0, 1, 2].map(group => ({ group, tail: cache.newTail(), frames: [] as Frame[] }))
+  const [found, expected]: [Frame[], Frame[]] = [[], []]
+  let searches = 0
+  for (let step = 0; step < 2_000; step++) {
+    const { group, tail, frames } = groups[below(3)]!
+    if (below(20) === 0) frames.splice(-1 - below(4))
+    const payload = new Uint8Array(below(100) === 0 ? 9_000 : below(600)).fill(step)
+    frames.push(new TestLog(group, frames.length > 0 ? positionAfter(frames.at(-1)!) : testBase()).next({ payload }))
+    store(cache, tail, frames.slice(-1))
+    const wanted = frames.slice(-1 - below(12))
+    const from = wanted[0]!.header.index
+    const slice = tail.slice(from, from + 20, 2_000) ?? []
+    found.push(...slice)
+    expected.push(...wanted.slice(0, slice.length))
+    const searched = tail.findOlder(({ header }) => header.index >= from)
+    if (searched === undefined) continue
+    searches++
+    found.push(searched)
+    expected.push(wanted[0]!)
+  }
+  expect(searches).toBeGreaterThan(300)
+  expect(hex(found)).toEqual(hex(expected))
 })
 
 test('under light load it holds the frames of the last minute, and none of a group that has become idle', () => {
   let nowMs = 0
   const cache = new TailCache(Number.POSITIVE_INFINITY, { monotonicMs: () => nowMs })
   const idle = cache.newTail()
-  cache.release(idle, appendWeakly(idle, 1).first, PAYLOAD_BYTES)
+  store(cache, idle, new TestLog(1, testBase()).append(1))
   const tail = cache.newTail()
   const log = new TestLog(2, testBase())
-  const bytesByMinute: number[] = []
   for (let second = 1; second <= 600; second++) {
     nowMs = second * 1_000
-    const [frame] = log.append(1, { payload: new Uint8Array(100) })
-    tail.append([frame!])
-    cache.release(tail, frame!.header.index, frame!.bytes.length)
-    expect(frame!.header.index - tail.first).toBe(Math.min(second - 1, 60))
-    if (second % 60 === 0) bytesByMinute.push(cache.bytes)
+    const frame = log.next()
+    store(cache, tail, [frame])
+    expect(frame.header.index - tail.first).toBe(Math.min(second - 1, 60))
+    expect(tail.slice(tail.first - 1, tail.first, 0)).toBeNull()
   }
-  expect(bytesByMinute.at(-1)).toBe(bytesByMinute[1])
   expect(idle.first).toBe(Number.POSITIVE_INFINITY)
 })

@@ -1,21 +1,25 @@
 /**
- * Keeps the newest frames of all groups in memory, by reference and within one limit for the whole process. Followers
- * and readers at the end of a log get the same buffers that were written.
+ * Keeps the newest frames of all groups in memory, within one limit for the node. The very newest are kept by reference, so that
+ * followers and readers at the end of a log share the buffers that were written. Older ones move to a ring of bytes, oldest first.
  *
- * Invariant: frames that are not durable are always here (pinned), so reading the end of a log never waits for them.
- * Beyond the limit, the frames that became durable first are removed first, whatever their group. So are those
- * that became durable long ago: under light load the cache would otherwise grow for hours, with frames that nobody reads.
+ * Invariant: frames that the segments lack are always here (pinned), so reading the end of a log never waits for them. The queues
+ * and the journal limit those.
  */
 import { Fifo, type Frame } from '@millrace/record'
 import type { Clock } from '../disk/clock.ts'
+import { FrameRing, RingFrames } from './frame-ring.ts'
 
 /** Estimated size of the objects that belong to a frame, in addition to its bytes. */
 export const FRAME_OVERHEAD_BYTES = 400
+/** The share of the limit for frames that are kept by reference. */
+const REFERENCED_SHARE = 1 / 8
+/** The ring is one allocation, which must not fail for a limit that was meant as "none". */
+const RING_BYTES_MAX = 2 ** 30
 /** Runs of one group are merged up to this size, so that small rounds do not need a run each. */
 const RUN_BYTES = 65_536
 /** The time that one run may span. */
 const RUN_MS = 1_000
-/** Older frames are removed when the next frame of any group becomes durable. */
+/** Older frames do not enter the ring, which light load would otherwise fill with frames that nobody reads. */
 const KEEP_MS = 60_000
 
 interface Run {
@@ -27,30 +31,41 @@ interface Run {
 }
 
 export class TailCache {
-  readonly #bytesMax: number
+  readonly #referencedBytesMax: number
+  readonly #ring: FrameRing
   readonly #clock: Pick<Clock, 'monotonicMs'>
-  /** Runs of durable frames, oldest first. */
+  /** Runs of durable frames that are kept by reference, oldest first. */
   readonly #runs = new Fifo<Run>()
-  #bytes = 0
+  #referencedBytes = 0
 
   constructor(bytesMax: number, clock: Pick<Clock, 'monotonicMs'>) {
-    this.#bytesMax = bytesMax
+    const ringBytes = Math.min(Math.floor(bytesMax * (1 - REFERENCED_SHARE)), RING_BYTES_MAX)
+    this.#ring = new FrameRing(ringBytes)
+    this.#referencedBytesMax = bytesMax - ringBytes
     this.#clock = clock
   }
 
-  get bytes(): number {
-    return this.#bytes
-  }
-
   newTail(): GroupTail {
-    return new GroupTail(delta => {
-      this.#bytes += delta
-    })
+    return new GroupTail(new RingFrames(this.#ring))
   }
 
-  /** Marks `bytes` of frames up to `lastIndex` as durable. They may be removed when memory is short, or they are old. */
-  release(tail: GroupTail, lastIndex: number, bytes: number): void {
+  /** Counts frames that the segments have now. They may be moved when memory is short, or removed when they are old. */
+  release(tail: GroupTail, frames: readonly Frame[]): void {
     const nowMs = this.#clock.monotonicMs()
+    for (const frame of frames) this.#count(tail, frame, nowMs)
+    for (let run = this.#runs.first; run !== undefined; run = this.#runs.first) {
+      const isOld = nowMs - run.sinceMs > KEEP_MS
+      if (!isOld && this.#referencedBytes <= this.#referencedBytesMax) return
+      this.#runs.shift()
+      this.#referencedBytes -= run.bytes
+      run.tail.forgetUpTo(run.lastIndex, !isOld)
+    }
+  }
+
+  #count(tail: GroupTail, frame: Frame, nowMs: number): void {
+    const lastIndex = frame.header.index
+    const bytes = frame.bytes.length + FRAME_OVERHEAD_BYTES
+    this.#referencedBytes += bytes
     const newest = this.#runs.last
     const joins = newest?.tail === tail && newest.bytes < RUN_BYTES && lastIndex > newest.lastIndex
     if (joins && nowMs - newest.sinceMs < RUN_MS) {
@@ -59,16 +74,12 @@ export class TailCache {
     } else {
       this.#runs.push({ tail, sinceMs: nowMs, lastIndex, bytes })
     }
-    while (this.#runs.length > 0 && (this.#bytes > this.#bytesMax || nowMs - this.#runs.first!.sinceMs > KEEP_MS)) {
-      const run = this.#runs.shift()!
-      run.tail.forgetUpTo(run.lastIndex)
-    }
   }
 }
 
-/** The newest frames of one group, without gaps, up to the end of its log. */
+/** The newest frames of one group, without gaps, up to the end of its log. Only `slice` and `findOlder` include the ring. */
 export class GroupTail {
-  readonly #account: (delta: number) => void
+  readonly #older: RingFrames
   #frames: (Frame | undefined)[] = []
   /** Frames before this position were removed. Their empty slots are cleaned up from time to time. */
   #head = 0
@@ -76,8 +87,8 @@ export class GroupTail {
   #first = 0
   #pinnedFrom = Number.POSITIVE_INFINITY
 
-  constructor(account: (delta: number) => void) {
-    this.#account = account
+  constructor(older: RingFrames) {
+    this.#older = older
   }
 
   /** Index of the oldest frame in memory, or Infinity if there is none. */
@@ -90,12 +101,7 @@ export class GroupTail {
     const from = frames[0]!.header.index
     this.#cutFrom(from)
     if (this.#head === this.#frames.length) this.#first = from
-    let bytes = 0
-    for (const frame of frames) {
-      this.#frames.push(frame)
-      bytes += frame.bytes.length + FRAME_OVERHEAD_BYTES
-    }
-    this.#account(bytes)
+    for (const frame of frames) this.#frames.push(frame)
   }
 
   get pinnedFrom(): number {
@@ -111,15 +117,13 @@ export class GroupTail {
     this.#cutFrom(0)
   }
 
-  forgetUpTo(lastIndex: number): void {
+  forgetUpTo(lastIndex: number, keepsCopies: boolean): void {
     const stop = Math.min(lastIndex + 1, this.#pinnedFrom) - this.#first
-    let bytes = 0
     for (let count = 0; count < stop && this.#head < this.#frames.length; count++) {
-      bytes += this.#frames[this.#head]!.bytes.length + FRAME_OVERHEAD_BYTES
+      if (keepsCopies) this.#older.add(this.#frames[this.#head]!)
       this.#frames[this.#head++] = undefined
       this.#first++
     }
-    this.#account(-bytes)
     if (this.#head * 2 > this.#frames.length) {
       this.#frames = this.#frames.slice(this.#head)
       this.#head = 0
@@ -133,7 +137,7 @@ export class GroupTail {
   /** Frames [from, to) up to `bytesMax` bytes, at least one; null if `from` is not in memory. */
   slice(from: number, to: number, bytesMax: number): readonly Frame[] | null {
     const start = this.#head + from - this.#first
-    if (start < this.#head || start >= this.#frames.length) return null
+    if (start < this.#head || start >= this.#frames.length) return this.#older.slice(from, to, bytesMax)
     const stop = Math.min(start + to - from, this.#frames.length)
     let end = start
     for (let bytes = 0; end < stop; end++) {
@@ -150,11 +154,17 @@ export class GroupTail {
     return this.#frames[at]
   }
 
+  /** The first frame for which `reached` is true, if its predecessor is in the ring. `reached` must be true for all later ones. */
+  findOlder(reached: (frame: Frame) => boolean): Frame | undefined {
+    const before = this.#older.lastUnreached(reached)
+    const frame = before === undefined ? undefined : this.slice(before + 1, before + 2, 0)?.[0]
+    return frame !== undefined && reached(frame) ? frame : undefined
+  }
+
   #cutFrom(index: number): void {
-    let bytes = 0
+    this.#older.cutFrom(index)
     while (this.#frames.length > this.#head && this.#first + this.#frames.length - this.#head > index) {
-      bytes += this.#frames.pop()!.bytes.length + FRAME_OVERHEAD_BYTES
+      this.#frames.pop()
     }
-    this.#account(-bytes)
   }
 }

@@ -97,7 +97,7 @@ export async function openSharedParts(
     const mark = await MarkFile.open(disk, dir, lastMark, clock, scheduler, faults)
     const counters = { bytesWritten: 0 }
     journal = new Journal(
-      { disk, clock, random, faults, space, ballast, mark, counters, storeFolder: dir },
+      { disk, clock, random, faults, space, ballast, scheduler, mark, counters, storeFolder: dir },
       options.journal,
     )
     const context: StoreContext = {

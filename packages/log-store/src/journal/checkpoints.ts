@@ -1,0 +1,32 @@
+/**
+ * Checkpoints the groups of a file of the journal. Few run at a time, since acknowledgements queue behind them on the disk. But
+ * each takes a turn of the event loop, so a busy node needs more at a time to finish before the next file is full.
+ */
+import type { FlushScheduler } from '../resources/flush-scheduler.ts'
+import type { JournalUser } from './journal-writer.ts'
+
+const PARALLEL = { min: 2, max: 32 }
+
+/** @param dueShare the share of the checkpoints that should be done by now, from 0 on */
+export function checkpointAll(
+  users: readonly Pick<JournalUser, 'checkpoint'>[],
+  scheduler: Pick<FlushScheduler, 'extraSlots'>,
+  dueShare: () => number,
+): Promise<void> {
+  const { promise, resolve, reject } = Promise.withResolvers<void>()
+  let started = 0
+  let done = 0
+  const startMore = (): void => {
+    const overdue = Math.floor(dueShare() * users.length) - done
+    const parallel = Math.min(Math.max(PARALLEL.min, overdue), PARALLEL.max, users.length - done)
+    scheduler.extraSlots = Math.max(0, parallel - PARALLEL.min)
+    while (started - done < parallel) users[started++]!.checkpoint().then(finishOne, reject)
+    if (done === users.length) resolve()
+  }
+  const finishOne = (): void => {
+    done++
+    startMore()
+  }
+  startMore()
+  return promise
+}
