@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { optimiseSooner } from '@millrace/client/v8'
 import { Command, Option } from 'commander'
 import { addSettingOptions, nodesOption, type SettingFlags } from '../options/node-settings.ts'
+import { sweepYoungBuffers } from '../process/buffer-sweep.ts'
 import { keepCompiled } from '../process/compilation.ts'
 import { watchLifeline } from '../process/lifeline.ts'
 import { stopSignal } from '../process/stop-signal.ts'
@@ -48,6 +49,7 @@ async function serve({ config: file, set, lifelineFd }: ServeFlags): Promise<voi
   // Stopped while it waited for the other nodes of a new cluster.
   if (node === undefined) return
   optimiseSooner()
+  sweepYoungBuffers()
   keepCompiled()
   if (!stop.signal.aborted) await Promise.race([once(stop.signal, 'abort'), failed.promise])
   await node.close()

@@ -1,0 +1,31 @@
+/**
+ * Collects the young generation whenever buffers have grown by a few megabytes. V8 waits for many more, and the allocator never
+ * returns that memory: docs/decisions/0015-young-buffers.md. Only for a process that runs nothing but a node.
+ */
+import { getHeapStatistics, setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+
+const GROWTH_BYTES_MAX = 24 * 1_048_576
+/** Checks become rarer while buffers hardly grow. */
+const INTERVAL_MS = { min: 10, max: 320 }
+
+export function sweepYoungBuffers(): void {
+  setFlagsFromString('--expose-gc')
+  const collect: (options: { type: 'minor' }) => void = runInNewContext('gc')
+  let lastBytes = 0
+  let grownBytes = 0
+  const check = (waitedMs: number): void => {
+    const bytes = getHeapStatistics().external_memory
+    const growth = bytes - lastBytes
+    lastBytes = bytes
+    grownBytes = growth < 0 ? 0 : grownBytes + growth
+    if (grownBytes >= GROWTH_BYTES_MAX) {
+      collect({ type: 'minor' })
+      grownBytes = 0
+    }
+    const isFast = Math.abs(growth) > GROWTH_BYTES_MAX / 4
+    const nextMs = isFast ? INTERVAL_MS.min : Math.min(2 * waitedMs, INTERVAL_MS.max)
+    setTimeout(check, nextMs, nextMs).unref()
+  }
+  check(INTERVAL_MS.max)
+}
