@@ -5,9 +5,10 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { ClientHandle } from './peers/client-handle.ts'
+import { ClientHandle, type OrderEvents } from './peers/client-handle.ts'
 import type { Cluster, PeerSettings, StartCluster } from './peers/cluster.ts'
 import { type Contest, contestsOf, type Entry } from './peers/contests.ts'
+import { limitDisk, NoDiskLimit } from './peers/disk-limit.ts'
 import { DiskProbe } from './peers/disk-probe.ts'
 import { type PeerOptions, peerOptions } from './peers/options.ts'
 import type { Durability, Measured, Metered, SystemName } from './peers/orders.ts'
@@ -52,7 +53,7 @@ type Contestants = ReadonlyMap<SystemName, Contestant | string>
 /** A system that is installed and does not start: its own words say more than a stack. */
 class StartError extends Error {}
 
-/** `pnpm bench peers [--systems …] [--workloads …] [--durability …] [--quick] [--turns N] [--peers DIR] [--dir FOLDER] [--json FILE]` */
+/** `pnpm bench peers [--systems …] [--workloads …] [--durability …] [--only REGEX] [--quick] [--turns N] [--peers DIR] [--dir FOLDER] [--json FILE]` */
 export async function benchPeers(args: readonly string[]): Promise<void> {
   let options: PeerOptions
   try {
@@ -130,7 +131,7 @@ async function measureAll(
   const rows: Row[] = []
   for (const contest of contests) {
     probe.measure(options.quick ? PROBE_WRITES.quick : PROBE_WRITES.full)
-    rows.push(...(await hold(contest, contestants, options.turns, signal)))
+    rows.push(...(await hold(contest, contestants, options, signal)))
   }
   return rows
 }
@@ -203,10 +204,11 @@ async function connectTo(system: SystemName, cluster: Cluster, signal: AbortSign
 async function hold(
   contest: Contest,
   contestants: Contestants,
-  turns: number,
+  { turns, only, dir }: PeerOptions,
   signal: AbortSignal,
 ): Promise<readonly Row[]> {
-  const { workload, title, entries } = contest
+  const { workload, title } = contest
+  const entries = contest.entries.filter(({ way }) => only.test(`${title}: ${way}`))
   const results = entries.map((entry): { turns: Turn[]; notRun?: string; failed?: boolean } => {
     const contestant = contestants.get(entry.system) as Contestant | string
     const notRun = typeof contestant === 'string' ? contestant : contestant.cluster.waysNotRun?.[entry.way]
@@ -218,11 +220,11 @@ async function hold(
       if (result.notRun !== undefined) continue
       progress(`${workload} ${title}: ${entry.system}, ${entry.way} (${turn} of ${turns})`)
       try {
-        result.turns.push(await takeTurn(entry, contestants, signal))
+        result.turns.push(await takeTurn(entry, contestants, dir, signal))
       } catch (error) {
         if (signal.aborted) throw error
         result.notRun = (error as Error).message
-        result.failed = true
+        result.failed = !(error instanceof NoDiskLimit)
         progress(`${entry.system}: ${result.notRun}`)
         await renewClient(contestants.get(entry.system) as Contestant, signal)
       }
@@ -236,7 +238,7 @@ async function renewClient(contestant: Contestant, signal: AbortSignal): Promise
   contestant.client = await connectTo(contestant.system, contestant.cluster, signal)
 }
 
-async function takeTurn(entry: Entry, contestants: Contestants, signal: AbortSignal): Promise<Turn> {
+async function takeTurn(entry: Entry, contestants: Contestants, dir: string, signal: AbortSignal): Promise<Turn> {
   const { cluster, client } = contestants.get(entry.system) as Contestant
   const metered: Metered = {
     servers: cluster.pids(),
@@ -246,10 +248,20 @@ async function takeTurn(entry: Entry, contestants: Contestants, signal: AbortSig
   }
   await untilCalm(metered.others, signal)
   forgetPeaks(metered.servers)
+  using limit = new DisposableStack()
+  const { diskWritesMax } = entry
+  const events: OrderEvents = {}
+  if (diskWritesMax !== undefined)
+    events.window = async ({ edge }) => {
+      if (edge === 'end') return limit.dispose()
+      // The replicas that a majority does not need may still be created.
+      await untilCalm(metered.servers, signal)
+      limit.use(limitDisk(metered.servers, dir, diskWritesMax))
+    }
   const measured =
     entry.order.type === 'failover'
       ? await failOver(entry, cluster, client, metered, signal)
-      : await client.carryOut(entry.order, metered, signal)
+      : await client.carryOut(entry.order, metered, signal, events)
   const peaks = cluster.pids().flatMap(pid => peakRssBytes(pid) ?? [])
   return { measured, peakRssBytes: peaks.length === 0 ? undefined : Math.max(...peaks) }
 }

@@ -18,5 +18,5 @@ test('the second table has only what can differ when others acknowledge earlier'
     'W12 chains of two steps, added and done',
     'W12 chains of two steps, of a backlog',
   ])
-  expect(titles(false)).toHaveLength(24)
+  expect(titles(false)).toHaveLength(26)
 })

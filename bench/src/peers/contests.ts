@@ -14,6 +14,8 @@ export interface Entry {
   /** Of the client, as the table shows it. */
   readonly way: string
   readonly order: Order
+  /** The write operations per second that the disk allows each server. */
+  readonly diskWritesMax: number | undefined
 }
 
 interface Ways {
@@ -142,6 +144,7 @@ const JOIN_HANDLER_MS = 20
 const LATER_PARTITIONS = 3
 /** Of Millrace alone: what it does with more partitions than anyone compares. */
 const MANY_PARTITIONS = 1_000
+const DISK_WRITES_MAX = 1_000
 
 interface Choice {
   readonly quick: boolean
@@ -159,11 +162,11 @@ export function contestsOf(
   return workloads.flatMap(workload =>
     CONTESTS[workload](limits)
       .filter(({ once = false }) => !(again && once))
-      .map(({ title, of, order }) => ({
+      .map(({ title, of, order, diskWritesMax }) => ({
         workload,
         title,
         entries: systems.flatMap(system =>
-          of(WAYS[system], system).map(way => ({ system, way, order: order(way, system) })),
+          of(WAYS[system], system).map(way => ({ system, way, order: order(way, system), diskWritesMax })),
         ),
       })),
   )
@@ -173,6 +176,7 @@ interface Kind {
   readonly title: string
   /** How others acknowledge makes no difference to it: a read, a failover, or what only Millrace and `bare` take part in. */
   readonly once?: true
+  readonly diskWritesMax?: number
   /** The ways in which a system takes part; none: it does not. */
   of(ways: Ways, system: SystemName): readonly string[]
   order(way: string, system: SystemName): Order
@@ -315,6 +319,15 @@ const CONTESTS: Readonly<Record<WorkloadName, (limits: Limits) => readonly Kind[
         durationMs,
         recordsMax: Math.floor(bytesMax / SMALL_BYTES),
       }),
+    })),
+  W13: limits =>
+    [PARTITIONS, MANY_PARTITIONS].map(partitions => ({
+      title: `append ${KIB} B to ${partitions} partitions, ${DISK_WRITES_MAX} disk writes/s`,
+      once: true,
+      diskWritesMax: DISK_WRITES_MAX,
+      of: (ways, system) => (partitions === PARTITIONS || system === 'millrace' ? ways.singles : []),
+      // Long enough to include the writes that a server puts off.
+      order: way => append(way, KIB, partitions, { ...limits, durationMs: 5 * limits.durationMs }),
     })),
   join: ({ joins }) => [
     {

@@ -9,7 +9,22 @@ export const SYSTEMS: readonly SystemName[] = ['millrace', 'secure', 'kafka-port
 /** Millrace with TLS and permissions, and as Kafka clients use it, takes part only if it is named. */
 const COMPARED = SYSTEMS.filter(system => system !== 'secure' && system !== 'kafka-port')
 export const DURABILITIES: readonly Durability[] = ['same', 'own']
-export const WORKLOADS = ['W1', 'W2', 'W3', 'W4', 'W5', 'W6', 'W7', 'W8', 'W9', 'W10', 'W11', 'W12', 'join'] as const
+export const WORKLOADS = [
+  'W1',
+  'W2',
+  'W3',
+  'W4',
+  'W5',
+  'W6',
+  'W7',
+  'W8',
+  'W9',
+  'W10',
+  'W11',
+  'W12',
+  'W13',
+  'join',
+] as const
 export type WorkloadName = (typeof WORKLOADS)[number]
 
 export interface PeerOptions {
@@ -17,6 +32,8 @@ export interface PeerOptions {
   readonly workloads: readonly WorkloadName[]
   readonly durabilities: readonly Durability[]
   readonly quick: boolean
+  /** Only lines whose `title: client` matches. */
+  readonly only: RegExp
   /** Measurements of each system in each workload, of which the table shows the median. */
   readonly turns: number
   readonly peers: Omit<PeerSettings, 'durability'>
@@ -37,6 +54,7 @@ export function peerOptions(args: readonly string[], env: NodeJS.ProcessEnv = pr
       workloads: { type: 'string' },
       durability: { type: 'string' },
       quick: { type: 'boolean', default: false },
+      only: { type: 'string', default: '' },
       turns: { type: 'string' },
       peers: { type: 'string' },
       dir: { type: 'string' },
@@ -50,6 +68,7 @@ export function peerOptions(args: readonly string[], env: NodeJS.ProcessEnv = pr
     workloads: chosen('--workloads', values.workloads, WORKLOADS),
     durabilities: chosen('--durability', values.durability, DURABILITIES),
     quick: values.quick,
+    only: new RegExp(values.only),
     turns,
     peers: {
       scripts: resolve(values.peers ?? join(CHECKOUT, '../shared/peers')),

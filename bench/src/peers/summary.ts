@@ -41,6 +41,7 @@ const FIGURES: Readonly<Record<Row['workload'], Figure>> = {
   W10: RATE,
   W11: LATENCY,
   W12: RATE,
+  W13: RATE,
   join: LATENCY,
 }
 
