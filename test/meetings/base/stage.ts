@@ -1,7 +1,7 @@
 /** The cluster of a meeting, and the ways in which programs, events and questions call it. */
 import { readFileSync } from 'node:fs'
 import { type Client, type ConnectOptions, MillraceError } from '@millrace/client'
-import { Kafka, logLevel } from 'kafkajs'
+import { Kafka, type LoggerEntryContent, logLevel } from 'kafkajs'
 import {
   ClusterUser,
   type HttpOptions,
@@ -60,7 +60,7 @@ export class Stage implements AsyncDisposable {
     return this.resources.use(this.cluster.connect({ ...limits, ...options }))
   }
 
-  kafka(token: string = String(this.cluster.access.token)): Kafka {
+  kafka(token: string = String(this.cluster.access.token), onError?: (entry: LoggerEntryContent) => void): Kafka {
     const caFile = this.victim.layout.tls.ca
     return new Kafka({
       brokers: [...this.cluster.kafka],
@@ -74,7 +74,11 @@ export class Stage implements AsyncDisposable {
       connectionTimeout: 5_000,
       requestTimeout: 5_000,
       retry: { initialRetryTime: 100, maxRetryTime: 500, retries: 20 },
-      logLevel: logLevel.NOTHING,
+      logLevel: logLevel.ERROR,
+      logCreator:
+        () =>
+        ({ log }) =>
+          onError?.(log),
     })
   }
 

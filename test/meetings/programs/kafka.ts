@@ -15,9 +15,14 @@ const CONSUMER_WAIT_MS = 3_000
 export const kafka: Feature = async program => {
   const { stage, ledger } = program
   await program.createTopic(TOPIC)
-  const client = stage.kafka()
   const received = new Set<string>()
-  const committed = new Map<string, Span>()
+  const committed = new Map<string, Span & { readonly partition: number }>()
+  // A consumer whose offset is out of range starts the partition again. kafkajs reports that only in its log.
+  const client = stage.kafka(undefined, ({ message, partition }) => {
+    if (!message.startsWith('Offset out of range')) return
+    program.findings.push(finding('OFFSET_OUT_OF_RANGE', `the consumer has reset partition ${partition}`))
+    for (const [name, commit] of committed) if (commit.partition === partition) committed.delete(name)
+  })
 
   // As with Kafka, a consumer finds added partitions when it renews its metadata.
   const consumer = client.consumer({
@@ -50,7 +55,7 @@ export const kafka: Feature = async program => {
         if (commit !== undefined) program.findings.push(finding('repeated', `${name} came after its commit`, commit))
         received.add(name)
         await consumer.commitOffsets([{ topic: TOPIC, partition, offset: String(Number(message.offset) + 1) }])
-        committed.set(name, since(fromMs))
+        committed.set(name, { ...since(fromMs), partition })
       },
     })
   }
