@@ -37,7 +37,7 @@ export const JOURNAL_DEFECTS: readonly (readonly [name: string, file: string, so
   [
     'a checkpoint in the page cache is trusted',
     'recovery/recovery.ts',
-    "'rewriteLastRound' || (redo.isJournaled && !isMarked)",
+    "'rewriteLastRound' || isUnproven",
     "'rewriteLastRound'",
   ],
 ]

@@ -67,7 +67,7 @@ const DEFECTS: readonly Defect[] = [
   {
     name: 'the end of the log is trusted after a kill without being made durable again',
     file: 'recovery/recovery.ts',
-    sound: "const rewrites = (verdict === 'rewriteLastRound' || redo.isJournaled) && end.index > base.index",
+    sound: "const rewrites = (verdict === 'rewriteLastRound' || isUnproven) && end.index > base.index",
     defective: 'const rewrites = false',
   },
   ...JOURNAL_DEFECTS.map(([name, file, sound, defective]) => ({ name: `journal: ${name}`, file, sound, defective })),

@@ -97,7 +97,7 @@ export const LOG_STORE: readonly Mutant[] = [
     edits: [
       {
         file: 'log-store/recovery/recovery.ts',
-        from: "const rewrites = (verdict === 'rewriteLastRound' || redo.isJournaled) && end.index > base.index",
+        from: "const rewrites = (verdict === 'rewriteLastRound' || isUnproven) && end.index > base.index",
         to: 'const rewrites = false',
       },
     ],

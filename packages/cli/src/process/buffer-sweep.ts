@@ -1,10 +1,12 @@
 /**
- * Collects the young generation whenever buffers have grown by a few megabytes. V8 waits for many more, and the allocator never
+ * Collects the young generation whenever buffers have grown by 24 MiB. V8 waits for about 64, and the allocator never
  * returns that memory: docs/decisions/0015-young-buffers.md. Only for a process that runs nothing but a node.
  */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
+import { setTimeout } from '@millrace/record/real-timers'
 
+/** With less, the buffers of appends in flight would survive two collections and become old. */
 const GROWTH_BYTES_MAX = 24 * 1_048_576
 /** Checks become rarer while buffers hardly grow. */
 const INTERVAL_MS = { min: 10, max: 320 }
@@ -25,7 +27,7 @@ export function sweepYoungBuffers(): void {
     }
     const isFast = Math.abs(growth) > GROWTH_BYTES_MAX / 4
     const nextMs = isFast ? INTERVAL_MS.min : Math.min(2 * waitedMs, INTERVAL_MS.max)
-    setTimeout(check, nextMs, nextMs).unref()
+    setTimeout(() => check(nextMs), nextMs).unref()
   }
   check(INTERVAL_MS.max)
 }

@@ -144,8 +144,8 @@ async function recoverLog(
   const { configurations, unread } = await recoverConfigurations(context, parts, scan, commit)
   const dead = [...named.dead.map(name => segmentPath(folder, name.base, name.generation)), ...deadPatches]
   for (const path of dead) await discardSegment(context, group, path)
-  const isMarked = evidence.mark?.generation === found.generation && evidence.mark.position === found.position
-  const rewrites = (verdict === 'rewriteLastRound' || (redo.isJournaled && !isMarked)) && end.index > base.index
+  const isUnproven = mayBeUnsynced(redo, evidence.mark, found)
+  const rewrites = (verdict === 'rewriteLastRound' || isUnproven) && end.index > base.index
   const rewrite = withRedo(rewrites ? removeLastRound(lastSegment!, scan, base) : null, end, redo)
   const lost = verdict === 'uncertain' ? redo.promised : undefined
   const newUncertainEnd = judgeUncertainEnd(slot, last, lost, evidence.journal.unattributedLoss)
@@ -196,6 +196,15 @@ function assertNewestIsKnown(opened: readonly OpenedSegment[], mark: MarkEntry |
     joined[0]!.path,
     'the segment before it is missing, and no mark shows that this one belongs to the same log',
   )
+}
+
+/** Whether the last round may be a checkpoint that is only in the page cache. The mark's index does not tell. */
+function mayBeUnsynced(
+  { isJournaled }: Redo,
+  mark: MarkEntry | undefined,
+  { generation, position }: EndEvidence,
+): boolean {
+  return isJournaled && (mark?.generation !== generation || mark.position !== position)
 }
 
 function uncertainEndOf({ uncertainIndex, uncertainTerm }: VoteSlot): { index: number; term: number } | null {

@@ -240,7 +240,7 @@ export const SETTINGS: readonly Setting[] = [
     'size',
     size(0),
     32 * MIB,
-    'Frames of the last minute kept in memory, all partitions together.',
+    'The newest frames kept in memory, all partitions together.',
   ),
   row(
     'snapshots.entries',

@@ -1,7 +1,7 @@
 /** What the StreamService adds to the streams of a node: permissions, limits, and the end of reads. */
 
 import { Readable } from 'node:stream'
-import type { MessageInitShape } from '@bufbuild/protobuf'
+import { create, type MessageInitShape, toBinary } from '@bufbuild/protobuf'
 import { Code, createClient } from '@connectrpc/connect'
 import { createConnectTransport } from '@connectrpc/connect-node'
 import { hashToken } from '@millrace/credentials'
@@ -106,4 +106,39 @@ test('a node that stops ends a live read with an error', async () => {
 
 test('a number without a producer is refused', async () => {
   await expect(append({ producerSequence: 1n })).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
+})
+
+function encoded(fields = {}) {
+  const { input } = StreamService.method.appendToStream
+  return toBinary(input, create(input, { ...TEXT, ...fields }))
+}
+
+/** The error code of each call, or 'ok'. */
+async function share(caller: Awaited<ReturnType<typeof callerWith>>, requests: Uint8Array[], options = {}) {
+  const calls = requests.map((request, number) => ({ number, request }))
+  const codes: string[] = []
+  for await (const { answers } of caller.appendToStreams(Readable.from([{ calls }]), options))
+    for (const { number, error } of answers) codes[number] = error?.code ?? 'ok'
+  return codes
+}
+
+// With a time limit, connect-es serves the call.
+test.each([{}, { timeoutMs: 60_000 }])(
+  'shared appends fail one by one, and hold nothing afterwards: %j',
+  async options => {
+    const requests = [
+      encoded({ topic: 'other' }),
+      Uint8Array.of(0xff),
+      encoded({ body: Buffer.alloc(20_000) }),
+      encoded(),
+    ]
+    const codes = await share(await callerWith('writer', APPEND), requests, options)
+    expect(codes).toEqual(['PERMISSION_DENIED', 'INVALID_ARGUMENT', 'RECORD_TOO_LARGE', 'ok'])
+    await expect.poll(() => node.access.held.bytes).toBe(0)
+  },
+)
+
+test('each shared append counts as a request', async () => {
+  const codes = await share(await callerWith('writer', APPEND, { requestsPerSecond: 1 }), Array(100).fill(encoded()))
+  expect([codes[0], codes[99]]).toEqual(['ok', 'THROTTLED'])
 })
