@@ -1,6 +1,6 @@
 /** What the calls of the services need, as declared beside each of them in proto/. */
 import { type DescMethod, getOption, hasOption, type Message } from '@bufbuild/protobuf'
-import { ClusterService, ConsoleService, needs, Permission, StreamService } from '@millrace/proto'
+import { ClusterService, ConsoleService, LogService, needs, Permission, StreamService } from '@millrace/proto'
 
 /** Reading an option decodes it, and every message of a stream is checked. */
 const knownNeeds = new Map<DescMethod, Permission>()
@@ -14,6 +14,16 @@ export function needOf(method: DescMethod): Permission {
   const need = getOption(method, needs)
   knownNeeds.set(method, need)
   return need
+}
+
+/** The permission that a call needs before its body is read. */
+export function needToBegin(method: DescMethod): Permission {
+  return method.parent === StreamService ? Permission.KNOWN_OR_SIGNED : Permission.KNOWN
+}
+
+/** Whether a stream checks and answers each write that it carries, so that a refusal does not end the stream. */
+export function checksEachWrite(method: DescMethod): boolean {
+  return method === LogService.method.appendStream || method === StreamService.method.appendToStreams
 }
 
 /** Methods for all known callers, without which the state of the cluster cannot be shown. They check each topic they name. */

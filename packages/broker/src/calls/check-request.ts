@@ -1,18 +1,17 @@
 /** Checks a request of a service: its lists, texts and numbers, and what its caller needs. */
 import { type DescMethod, type Message, toBinary } from '@bufbuild/protobuf'
-import { LogService, Permission } from '@millrace/proto'
+import { Permission } from '@millrace/proto'
 import type { CallRights } from '../access/call-rights.ts'
 import { checkNamedTopics } from '../access/named-topics.ts'
-import { groupIn, needOf, showsState, streamIn, topicIn } from '../access/needs.ts'
+import { checksEachWrite, groupIn, needOf, needToBegin, showsState, streamIn, topicIn } from '../access/needs.ts'
 import { checkFields } from './check-fields.ts'
 
 /** @throws MillraceError, as `CallRights.require` and {@link checkFields} */
 export function checkRequest(access: CallRights, method: DescMethod, message: Message): void {
   checkFields(method.input, message)
-  // An AppendStream checks each batch, and answers it: one topic that is refused does not end the stream.
-  const topic = method === LogService.method.appendStream ? undefined : topicIn(method, message)
+  const topic = topicIn(method, message)
   const stream = streamIn(method, message)
-  if (topic === undefined) access.require(Permission.KNOWN)
+  if (checksEachWrite(method)) access.require(needToBegin(method))
   else if (stream !== undefined) access.requireStream(needOf(method), topic, stream)
   // Later messages of a stream leave the topic out.
   else if (topic === '' && access.topic !== '' && method.methodKind === 'bidi_streaming') access.recheck()

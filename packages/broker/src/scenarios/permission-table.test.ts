@@ -9,7 +9,7 @@ import { request as httpsRequest } from 'node:https'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type ConnectionOptions, connect } from 'node:tls'
-import { create, type DescMethod } from '@bufbuild/protobuf'
+import { create, type DescMethod, toBinary } from '@bufbuild/protobuf'
 import { Code, ConnectError, createClient, type Transport } from '@connectrpc/connect'
 import { createConnectTransport, createGrpcTransport } from '@connectrpc/connect-node'
 import {
@@ -218,9 +218,14 @@ function transport(
   })
 }
 
+const STREAM_APPEND = StreamService.method.appendToStream.input
+
 const REQUESTS: Readonly<Record<string, Record<string, unknown>>> = {
   JoinCluster: { node: 1 },
   AppendStream: { id: 1n, topic: TOPIC },
+  AppendToStreams: {
+    calls: [{ request: toBinary(STREAM_APPEND, create(STREAM_APPEND, { topic: TOPIC, stream: STREAM })) }],
+  },
 }
 
 /** As every message between nodes begins. */
@@ -249,10 +254,13 @@ async function call(method: DescMethod, way: Transport): Promise<Outcome> {
     else {
       const { message } = await way.stream(method as never, signal, undefined, undefined, once(request))
       for await (const answer of message) {
-        const { results } = answer as { results?: readonly { result: { value: { code?: string } } }[] }
-        if (results === undefined) break
-        const [first] = results
-        if (first !== undefined) return first.result.value.code === 'PERMISSION_DENIED' ? '403' : 'yes'
+        const { results, answers } = answer as {
+          results?: readonly { result: { value: { code?: string } } }[]
+          answers?: readonly { error?: { code: string } }[]
+        }
+        const codes = results?.map(({ result }) => result.value.code) ?? answers?.map(({ error }) => error?.code)
+        if (codes === undefined) break
+        if (codes.length > 0) return codes[0] === 'PERMISSION_DENIED' ? '403' : 'yes'
       }
     }
     return 'yes'

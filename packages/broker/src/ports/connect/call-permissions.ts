@@ -1,10 +1,10 @@
 /** Checks what calls need: each request, each message of a stream, and each answer of a long one. */
 import { create, type DescMethod, type Message } from '@bufbuild/protobuf'
 import { type ContextKey, createContextKey, type HandlerContext, type Interceptor } from '@connectrpc/connect'
-import { GroupService, LogService, Permission, StreamService } from '@millrace/proto'
+import { GroupService, Permission, StreamService } from '@millrace/proto'
 import type { CallAccess } from '../../access/call-access.ts'
 import { countCarriedRecords } from '../../access/named-topics.ts'
-import { showsState } from '../../access/needs.ts'
+import { checksEachWrite, needToBegin, showsState } from '../../access/needs.ts'
 import { toConnectError } from '../../base/support/connect-error.ts'
 import { within } from '../../base/support/timing.ts'
 import { CALLS } from '../../calls/call-table.ts'
@@ -18,12 +18,6 @@ const NEED_SIGNS_OF_LIFE: ReadonlySet<DescMethod> = new Set([
 /** How often such a caller hears from the node while it is slowed down. */
 const SIGN_OF_LIFE_MS = 1_000
 
-/** They check each write themselves, and its answer must reach the caller. */
-const ANSWER_WRITES: ReadonlySet<DescMethod> = new Set([
-  LogService.method.appendStream,
-  StreamService.method.appendToStreams,
-])
-
 /** Set for every call. */
 export const CALL_ACCESS: ContextKey<CallAccess | undefined> = createContextKey<CallAccess | undefined>(undefined)
 
@@ -32,11 +26,6 @@ export function accessOf({ values }: Pick<HandlerContext, 'values'>): CallAccess
   const access = values.get(CALL_ACCESS)
   if (access === undefined) throw new Error('a call came without its access')
   return access
-}
-
-/** The permission that a call needs before its body is read. */
-export function needToBegin(method: DescMethod): Permission {
-  return method.parent === StreamService ? Permission.KNOWN_OR_SIGNED : Permission.KNOWN
 }
 
 /** For connect-es, before it reads the body. @throws ConnectError, as `CallAccess.require` */
@@ -94,7 +83,7 @@ export function whileAllowed<T>(
   empty: T,
 ): AsyncIterable<T> {
   // Nothing of this costs anything without authentication.
-  if (access.caller.type === 'anyone' || ANSWER_WRITES.has(method)) return answers
+  if (access.caller.type === 'anyone' || checksEachWrite(method)) return answers
   const needsSigns = NEED_SIGNS_OF_LIFE.has(method) && access.isLimited
   return checkedAnswers(access, answers, size, needsSigns ? empty : undefined)
 }
