@@ -30,6 +30,8 @@ export class AppendLink {
   #lastNumber = 0
   /** Calls up to this one were given to the connection. */
   #lastSent = 0
+  /** Calls that were answered or never sent. The node still counts the others, also those that were given up. */
+  #endedCalls = 0
   #heardMs = elapsedMs()
   #idleCheck: TimeLimit | undefined
 
@@ -45,7 +47,7 @@ export class AppendLink {
   }
 
   get hasRoom(): boolean {
-    return this.#state === 'open' && this.#unanswered.size < LIMITS.sharedCallsMax
+    return this.#state === 'open' && this.#lastNumber - this.#endedCalls < LIMITS.sharedCallsMax
   }
 
   /** Only while {@link hasRoom}. @returns undefined if the link has ended and the call has certainly not run */
@@ -97,6 +99,7 @@ export class AppendLink {
   #take(answers: readonly SharedAppendAnswer[]): void {
     if (this.#state === 'opening') this.#state = 'open'
     this.#heardMs = elapsedMs()
+    this.#endedCalls += answers.length
     for (const { number, response, error = {} } of answers) {
       const call = this.#unanswered.get(number)
       if (response !== undefined) call?.resolve(response)
@@ -108,6 +111,7 @@ export class AppendLink {
     for (let numbers = await this.#unsent.take(); numbers.length > 0; numbers = await this.#unsent.take()) {
       this.#lastSent = numbers.at(-1)!
       const wanted = numbers.filter(number => this.#unanswered.has(number))
+      this.#endedCalls += numbers.length - wanted.length
       yield { calls: wanted.map(number => ({ number, request: this.#unanswered.get(number)!.request })) }
     }
   }

@@ -80,3 +80,17 @@ test('a call that is given up before its turn is not sent', async () => {
   expect(await result).toMatchObject({ code: 'APPEND_TIMEOUT' })
   expect(await receive()).toEqual([])
 })
+
+test('calls that were given up take room until the node has answered them', async () => {
+  const { node, append, receive } = await connect()
+  const aborts = Array.from({ length: 1_024 }, () => new AbortController())
+  const results = Promise.all(aborts.map(({ signal }) => append({}, { signal })))
+  for (let message = 0; message < 4; message++) await receive()
+  for (const abort of aborts) abort.abort()
+  await results
+  expect(await append()).toBe('single')
+  node.write({ answers: [{ number: 1, response: {} }] })
+  await nextTurn()
+  void append()
+  expect(await receive()).toMatchObject([{ number: 1_025 }])
+})

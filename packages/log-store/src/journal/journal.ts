@@ -29,6 +29,8 @@ const FREE_SPACE_SHARE = 1 / 64
 const CHECKPOINTS_DONE_SHARE = 0.8
 /** The ballast stays so far ahead of what checkpoints need. */
 const BALLAST_AHEAD_BYTES = 2 * 1_048_576
+/** The journal stays closed so long after it has lacked space, since each attempt uses up the rest of a quota. */
+const FULL_PAUSE_MS = 600_000
 
 export interface JournalLimits {
   /** The journal is open while it saves so many synced writes per second. Default 100; 0: always. */
@@ -53,7 +55,7 @@ interface OpenFile {
   readonly users: Set<JournalUser>
   readonly due: PromiseWithResolvers<void>
   memoryBytes: number
-  /** The space that its frames will take in segments. */
+  /** The space that its frames may take in segments. */
   checkpointBytes: number
 }
 
@@ -67,6 +69,7 @@ export class Journal {
   #running: Promise<void> | undefined
   #lastFile = 0
   #hasFolder = false
+  #pausedUntilMs = 0
   /** The sum over all open files. */
   #checkpointBytes = 0
   #isGrowingBallast = false
@@ -75,7 +78,7 @@ export class Journal {
   constructor(parts: JournalParts, limits: Partial<JournalLimits> = {}) {
     this.#parts = parts
     this.#limits = { savedWritesMin: 100, fileMs: 10_000, fileBytesMax: 64 * 1_048_576, ...limits }
-    this.#writer = new JournalWriter(parts, () => this.refuseWrites())
+    this.#writer = new JournalWriter(parts, () => this.#pause())
   }
 
   get stuckMs(): number {
@@ -110,6 +113,7 @@ export class Journal {
   noteSmallWrite(): void {
     if (this.#state !== 'allowed' || this.#running !== undefined) return
     const nowMs = this.#parts.clock.monotonicMs()
+    if (nowMs < this.#pausedUntilMs) return
     if (nowMs >= this.#contention.untilMs) this.#contention = { untilMs: nowMs + 1_000, writes: 0 }
     this.#contention.writes += this.#parts.scheduler.competitors
     if (this.#contention.writes < this.#limits.savedWritesMin) return
@@ -122,7 +126,8 @@ export class Journal {
   /** Only while {@link hasRoom}. */
   submit(submission: Submission): void {
     const open = this.#current!
-    const checkpointBytes = submission.bytes + (open.users.has(submission.user) ? 0 : JOURNAL_BLOCK_BYTES)
+    // Twice, since recovery copies a checkpoint that the mark does not cover.
+    const checkpointBytes = 2 * submission.bytes + (open.users.has(submission.user) ? 0 : JOURNAL_BLOCK_BYTES)
     open.checkpointBytes += checkpointBytes
     this.#checkpointBytes += checkpointBytes
     this.#growBallast()
@@ -147,13 +152,18 @@ export class Journal {
     this.#current = undefined
   }
 
+  #pause(): void {
+    this.#pausedUntilMs = this.#parts.clock.monotonicMs() + FULL_PAUSE_MS
+    this.refuseWrites()
+  }
+
   #growBallast(): void {
     const { ballast, faults } = this.#parts
     if (this.#isGrowingBallast || ballast.checkpointBytes >= this.#checkpointBytes + BALLAST_AHEAD_BYTES) return
     this.#isGrowingBallast = true
     void ballast
       .holdForCheckpoints(this.#checkpointBytes + 2 * BALLAST_AHEAD_BYTES)
-      .catch((error: unknown) => (lacksSpace(error) ? this.refuseWrites() : faults.raise(journalFailure(error))))
+      .catch((error: unknown) => (lacksSpace(error) ? this.#pause() : faults.raise(journalFailure(error))))
       .finally(() => (this.#isGrowingBallast = false))
   }
 
@@ -200,8 +210,9 @@ export class Journal {
       const bytesMax = Math.min(this.#limits.fileBytesMax, space.freeBytes * FREE_SPACE_SHARE)
       return { file, bytesMax, users: new Set(), due, memoryBytes: 0, checkpointBytes: 0 }
     } catch (error) {
-      if (lacksSpace(error)) return undefined
-      throw error
+      if (!lacksSpace(error)) throw error
+      this.#pause()
+      return undefined
     }
   }
 

@@ -12,6 +12,7 @@ import type { RandomFill } from '../disk/clock.ts'
 import { type Disk, lacksSpace, openIfThere, removeIfThere } from '../disk/disk.ts'
 
 export const BALLAST_FILE_NAME = 'ballast'
+export const CHECKPOINT_BALLAST_FILE_NAME = 'ballast-checkpoints'
 /** Written at a time. The bytes are random, so that no file system can compress them. */
 const PIECE_BYTES = 1_048_576
 
@@ -28,7 +29,7 @@ export class Ballast {
   constructor(disk: Disk, storeFolder: string, bytes: number, random: RandomFill) {
     this.#disk = disk
     this.#path = `${storeFolder}/${BALLAST_FILE_NAME}`
-    this.#checkpointPath = `${this.#path}-checkpoints`
+    this.#checkpointPath = `${storeFolder}/${CHECKPOINT_BALLAST_FILE_NAME}`
     this.#bytes = bytes
     this.#random = random
   }

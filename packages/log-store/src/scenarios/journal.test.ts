@@ -196,6 +196,26 @@ test.each(['goes on', 'is killed'])('checkpoints find space in a used-up quota i
   await expectRecovered(at, disk.losePower())
 })
 
+test('the ballast has room for each checkpoint and for its copy in a recovery', async () => {
+  const at = await JournaledStore.open({ ballastBytes: MIB })
+  at.payloadBytes = 60_000
+  for (let i = 0; i < 35; i++) await at.append(0, 1, 2)
+  expect(at.disk.contentOf('log/ballast-checkpoints').length).toBeGreaterThan(2 * 35 * 3 * 60_000)
+})
+
+test('a journal that has lacked space opens again only after ten minutes', async () => {
+  const at = await JournaledStore.open()
+  at.disk.faults.failing = (call, path) => (call === 'writev' && path.includes('journal') ? 'EDQUOT' : undefined)
+  await at.append(0, 1)
+  at.disk.faults.failing = () => undefined
+  for (const files of [0, 1]) {
+    await at.advance(300_000)
+    await at.append(0, 1)
+    await at.advance(0)
+    expect(at.files).toHaveLength(files)
+  }
+})
+
 test('damage is never taken for the end, and no stale record is believed', async () => {
   expect(await exploreJournalDamage(251)).toBeGreaterThan(100)
 })

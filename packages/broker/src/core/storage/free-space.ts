@@ -2,7 +2,13 @@
 import { existsSync } from 'node:fs'
 import { rm, statfs } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
-import { availableBytes, BALLAST_FILE_NAME, LogError, lacksSpace } from '@millrace/log-store'
+import {
+  availableBytes,
+  BALLAST_FILE_NAME,
+  CHECKPOINT_BALLAST_FILE_NAME,
+  LogError,
+  lacksSpace,
+} from '@millrace/log-store'
 import { StartError } from '../../base/support/start-error.ts'
 import { formatSize } from '../../base/text/quantity.ts'
 
@@ -15,15 +21,17 @@ const START_FREE_BYTES_MIN: number = 4 * 1_048_576
  */
 export const BALLAST_BYTES: number = 2 * START_FREE_BYTES_MIN
 
-/** Runs `open`. If that lacks space, removes the file with reserved space and runs it again. */
+/** Runs `open`. If that lacks space, removes the files with reserved space and runs it again. */
 export async function withBallast<T>(dataDir: string, open: () => Promise<T>): Promise<T> {
   try {
     return await open()
   } catch (error) {
     const isFull = error instanceof StartError ? error.code === 'DISK_FULL' : lacksSpace(causeOf(error))
-    const ballast = join(dataDir, 'log', BALLAST_FILE_NAME)
-    if (!isFull || !existsSync(ballast)) throw error
-    await rm(ballast)
+    const files = [BALLAST_FILE_NAME, CHECKPOINT_BALLAST_FILE_NAME]
+      .map(name => join(dataDir, 'log', name))
+      .filter(existsSync)
+    if (!isFull || files.length === 0) throw error
+    for (const file of files) await rm(file)
     return await open()
   }
 }
