@@ -52,13 +52,17 @@ export default class SuiteReporter implements Reporter {
   }
 }
 
-/** Lists the failed tests of a file. A file that fails without one, in an import or a hook, is one failure. */
+/** Lists the failed tests of a file, and its failures in imports and hooks. */
 function failuresOf(file: TestModule): string[] {
   const name = file.relativeModuleId
   const tests = [...file.children.allTests('failed')]
-  if (tests.length > 0) return tests.map(test => `${name}: ${test.fullName}: ${summaryOf(test.result().errors)}`)
-  const errors = [file, ...file.children.allSuites()].flatMap(suite => suite.errors())
-  return file.state() === 'failed' ? [`${name}: ${summaryOf(errors)}`] : []
+  const suites = [...file.children.allSuites()].filter(suite => suite.errors().length > 0)
+  const failures = [
+    ...tests.map(test => `${name}: ${test.fullName}: ${summaryOf(test.result().errors)}`),
+    ...suites.map(suite => `${name}: ${suite.fullName}: ${summaryOf(suite.errors())}`),
+  ]
+  const failsItself = file.errors().length > 0 || (file.state() === 'failed' && failures.length === 0)
+  return failsItself ? [...failures, `${name}: ${summaryOf(file.errors())}`] : failures
 }
 
 /** Whether the quick run leaves out tests of the file, and the slow run would not load it. */
