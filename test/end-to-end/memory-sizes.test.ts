@@ -90,6 +90,9 @@ it.for(KINDS)('the account has about the real size of %s', async ([name, count, 
   await client.topics.create('jobs', { partitions: PARTITIONS })
   await client.topics.create('reports', { partitions: 1 })
   await client.topic('reports', { value: text }).append({ value: 'for readers' })
+  // The first large write, which may also be a checkpoint of the journal, allocates 2 MiB of aligned buffers.
+  await client.topics.create('large', { partitions: 1 })
+  await client.topic('large', { value: text }).append({ value: 'x'.repeat(100_000) })
   const measure = async (): Promise<{ real: number; accounted: number }> => ({
     real: Number(await readText(connect(meter))),
     accounted: sumOf(await accountOf(cluster)),

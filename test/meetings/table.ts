@@ -89,7 +89,7 @@ export const TABLE: Readonly<Record<string, Row>> = {
       appends: runs(...DELETED),
       ids: asks(records.oldIdsAreForgotten, ...DELETED, 'repeated'),
       groups: runs(...WORKER_DELETED),
-      kafka: runs('lost'),
+      kafka: runs('lost', 'OFFSET_OUT_OF_RANGE'),
       schedules: runs(...DELETED, 'missing'),
       results: runs(...WORKER_DELETED, 'missing'),
       flows: runs(...WORKER_DELETED, 'missing'),

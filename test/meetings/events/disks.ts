@@ -42,7 +42,10 @@ export const damagedRange: ClusterEvent = async (stage, programs) => {
     })
   const names = await Promise.all((await stage.client.topics.list()).map(({ name }) => oldestOf(name)))
   await programs.progress(1)
+  // Damage costs the rest of its round. The stop ends the round that a checkpoint of the journal makes of these records.
+  await stage.cluster.processes.stop(WAIT_MS)
   const toMs = Date.now()
+  await stage.cluster.processes.start()
   await programs.progress()
   await stage.cluster.processes.stop(WAIT_MS)
   for (const { layout } of stage.cluster.nodes) damage(layout.dataDir, names)

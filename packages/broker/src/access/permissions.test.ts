@@ -35,7 +35,10 @@ test.each(METHODS.map(method => [`${method.parent.name}.${method.name}`, method]
     expect(Object.values(Permission)).toContain(need)
     expect(need).not.toBe(Permission.UNSPECIFIED)
     const request = { topic: 'by-topic', name: 'by-name' }
-    const topic = topicIn(method, request as never)
+    // AppendToStreams carries calls of AppendToStream, which name the topics.
+    const carried = method === StreamService.method.appendToStreams ? StreamService.method.appendToStream : method
+    expect(needOf(carried)).toBe(need)
+    const topic = topicIn(carried, request as never)
     if (PER_TOPIC.includes(need)) expect(topic).toMatch(/^by-/)
   },
 )
