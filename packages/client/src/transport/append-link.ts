@@ -83,7 +83,7 @@ export class AppendLink {
 
   async #run(transport: Transport): Promise<void> {
     const method = StreamService.method.appendToStreams
-    const header = this.#authorization === null ? {} : { authorization: this.#authorization }
+    const header = this.#authorization === null ? undefined : { authorization: this.#authorization }
     try {
       const { message } = await transport.stream(method, this.#over.signal, undefined, header, this.#requests())
       for await (const { answers } of message) this.#take(answers)
