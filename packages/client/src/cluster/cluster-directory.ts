@@ -135,9 +135,10 @@ export class ClusterDirectory {
   /**
    * The way to the leader of a partition, or to a replica that can say who leads.
    *
-   * @throws NO_LEADER, UNKNOWN_PARTITION, and as `topic`
+   * @param topicId of the topic that the caller means; 0: any
+   * @throws NO_LEADER; UNKNOWN_PARTITION, or TOPIC_REPLACED if a newer topic lacks the partition; and as `topic`
    */
-  async route(topic: string, partition: number, signal?: AbortSignal): Promise<NodeRoute> {
+  async route(topic: string, partition: number, signal?: AbortSignal, topicId = 0): Promise<NodeRoute> {
     if (this.#options.routing === 'any') return { url: this.#urls[0]!, isForwarded: true }
     const known = this.#topics.get(topic)?.leaderUrls[partition]
     if (known !== undefined) return this.#addresses.routeTo(known)
@@ -145,6 +146,10 @@ export class ClusterDirectory {
     if (partition >= view.partitions) view = await this.current(topic, signal)
     const { leaderUrls, partitions } = view
     if (partition >= partitions) {
+      if (topicId !== 0 && view.id > topicId) {
+        const details = { topic, topicId, newTopicId: view.id }
+        throw new MillraceError('TOPIC_REPLACED', `${topic} was deleted and created again`, { details })
+      }
       throw new MillraceError('UNKNOWN_PARTITION', `${topic} has partitions 0 to ${partitions - 1}, not ${partition}`)
     }
     const url = leaderUrls[partition] ?? this.#replicaUrl(view, partition)
@@ -162,8 +167,8 @@ export class ClusterDirectory {
   }
 
   /** The URL of {@link route}. */
-  async leaderUrl(topic: string, partition: number, signal?: AbortSignal): Promise<string> {
-    return (await this.route(topic, partition, signal)).url
+  async leaderUrl(topic: string, partition: number, signal?: AbortSignal, topicId = 0): Promise<string> {
+    return (await this.route(topic, partition, signal, topicId)).url
   }
 
   /** Whether the node at `url`, to which `route` led, only passes on what the leader answers. */

@@ -30,9 +30,9 @@ export class LeaderSearch {
   }
 
   /** @throws MillraceError naming the addresses that do not work */
-  async find(): Promise<AppendLink> {
+  async find(topicId: number): Promise<AppendLink> {
     const { directory, links, now } = this.#context
-    const route = await directory.route(this.#topic, this.#partition)
+    const route = await directory.route(this.#topic, this.#partition, undefined, topicId)
     try {
       const link = await links.open(route)
       const isDetour = route.isForwarded && directory.routing === 'leader'

@@ -375,9 +375,10 @@ export class PartitionAppender {
   async #find(): Promise<void> {
     const { now } = this.#context
     try {
-      this.#use(await this.#search.find())
+      this.#use(await this.#search.find(this.topicId))
     } catch (reason) {
       const error = rpcError(reason, 'not-sent')
+      if (error.code === 'TOPIC_REPLACED') this.onReplaced()
       if (isTransient(error)) this.#lane.notFound(now(), errorFailure(error))
       else this.#lane.permanentFailure(errorFailure(error), now())
       this.#reportProblem(error)

@@ -80,7 +80,7 @@ export class MergedReader {
     const { topic } = this.#options
     const cursors = this.#unfinished()
     const { partition } = cursors[this.#retry.failures % cursors.length]!
-    return this.#context.directory.leaderUrl(topic, partition, signal)
+    return this.#context.directory.leaderUrl(topic, partition, signal, this.#options.identity.id)
   }
 
   #unfinished(): readonly PartitionCursor[] {

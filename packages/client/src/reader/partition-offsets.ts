@@ -54,7 +54,7 @@ async function askLeaders(
   const { topic, signal } = options
   const byUrl = new Map<string, number[]>()
   for (const partition of partitions) {
-    const url = await directory.leaderUrl(topic, partition, signal)
+    const url = await directory.leaderUrl(topic, partition, signal, options.identity.id)
     byUrl.set(url, [...(byUrl.get(url) ?? []), partition])
   }
   const answers = [...byUrl].map(async ([url, mine]) => {

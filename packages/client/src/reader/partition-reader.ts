@@ -41,7 +41,7 @@ export class PartitionReader {
         let url: string | undefined
         const attempt = this.#retry.begin([this.#cursor])
         try {
-          url = await directory.leaderUrl(topic, this.#cursor.partition, attempt.signal)
+          url = await directory.leaderUrl(topic, this.#cursor.partition, attempt.signal, this.#options.identity.id)
           yield* this.#stream(url, attempt)
         } catch (reason) {
           attempt.abort()

@@ -43,6 +43,19 @@ test('new appends go to the new topic, in their order, to its partitions', async
   expect(await topic.append({ partition: 1, value: 'x' })).toMatchObject({ partition: 1 })
 })
 
+test('a record for a partition that the new topic lacks is routed again', async () => {
+  cluster.addTopic('wide', 6)
+  const wide = client.topic('wide', { value: text, partitioner: (_, partitions) => partitions - 1 })
+  await wide.append({ key: 'k', value: 'old' })
+  cluster.fault = () => {
+    cluster.fault = () => undefined
+    cluster.topics.delete('wide')
+    cluster.addTopic('wide', 2)
+    return new MillraceError('NO_LEADER', 'wide/5 has no leader')
+  }
+  expect(await wide.append({ key: 'k', value: 'new' })).toMatchObject({ partition: 1, offset: 0 })
+})
+
 test('what the old topic may have taken is not sent to the new one', async () => {
   let batches = 0
   cluster.fault = () => {

@@ -185,7 +185,7 @@ export class AtomicAppends {
     const { signal } = attempt
     const topic = view.name
     const send = async (): Promise<AppendAllResponse> => {
-      const { url } = await directory.route(topic, partition, signal)
+      const { url } = await directory.route(topic, partition, signal, view.id)
       const named = {
         ...request,
         caller: open.caller,

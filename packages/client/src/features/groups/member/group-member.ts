@@ -87,6 +87,7 @@ export class GroupMember implements PlaceUser, RoomUser {
   #turn = 0
   #searchedMs: number
   /** Whether a search for partitions is under way. */
+  #topicId = 0
   #isSearching = false
   #isStopping = false
   #leaving: Promise<void> | undefined
@@ -267,9 +268,10 @@ export class GroupMember implements PlaceUser, RoomUser {
     const known = this.#partitions.length
     this.#isSearching = true
     try {
-      const { partitions } = await (known === 0
+      const { id, partitions } = await (known === 0
         ? directory.topic(topic, this.#over.signal)
         : directory.refresh(topic, this.#over.signal))
+      if (partitions > known) this.#topicId = id
       for (let partition = known; partition < partitions; partition++) {
         const added = new MemberPartition(topic, partition)
         this.#partitions.push(added)
@@ -287,7 +289,7 @@ export class GroupMember implements PlaceUser, RoomUser {
     const { directory, now } = this.#context
     try {
       const { leaderNodes } = await directory.topic(this.#options.topic, this.#over.signal)
-      const { url } = await directory.route(this.#options.topic, partition.partition, this.#over.signal)
+      const { url } = await directory.route(this.#options.topic, partition.partition, this.#over.signal, this.#topicId)
       // Every node passes the stream on to the one that is meant.
       const node = leaderNodes[partition.partition] ?? 0
       if (this.#over.signal.aborted) return
