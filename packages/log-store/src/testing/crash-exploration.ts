@@ -2,6 +2,7 @@
  * Stops a process at every single disk operation of a recorded workload: by a power loss, by a kill followed by a power
  * loss, and a second time during recovery. Compares what recovery finds with what was acknowledged.
  */
+import { LogDamaged } from '../contract/log-error.ts'
 import type { LogStore } from '../contract/log-store.ts'
 import { CRASH_GROUP, CrashModel, CrashViolation, describe, isSame, type ModelState, NO_LOG } from './crash-model.ts'
 import { type CrashOptions, crashOptions, runUntilStop, type WorkloadName } from './crash-workloads.ts'
@@ -48,7 +49,7 @@ export async function exploreCrashes(workload: WorkloadName, mode: CrashMode, se
     try {
       await visit(workload, mode, seed, at)
     } catch (error) {
-      if (!(error instanceof CrashViolation)) throw error
+      if (!(error instanceof CrashViolation || error instanceof LogDamaged)) throw error
       const where = `${workload}, ${mode.name}, seed ${seed}, stopped at operation ${at} of ${whole.operations}`
       throw new CrashViolation(`${where}: ${error.message}`)
     }
