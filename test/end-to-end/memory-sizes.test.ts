@@ -71,7 +71,7 @@ const KINDS: readonly (readonly [name: string, count: number, fill: Step])[] = [
   ['a scheduled record', 40_000, scheduleRecords],
   ['an id', 60_000, appendWithIds],
   ['a flow with a job that is done', 10_000, all(openFlows, work('ack'))],
-  ['a waiting flow', 4_000, scheduleFlows],
+  ['a waiting flow', 8_000, scheduleFlows],
   ['a group in 16 partitions', 200, all(createGroups, commitPositions)],
   ['a parked record', 30_000, all(appendJobs, work('park'))],
   ['a member in 16 partitions', 300, members(() => 'work')],

@@ -1,5 +1,6 @@
 /** Questions about keys and streams. */
 import assert from 'node:assert/strict'
+import { randomBytes } from 'node:crypto'
 import { defaultPartitioner } from '@millrace/client'
 import type { Question } from '../base/parts.ts'
 import { named, topicOf } from '../base/records.ts'
@@ -31,7 +32,10 @@ export const conditionSeesOtherPartitions: Question = async stage => {
 /** The event damages the oldest record, and the index is built afterwards. */
 export const newerKeysAreFound: Question = async stage => {
   const topic = await newTopic(stage, 'indexed-later')
-  for (const key of ['damaged', 'between', 'newer']) await topic.append({ key, value: named(key) })
+  await topic.append({ key: 'damaged', value: named('damaged') })
+  // A large record bypasses the journal, whose checkpoint would put all three into the damaged round.
+  await topic.append({ key: 'between', value: named('between', randomBytes(100_000).toString('hex')) })
+  await topic.append({ key: 'newer', value: named('newer') })
   return {
     async after() {
       await stage.client.topics.alter('indexed-later', { keys: true })
