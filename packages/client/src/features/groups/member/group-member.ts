@@ -86,8 +86,8 @@ export class GroupMember implements PlaceUser, RoomUser {
   /** Partition that the next search for a record begins with. */
   #turn = 0
   #searchedMs: number
-  /** Whether a search for partitions is under way. */
   #topicId = 0
+  /** Whether a search for partitions is under way. */
   #isSearching = false
   #isStopping = false
   #leaving: Promise<void> | undefined
