@@ -28,3 +28,8 @@ test('a damaged record is reported, with the group that has lost an entry', asyn
   ])
   expect(await dumpedItems(folder)).toContainEqual(expect.objectContaining({ type: 'damage', file }))
 })
+
+test('the ballast is not reported as a foreign file', async () => {
+  for (const name of ['ballast', 'ballast-checkpoints']) await writeFile(join(folder, 'log', name), '')
+  expect((await verifyDataFolder(folder)).notChecked).toEqual([])
+})
