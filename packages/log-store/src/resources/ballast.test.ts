@@ -94,3 +94,22 @@ test('a start checks whether the quota was raised', async () => {
   expect(third.acceptsAppends).toBe(true)
   await quota.over(third.close())
 })
+
+test('the ballast returns when a full disk has room for it again', async () => {
+  const quota = new Quota()
+  const hasBallast = () => quota.disk.files().includes(`log/${BALLAST_FILE_NAME}`)
+  const store = await quota.open()
+  const log = await store.create(1, { replicaId: 1, base: testBase() })
+  let freeBytes = 0
+  quota.disk.freeBytes = async () => freeBytes
+  quota.disk.faults.failing = operation => (operation === 'writev' && hasBallast() ? 'ENOSPC' : undefined)
+  await quota.over(written(log, { frames: new TestLog(1, log.base).append(1) }))
+  await quota.until(() => !store.acceptsAppends)
+  quota.disk.faults.failing = () => undefined
+  freeBytes = MIB / 2
+  await quota.until(() => store.acceptsAppends)
+  expect(hasBallast()).toBe(false)
+  freeBytes = 2 * MIB
+  await quota.until(hasBallast)
+  await quota.over(store.close())
+})

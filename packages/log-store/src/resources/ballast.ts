@@ -3,8 +3,9 @@
  * the free space that they report. When the first write fails, the quota is used up completely, and then not even a
  * topic could be deleted or a node started. So this file is deleted at once, which frees its space.
  *
- * It is created again after something was deleted, and at the next start. Trying that at other times would briefly use
- * up the last of the space, and then a process that writes to a mapped page, as the state store does, is killed.
+ * It is created again at the next start, after something was deleted, and when a full disk has room again. Trying that
+ * at other times would briefly use up the last of the space, and then a process that writes to a mapped page, as the
+ * state store does, is killed.
  *
  * A second file holds the space for the checkpoints of the journal. Trims and the next start have to wait for those.
  */
@@ -17,10 +18,10 @@ export const CHECKPOINT_BALLAST_FILE_NAME = 'ballast-checkpoints'
 const PIECE_BYTES = 1_048_576
 
 export class Ballast {
+  readonly bytes: number
   readonly #disk: Disk
   readonly #path: string
   readonly #checkpointPath: string
-  readonly #bytes: number
   readonly #random: RandomFill
   #work: Promise<unknown> = Promise.resolve()
   #checkpointBytes = 0
@@ -30,13 +31,13 @@ export class Ballast {
     this.#disk = disk
     this.#path = `${storeFolder}/${BALLAST_FILE_NAME}`
     this.#checkpointPath = `${storeFolder}/${CHECKPOINT_BALLAST_FILE_NAME}`
-    this.#bytes = bytes
+    this.bytes = bytes
     this.#random = random
   }
 
   /** Whether any space is to be held back. */
   get isUsed(): boolean {
-    return this.#bytes > 0
+    return this.bytes > 0
   }
 
   /**
@@ -82,7 +83,7 @@ export class Ballast {
     const file = await openIfThere(this.#disk, this.#path, 'read')
     if (file === null) return false
     try {
-      return (await file.size()) >= this.#bytes
+      return (await file.size()) >= this.bytes
     } finally {
       await file.close()
     }
@@ -95,7 +96,7 @@ export class Ballast {
     try {
       const file = await this.#disk.open(temporaryPath, 'create')
       try {
-        for (let at = 0; at < this.#bytes; at += PIECE_BYTES) await file.writev([piece], at)
+        for (let at = 0; at < this.bytes; at += PIECE_BYTES) await file.writev([piece], at)
         await file.datasync()
       } finally {
         await file.close()

@@ -60,6 +60,8 @@ export class SpaceWatch {
   #isOverQuota = false
   /** Whether something was deleted since the quota was found to be used up. */
   #hasFreed = false
+  /** Whether the disk has been below its reserve since the ballast was last checked. */
+  #wasLow = false
   #accepted = true
   /** Whether the last question about free space failed. Only the first failure in a row is reported. */
   #cannotMeasure = false
@@ -181,12 +183,14 @@ export class SpaceWatch {
     this.#writtenBytes -= writtenBefore
     const room = this.freeBytes - reserveBytes
     this.#measureBelowBytes = room > 0 ? reserveBytes + room / 2 : 0
-    if (this.#isOverQuota || this.#measuredBytes < reserveBytes) onLow()
+    const isLow = this.#measuredBytes < reserveBytes
+    this.#wasLow ||= isLow
+    if (this.#isOverQuota || isLow) onLow()
   }
 
   /** After a quota was used up and something was deleted, checks whether there is space again. */
   async #checkQuota(): Promise<void> {
-    if (!this.#isOverQuota || !this.#hasFreed || this.#failedWrites > 0) return
+    if (!this.#hasFreed || this.#failedWrites > 0) return
     this.#hasFreed = false
     const { ballast, onProblem } = this.#options
     const isKept = await ballast.keep().catch((error: Error) => {
@@ -197,9 +201,19 @@ export class SpaceWatch {
     this.#reportChange()
   }
 
+  /** Restores the ballast once a disk that was full has room for it above the reserve. */
+  async #restoreBallast(): Promise<void> {
+    const { ballast, reserveBytes, onProblem } = this.#options
+    const hasRoom = this.acceptsAppends && this.freeBytes >= reserveBytes + ballast.bytes
+    if (!this.#wasLow || !hasRoom || this.#timer === null) return
+    this.#wasLow = false
+    await ballast.keep().catch(onProblem)
+    await this.#remeasure()
+  }
+
   #scheduleMeasurement(): void {
     this.#timer = this.#options.clock.after(INTERVAL_MS, () => {
-      const measured = this.#remeasure().then(() => this.#checkQuota())
+      const measured = this.#remeasure().then(() => (this.#isOverQuota ? this.#checkQuota() : this.#restoreBallast()))
       void measured.then(() => {
         if (this.#timer !== null) this.#scheduleMeasurement()
       })
