@@ -1,5 +1,5 @@
 import type { Topics } from '@millrace/topics'
-import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { Readiness } from './readiness.ts'
 
 const topics = {
@@ -13,6 +13,7 @@ const clock = vi.hoisted(() => ({ nowMs: 0 }))
 vi.mock('@millrace/record/real-timers', async original => ({
   ...(await original<object>()),
   performance: { now: () => clock.nowMs },
+  setTimeout: (run: () => void, ms: number) => setTimeout(run, ms),
 }))
 
 let stop: AbortController
@@ -35,4 +36,19 @@ test('one partition without a leader keeps a started node from being ready for 4
   expect(readiness.reasons()).toEqual([])
   expect(said).toEqual([`the node is ready for all other partitions: ${trouble}`])
   expect(readiness.warnings(() => false)).toEqual(['partitions of topics that you may not see are not served yet: 1'])
+})
+
+test('a node is not ready before it can check tokens, however long that takes', async () => {
+  const withoutTopics = { ...topics, list: () => [], replicas: () => [] }
+  const readiness = new Readiness({ nodeId: 1, topics: withoutTopics, stopping: stop.signal })
+  await readiness.watch()
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const checksTokens = Promise.withResolvers<void>()
+  readiness.waitFor('no tokens yet', checksTokens.promise)
+  await vi.advanceTimersByTimeAsync(60_000)
+  expect(readiness.reasons()).toEqual(['no tokens yet'])
+  checksTokens.resolve()
+  await checksTokens.promise
+  expect(readiness.reasons()).toEqual([])
 })

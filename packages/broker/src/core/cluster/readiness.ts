@@ -12,7 +12,6 @@ const CATCH_UP_TIMEOUT_MS = 1_000
 const RETRY_MS = 50
 /** How often replicas are looked at that are given up. */
 const GIVEN_UP_RETRY_MS = 1_000
-const WAIT_MS_MAX = 10_000
 
 export interface ReadinessOptions {
   readonly nodeId: number
@@ -66,10 +65,11 @@ export class Readiness {
     }
   }
 
-  /** The node is not ready until `done` is settled, or for 10 s. */
+  /** The node is not ready until `done` is settled. */
   waitFor(reason: string, done: Promise<unknown>): void {
     this.#waiting.add(reason)
-    void within(WAIT_MS_MAX, done).then(() => this.#waiting.delete(reason))
+    const end = (): void => void this.#waiting.delete(reason)
+    done.then(end, end)
   }
 
   /**
