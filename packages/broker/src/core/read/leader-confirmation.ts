@@ -3,7 +3,7 @@
  * shows an old high watermark (ReadIndex; Raft dissertation, section 6.4).
  */
 import { MillraceError } from '@millrace/record'
-import type { Partition, Topics } from '@millrace/topics'
+import type { Partition } from '@millrace/topics'
 import { within } from '../../base/support/timing.ts'
 
 const CONFIRM_MS = 1_000
@@ -14,24 +14,20 @@ const CONFIRM_MS = 1_000
  *
  * @throws MillraceError NO_LEADER if no majority confirms it within a second
  */
-export function confirmLeadership(topics: Topics, partition: Partition): Promise<void> {
-  return confirmLeaderships(topics, [partition])
+export function confirmLeadership(partition: Partition): Promise<void> {
+  return confirmLeaderships([partition])
 }
 
 /** The same for several partitions, whose confirmations travel together. */
-export async function confirmLeaderships(topics: Topics, partitions: readonly Partition[]): Promise<void> {
-  const running = partitions.filter(({ halt }) => halt === undefined)
-  const open = new Map(running.map(partition => [partition.group, partition]))
+export async function confirmLeaderships(partitions: readonly Partition[]): Promise<void> {
+  const open = new Set(partitions.filter(({ halt }) => halt === undefined))
   if (open.size === 0) return
-  const confirmations = topics
-    .replicas()
-    .filter(({ handle }) => open.has(handle.group))
-    .map(async ({ handle }) => {
-      await handle.waitApplied(await handle.readIndex())
-      open.delete(handle.group)
-    })
+  const confirmations = [...open].map(async partition => {
+    await partition.readBarrier()
+    open.delete(partition)
+  })
   await within(CONFIRM_MS, Promise.all(confirmations))
-  const [unconfirmed] = open.values()
+  const [unconfirmed] = open
   if (unconfirmed === undefined) return
   throw new MillraceError(
     'NO_LEADER',

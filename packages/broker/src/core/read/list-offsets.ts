@@ -24,7 +24,7 @@ export const listOffsets: PartitionMethod<typeof LogService.method.listOffsets> 
     return { topic, requests: new Map(wanted.map(at => [at, { ...request, topicId, partitions: [at] }])) }
   },
   handle: async ({ topics }, partition, { time, controlFrom, controlEnd }) => {
-    await confirmLeadership(topics, partition)
+    await confirmLeadership(partition)
     const offsets = await offsetsOf(partition, time)
     offsets.mayHaveControl = topics.describe(partition.topic).config.keys === true
     if (controlFrom !== undefined) {

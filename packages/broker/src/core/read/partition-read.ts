@@ -41,7 +41,7 @@ export async function openPartitionRead(
   mayServe()
   // Another replica may have given the reader records that this one has not applied yet.
   const mayBeBehind = options.from.type === 'offset' && options.from.offset > partition.highWatermark
-  if (!options.anyReplica || mayBeBehind) await confirmLeadership(context.topics, partition)
+  if (!options.anyReplica || mayBeBehind) await confirmLeadership(partition)
   const { key } = options
   if (key !== undefined) await checkIndex(partition, key)
   const highWatermark = endOffset(partition)

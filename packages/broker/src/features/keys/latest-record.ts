@@ -39,7 +39,7 @@ export const latestRecord: LeaderWiseRead<typeof LogService.method.latest> = {
     }
   },
   handle: async (context, partitions, { key, moreKeys, topicId, withControl }) => {
-    await confirmLeaderships(context.topics, partitions)
+    await confirmLeaderships(partitions)
     const keys = [key, ...moreKeys]
     const atOnce = Math.ceil(LOOKUPS_AT_ONCE / partitions.length)
     const answers: Answer[] = []

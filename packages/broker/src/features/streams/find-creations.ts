@@ -38,10 +38,10 @@ export const findCreations: LeaderWiseRead<typeof StreamService.method.findCreat
       requestFor: some => ({ ...request, ends: request.ends.filter(({ partition }) => some.includes(partition)) }),
     }
   },
-  handle: async ({ topics }, partitions, request) => {
+  handle: async (_context, partitions, request) => {
     const ends = new Map(request.ends.map(({ partition, end }) => [partition, end]))
     // Only the first page depends on where the log ends now.
-    if (request.ends.some(({ end }) => end === undefined)) await confirmLeaderships(topics, partitions)
+    if (request.ends.some(({ end }) => end === undefined)) await confirmLeaderships(partitions)
     const found = await mapSomeAtOnce(partitions, PARTITIONS_AT_ONCE, partition =>
       creationsBelow(partition, Number(ends.get(partition.partition) ?? partition.highWatermark), request),
     )

@@ -126,7 +126,7 @@ export class StreamFeed {
     if (replica === undefined || !isPlacedHere(this.#context, replica)) return
     let keepsUp = true
     try {
-      await confirmLeadership(topics, replica)
+      await confirmLeadership(replica)
     } catch (error) {
       if (!(error instanceof MillraceError)) throw error
       keepsUp = false

@@ -44,7 +44,7 @@ export const listOffsets: HandlerOf<typeof APIS.listOffsets> = async (call, requ
       const partition = await named.partition(name, partitionIndex)
       if (questions.has(partition)) throw REPEATED
       if (timestamp < BEGINNING) throw SPECIAL_TIME
-      const confirmed = confirmLeadership(call.node.context.topics, partition).catch(error => fail(answer, error))
+      const confirmed = confirmLeadership(partition).catch(error => fail(answer, error))
       questions.set(partition, { timestamp, answer, confirmed })
       await effort.spend(CONFIRM_COST_BYTES)
     } catch (error) {
