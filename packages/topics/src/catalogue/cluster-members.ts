@@ -65,7 +65,8 @@ export interface ClusterMembers {
    * Before maintenance: the node leads nothing any more and gets no new replicas, and those that it has go to other nodes
    * where there is one for them. `undo`: it takes part again.
    *
-   * @throws MillraceError INVALID_ARGUMENT when a partition would take no records without the node; UNSUPPORTED
+   * @throws MillraceError INVALID_ARGUMENT when a partition would take no records without the node, or no other node may
+   *   lead; UNSUPPORTED
    */
   drain(node: number, undo: boolean): Promise<void>
   /**
@@ -136,6 +137,9 @@ export function clusterMembers(
     },
     async drain(node, undo) {
       proposals.mustLead()
+      const { state } = machine
+      if (!undo && state.memberNodes().every(other => other === node || state.isDrained(other)))
+        throw invalid(`node ${node} cannot be drained: no other node could lead. Add a node, or undo another drain`)
       await proposals.propose({ type: 'drainNode', node, undo })
     },
     async update(node, changes) {

@@ -198,6 +198,17 @@ test('a partition begins although it was moved away from its only node while tha
   expect(cluster.leaders('single', 3)).not.toContain(3)
 }, 40_000)
 
+test('a drained node gives up the catalogue whenever it leads it, and the last node cannot be drained', async () => {
+  await until(() => cluster.topics(1).featureLevel >= 3)
+  const catalogueOn = (node: number) => cluster.topics(node).replicas()[0]!.handle
+  for (const node of [1, 2]) await cluster.onLeader(topics => topics.members.drain(node, false))
+  await until(() => catalogueOn(3).leading)
+  const { term } = catalogueOn(3)
+  catalogueOn(3).transferLeadership(1)
+  await until(() => catalogueOn(3).leading && catalogueOn(3).term > term)
+  await expect(cluster.topics(3).members.drain(3, false)).rejects.toThrow('no other node could lead')
+}, 40_000)
+
 test('a sixth and a seventh node are learners of the catalogue, until a voter is removed', {
   timeout: 40_000,
 }, async () => {

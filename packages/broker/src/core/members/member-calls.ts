@@ -1,5 +1,5 @@
 /** Changes and describes the members of the cluster. */
-import { ClusterService, type JoinClusterRequest } from '@millrace/proto'
+import type { ClusterService, JoinClusterRequest } from '@millrace/proto'
 import { definedOnly, FEATURE_LEVEL, MillraceError } from '@millrace/record'
 import type { NodeChanges } from '@millrace/topics'
 import { parseAddress } from '../../base/config/address.ts'
@@ -48,10 +48,9 @@ export const removeNode: Handler<Calls['removeNode']> = async ({ members }, { no
   return {}
 }
 
-/** A drained node hands over all its leaderships, also that of the catalogue. @throws MillraceError INVALID_ARGUMENT, UNSUPPORTED */
-export const drainNode: Handler<Calls['drainNode']> = async (context, { node, undo }, { signal }) => {
-  await context.members.drain(node, undo)
-  if (!undo && node === context.nodeId) await context.call(ClusterService.method.transferLeadership, {}, { signal })
+/** @throws MillraceError INVALID_ARGUMENT, UNSUPPORTED */
+export const drainNode: Handler<Calls['drainNode']> = async ({ members }, { node, undo }) => {
+  await members.drain(node, undo)
   return {}
 }
 
