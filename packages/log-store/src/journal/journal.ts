@@ -107,6 +107,8 @@ export class Journal {
       stored.unattributedLoss > 0 ? stored.paths : damagedGroups.flatMap(group => stored.pathsOf(group)),
     )
     if (stored.paths.length > 0) await this.#remove(stored.paths.filter(path => !needed.has(path)))
+    // After a power cut, a removed file could otherwise restore entries that this recovery has reported as lost.
+    if (stored.hasFolder) await this.#parts.disk.syncFolder(`${this.#parts.storeFolder}/${JOURNAL_FOLDER}`)
   }
 
   /** Notes a small write that has gone to a segment. It could have shared a write with each task that competes for the disk. */
@@ -240,7 +242,7 @@ export class Journal {
     if (this.#files.delete(file)) await file.close()
   }
 
-  /** Needs no sync: recovery finds nothing to redo in a file that comes back. */
+  /** Needs no sync before the next start: recovery skips the frames that the segments already have. */
   async #remove(paths: readonly string[]): Promise<void> {
     const { disk, mark, space } = this.#parts
     await mark.writeBothCopies()

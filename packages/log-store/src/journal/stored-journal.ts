@@ -42,6 +42,7 @@ export interface Redo {
 }
 
 export class StoredJournal {
+  hasFolder = false
   readonly paths: string[] = []
   /** Unreadable places that a later record proves to have been durable. */
   readonly damage: JournalPlace[] = []
@@ -63,7 +64,9 @@ export class StoredJournal {
   static async read(disk: Disk, storeFolder: string, mark: Mark | null): Promise<StoredJournal> {
     const journal = new StoredJournal(mark)
     const folder = `${storeFolder}/${JOURNAL_FOLDER}`
-    for (const name of ((await listIfThere(disk, folder)) ?? []).toSorted()) {
+    const names = await listIfThere(disk, folder)
+    journal.hasFolder = names !== null
+    for (const name of names?.toSorted() ?? []) {
       const file = parseJournalFileName(name)
       const bytes = file && (await readWhole(disk, `${folder}/${name}`))
       if (file === null || bytes === null) continue

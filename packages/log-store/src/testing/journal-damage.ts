@@ -11,6 +11,8 @@ import { TestLog } from './test-log.ts'
 
 /** The groups of each record. */
 const RECORDS: readonly (readonly number[])[] = [[0, 1, 2], [1], [0], [0]]
+/** Each keeps a random part of the unsynced changes. */
+const POWER_CUTS = 8
 
 interface JournalDamage {
   readonly name: string
@@ -38,7 +40,21 @@ export async function exploreJournalDamage(step: number): Promise<number> {
       disks++
     }
   }
+  await checkRemovedFileStaysAway()
   return disks
+}
+
+/** With a damaged segment, a file that comes back would extend a log beyond the end that a start has reported. */
+async function checkRemovedFileStaysAway(): Promise<void> {
+  for (let seed = 1; seed <= POWER_CUTS; seed++) {
+    const at = await JournaledStore.open({}, seed)
+    await at.append(0, 1, 2)
+    while (at.files.length > 0) await at.advance(10_000)
+    const disk = at.disk.kill()
+    await openOn(disk)
+    const [file] = disk.losePower().files('log/journal/')
+    if (file !== undefined) throw new CrashViolation(`${file} has come back after a start without it`)
+  }
 }
 
 function* damagesOf(at: JournaledStore, isMarked: boolean, step: number): Generator<JournalDamage> {

@@ -9,7 +9,7 @@ import { openOn } from './store-on.ts'
 import { TestLog, testBase } from './test-log.ts'
 
 export class JournaledStore {
-  readonly disk: FaultDisk = new FaultDisk(seededRandom(1))
+  readonly disk: FaultDisk
   readonly clock: ManualClock = new ManualClock()
   /** By group: 0, 1 and 2. */
   readonly logs: GroupLog[] = []
@@ -17,9 +17,13 @@ export class JournaledStore {
   store!: LogStore
   payloadBytes = 20
 
+  private constructor(seed: number) {
+    this.disk = new FaultDisk(seededRandom(seed))
+  }
+
   /** Each group has one entry, in a segment, and the mark knows it. */
-  static async open(options: Partial<SegmentedLogStoreOptions> = {}): Promise<JournaledStore> {
-    const at = new JournaledStore()
+  static async open(options: Partial<SegmentedLogStoreOptions> = {}, seed: number = 1): Promise<JournaledStore> {
+    const at = new JournaledStore(seed)
     const defaults = { clock: at.clock, segmentBytesMax: 1 << 24, journal: { savedWritesMin: 0 } }
     at.store = await openOn(at.disk, { ...defaults, ...options })
     for (const group of at.acknowledged.keys())
