@@ -4,6 +4,7 @@ import { Command, Option } from 'commander'
 import type { ClusterTarget } from '../../cluster/cluster-target.ts'
 import { change } from '../../cluster/node-api.ts'
 import { addClusterOptions, type ClusterFlags, clusterOf, jsonOption } from '../../options/common-options.ts'
+import { CliError } from '../../terminal/cli-error.ts'
 import { left, right, tableLines } from '../../terminal/table.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
 
@@ -28,8 +29,12 @@ export function upgradeCommand(terminal: Terminal): Command {
   })
 }
 
-function upgrade(cluster: ClusterTarget, dryRun: boolean): Promise<UpgradeClusterResponse> {
-  return change(cluster, ClusterService.method.upgradeCluster, { dryRun })
+async function upgrade(cluster: ClusterTarget, dryRun: boolean): Promise<UpgradeClusterResponse> {
+  const answer = await change(cluster, ClusterService.method.upgradeCluster, { dryRun })
+  // A leader of an earlier version takes its own level for the highest one.
+  const levels = { ...answer, target: Math.max(answer.target, ...answer.nodes.map(({ known }) => known)) }
+  if (!dryRun && levels.featureLevel < levels.target) throw new CliError(summaryOf(levels))
+  return levels
 }
 
 function printLevels(terminal: Terminal, { nodes }: UpgradeClusterResponse): void {
