@@ -1,7 +1,7 @@
 /** The `cluster` commands against three real nodes: through a port-forward, before stops, and after a lost volume. */
 import { once } from 'node:events'
 import { rmSync } from 'node:fs'
-import { createServer } from 'node:http'
+import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { PassThrough } from 'node:stream'
 import { text } from 'node:stream/consumers'
@@ -15,8 +15,7 @@ let cluster: DurableCluster
 const urlOf = (node: number): string => `http://${cluster.configs[node - 1]!.listen.client}`
 
 /** Runs `millrace cluster …`. */
-async function run(line: string, url = [1, 2, 3].map(urlOf).join()): Promise<{ code: number; output: string }> {
-  const output = new PassThrough()
+async function run(line: string, url = [1, 2, 3].map(urlOf).join(), output = new PassThrough()) {
   let code = 0
   const command = clusterCommand(streamTerminal(output as never, output), set => {
     code = set
@@ -30,18 +29,28 @@ async function run(line: string, url = [1, 2, 3].map(urlOf).join()): Promise<{ c
  *
  * @param isOld the node refuses to fetch the status of another one
  */
-async function portForward(isOld = false): Promise<string> {
-  const server = createServer(async (request, response) => {
+function portForward(isOld = false): Promise<string> {
+  return serve(async (request, response) => {
     const body = await text(request)
     if (isOld && body.includes('"node"')) return void response.writeHead(400).end()
     const headers = { 'content-type': 'application/json' }
     const answer = await fetch(`${urlOf(1)}${request.url}`, { method: 'POST', headers, body })
     response.writeHead(answer.status).end((await answer.text()).replaceAll(/(?<=http:\/\/127\.0\.0\.1:)\d+/g, '1'))
   })
+}
+
+async function serve(listener: RequestListener): Promise<string> {
+  const server = createServer(listener)
   await once(server.listen(0, '127.0.0.1'), 'listening')
   onTestFinished(() => void server.close())
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 }
+
+test('an upgrade fails while the leader has an earlier version', async () => {
+  const nodes = [18, 18, 13].map((known, at) => ({ node: at + 1, known }))
+  const url = await serve((_request, response) => response.end(JSON.stringify({ featureLevel: 13, target: 13, nodes })))
+  await expect(run('upgrade', url)).rejects.toThrow('For level 18: install the new version on node 3')
+})
 
 describe('a cluster of three nodes', { tags: ['slow'] }, () => {
   beforeEach(async () => {
@@ -73,6 +82,16 @@ describe('a cluster of three nodes', { tags: ['slow'] }, () => {
     expect(await run('may-stop 1')).toMatchObject({ code: 1, output: expect.stringContaining('is about to stop') })
     const all = await Promise.all([1, 2, 3].map(node => run(`may-stop ${node} --wait 60s`)))
     expect(all.map(({ code }) => code)).toEqual([0, 0, 0])
+  })
+
+  test('ends a drain only when the other nodes have a majority', async () => {
+    await expect.poll(async () => (await run('upgrade')).code).toBe(0)
+    await cluster.stop(2)
+    const output = new PassThrough()
+    const draining = run('drain-node 3', urlOf(1), output)
+    await expect.poll(() => String(output.read())).toContain('node 3 may not stop yet: the catalogue would lose')
+    await cluster.start(2)
+    expect((await draining).output).toContain('node 3 is drained and can be stopped')
   })
 
   test('holds a stop back until a lost volume is replaced, for which replace-node is enough', async () => {

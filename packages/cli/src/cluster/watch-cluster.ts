@@ -3,6 +3,7 @@
 import { ClusterService, type DescribeMembersResponse, type NodeStatusResponse } from '@millrace/proto'
 import { sleep } from '@millrace/record/real-timers'
 import type { Terminal } from '../terminal/terminal.ts'
+import type { NodeReport } from './cluster-summary.ts'
 import type { ClusterTarget } from './cluster-target.ts'
 import { ask, describeCluster } from './node-api.ts'
 import { nodeReports } from './node-reports.ts'
@@ -12,19 +13,23 @@ const LOOK_AGAIN_MS = 500
 /**
  * Says how far it is, until `describe` has nothing more to say.
  *
- * @param describe gets what the catalogue wants, and the status of the nodes that answered
+ * @param describe gets what the catalogue wants, the status of the nodes that answered, and a report on every node
  */
 export async function watchCluster(
   target: ClusterTarget,
   terminal: Terminal,
-  describe: (members: DescribeMembersResponse, statuses: readonly NodeStatusResponse[]) => string | undefined,
+  describe: (
+    members: DescribeMembersResponse,
+    statuses: readonly NodeStatusResponse[],
+    reports: readonly NodeReport[],
+  ) => string | undefined,
 ): Promise<void> {
   let shown = ''
   for (;;) {
     const members = await ask(target, ClusterService.method.describeMembers, {})
     const reports = await nodeReports(target, await describeCluster(target))
     const statuses = reports.flatMap(({ status }) => status ?? [])
-    const text = describe(members, statuses)
+    const text = describe(members, statuses, reports)
     if (text === undefined) return
     if (text !== shown) terminal.note(text)
     shown = text

@@ -117,6 +117,12 @@ export function clusterMembers(
     await Promise.all(proposed)
     return moves
   }
+  const drain = async (node: number, undo: boolean): Promise<void> => {
+    const { state } = machine
+    if (!undo && state.memberNodes().every(other => other === node || state.isDrained(other)))
+      throw invalid(`node ${node} cannot be drained: no other node could lead. Add a node, or undo another drain`)
+    await proposals.propose({ type: 'drainNode', node, undo })
+  }
   return {
     async admit(node, replace) {
       proposals.mustLead()
@@ -135,13 +141,7 @@ export function clusterMembers(
       proposals.mustLead()
       await proposals.propose({ type: 'removeNode', node, catalogue: membersOf(handle) })
     },
-    async drain(node, undo) {
-      proposals.mustLead()
-      const { state } = machine
-      if (!undo && state.memberNodes().every(other => other === node || state.isDrained(other)))
-        throw invalid(`node ${node} cannot be drained: no other node could lead. Add a node, or undo another drain`)
-      await proposals.propose({ type: 'drainNode', node, undo })
-    },
+    drain: (node, undo) => proposals.after(changesNodes, () => drain(node, undo)),
     async update(node, changes) {
       proposals.mustLead()
       if (Object.keys(changes).length === 0) throw invalid(`node ${node}: nothing was named that is to be changed`)

@@ -206,7 +206,9 @@ test('a drained node gives up the catalogue whenever it leads it, and the last n
   const { term } = catalogueOn(3)
   catalogueOn(3).transferLeadership(1)
   await until(() => catalogueOn(3).leading && catalogueOn(3).term > term)
-  await expect(cluster.topics(3).members.drain(3, false)).rejects.toThrow('no other node could lead')
+  const { members } = cluster.topics(3)
+  await members.drain(2, true)
+  await expect(Promise.all([2, 3].map(node => members.drain(node, false)))).rejects.toThrow('no other node could lead')
 }, 40_000)
 
 test('a sixth and a seventh node are learners of the catalogue, until a voter is removed', {

@@ -4,6 +4,7 @@ import { NODE_FIELDS, NODE_MEANINGS } from '@millrace/record'
 import { Command, Option } from 'commander'
 import { ledBy, unsettledGroups } from '../../cluster/member-progress.ts'
 import { change } from '../../cluster/node-api.ts'
+import { type Commits, commitsOf, decideStop } from '../../cluster/stop-decision.ts'
 import { watchCluster } from '../../cluster/watch-cluster.ts'
 import { addClusterOptions, type ClusterFlags, clusterOf, jsonOption, parseNode } from '../../options/common-options.ts'
 import { addFieldOptions, namedFields } from '../../options/field-options.ts'
@@ -79,9 +80,13 @@ async function drain(terminal: Terminal, node: number, { undo = false, wait, ...
   await change(cluster, ClusterService.method.drainNode, { node, undo })
   if (undo) return terminal.note(`node ${node} takes part again; millrace cluster balance gives it partitions`)
   if (!wait) return terminal.note(`node ${node} is being drained; leave it running`)
-  await watchCluster(cluster, terminal, (members, statuses) => {
+  let earlier: Commits | undefined
+  await watchCluster(cluster, terminal, (members, statuses, reports) => {
     const led = ledBy(statuses, node)
-    return led > 0 ? `node ${node} still leads ${led} groups` : waitingFor(unsettledGroups(members, statuses))
+    if (led > 0) return `node ${node} still leads ${led} groups`
+    const { mayStop, reason } = decideStop(node, reports, { earlier })
+    earlier = commitsOf(reports)
+    return mayStop ? waitingFor(unsettledGroups(members, statuses)) : `node ${node} may not stop yet: ${reason}`
   })
   terminal.note(`node ${node} is drained and can be stopped; afterwards: millrace cluster drain-node ${node} --undo`)
 }
