@@ -2,7 +2,7 @@
  * Settings of V8 for a process that mostly moves records. They last for the whole process, so importing
  * this module changes nothing: a program that owns its process calls them, as the `millrace` command does.
  */
-import { setFlagsFromString } from 'node:v8'
+import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 
 /**
  * The V8 of Node 24. Older ones lack the flags. There is no upper bound: a later V8 that lacks a flag says so on standard error,
@@ -13,6 +13,11 @@ const V8_MAJOR_MIN = 13
 const BUFFER_FACTOR_V8 = { major: 14, minor: 6 } as const
 /** Above what the last collection of the whole heap has left, buffers included. */
 const GROWTH_PERCENT = 200
+/**
+ * V8 starts marking when the room below its next limit is smaller than the young generation, which has up to 64 MiB whatever
+ * `--max-old-space-size` says. A small heap is then marked continuously, so it starts at a share of that room instead.
+ */
+const SMALL_HEAP = { bytesMax: 768 * 1_048_576, markingPercent: 50 } as const
 
 /**
  * Suits V8's collector to memory that is mostly buffers outside of the heap, and to buffers that die soon:
@@ -25,6 +30,8 @@ const GROWTH_PERCENT = 200
 export function collectYoungBuffersFirst(): void {
   setV8Flags('--external-memory-accounted-in-global-limit', `--heap-growing-percent=${GROWTH_PERCENT}`)
   if (isV8From(BUFFER_FACTOR_V8)) setV8Flags(`--external-memory-max-growing-factor=${1 + GROWTH_PERCENT / 100}`)
+  if (getHeapStatistics().heap_size_limit <= SMALL_HEAP.bytesMax)
+    setV8Flags(`--incremental-marking-soft-trigger=${SMALL_HEAP.markingPercent}`)
 }
 
 /**
