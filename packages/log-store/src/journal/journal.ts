@@ -132,7 +132,7 @@ export class Journal {
     const checkpointBytes = 2 * submission.bytes + (open.users.has(submission.user) ? 0 : JOURNAL_BLOCK_BYTES)
     open.checkpointBytes += checkpointBytes
     this.#checkpointBytes += checkpointBytes
-    this.#growBallast()
+    if (!this.#isGrowingBallast && this.#needsBallast) void this.#growBallast()
     open.users.add(submission.user)
     open.memoryBytes += submission.bytes + submission.frames.length * FRAME_OVERHEAD_BYTES
     if (2 * loadOf(open) >= open.bytesMax) open.due.resolve()
@@ -159,14 +159,22 @@ export class Journal {
     this.refuseWrites()
   }
 
-  #growBallast(): void {
+  /** Checks again after each step: a journal without room gets no submission that could start the next one. */
+  async #growBallast(): Promise<void> {
     const { ballast, faults } = this.#parts
-    if (this.#isGrowingBallast || ballast.checkpointBytes >= this.#checkpointBytes + BALLAST_AHEAD_BYTES) return
     this.#isGrowingBallast = true
-    void ballast
-      .holdForCheckpoints(this.#checkpointBytes + 2 * BALLAST_AHEAD_BYTES)
-      .catch((error: unknown) => (lacksSpace(error) ? this.#pause() : faults.raise(journalFailure(error))))
-      .finally(() => (this.#isGrowingBallast = false))
+    try {
+      while (this.#needsBallast) await ballast.holdForCheckpoints(this.#checkpointBytes + 2 * BALLAST_AHEAD_BYTES)
+    } catch (error) {
+      if (lacksSpace(error)) this.#pause()
+      else faults.raise(journalFailure(error))
+    }
+    this.#isGrowingBallast = false
+  }
+
+  get #needsBallast(): boolean {
+    const wantedBytes = this.#checkpointBytes + BALLAST_AHEAD_BYTES
+    return this.#current !== undefined && this.#parts.ballast.checkpointBytes < wantedBytes
   }
 
   async #run(): Promise<void> {

@@ -203,6 +203,24 @@ test('the ballast has room for each checkpoint and for its copy in a recovery', 
   expect(at.disk.contentOf('log/ballast-checkpoints').length).toBeGreaterThan(2 * 35 * 3 * 60_000)
 })
 
+test('a journal that has outrun its ballast takes writes again when that has grown', async () => {
+  const at = await JournaledStore.open({ ballastBytes: MIB })
+  at.payloadBytes = 60_000
+  const { promise, resolve } = Promise.withResolvers<void>()
+  const open = at.disk.open.bind(at.disk)
+  // The first growth ends late, when appends have used up all that it has added.
+  vi.spyOn(at.disk, 'open').mockImplementation(async (path, mode) => {
+    const file = await open(path, mode)
+    return path.includes('ballast') ? { ...file, close: () => promise } : file
+  })
+  for (let i = 0; i < 20; i++) await at.append(0, 1, 2)
+  at.payloadBytes = 20
+  expect(await syncsOf(at, at.append(0, 1, 2))).toBe(3)
+  resolve()
+  await at.advance(0)
+  expect(await syncsOf(at, at.append(0, 1, 2))).toBe(1)
+})
+
 test('a journal that has lacked space opens again only after ten minutes', async () => {
   const at = await JournaledStore.open()
   at.disk.faults.failing = (call, path) => (call === 'writev' && path.includes('journal') ? 'EDQUOT' : undefined)
