@@ -7,7 +7,7 @@ import type { Transport } from '@connectrpc/connect'
 import { type AppendToStreamResponse, StreamService } from '@millrace/proto'
 import { LIMITS } from '@millrace/record'
 import { runningMs } from '../base/running-clock.ts'
-import { AppendLink } from './append-link.ts'
+import { SharedAppendCall } from './shared-append-call.ts'
 
 const { appendToStream } = StreamService.method
 /** The shortest time between two attempts to open the stream. */
@@ -17,7 +17,7 @@ type Request = MessageInitShape<typeof appendToStream.input>
 
 export function withSharedAppends(transport: Transport): Transport {
   const noHeaders = new Headers()
-  let link: AppendLink | undefined
+  let link: SharedAppendCall | undefined
   let nextOpenMs = 0
 
   /** Follows a single call that has succeeded, which shows that the node is there and accepts the token. */
@@ -25,7 +25,7 @@ export function withSharedAppends(transport: Transport): Transport {
     if (link?.isFor(authorization) === true || runningMs() < nextOpenMs) return
     nextOpenMs = runningMs() + OPEN_INTERVAL_MS
     link?.finish()
-    link = new AppendLink(transport, authorization)
+    link = new SharedAppendCall(transport, authorization)
   }
 
   const share = (

@@ -21,7 +21,7 @@ interface OpenCall {
   readonly reject: (error: unknown) => void
 }
 
-export class AppendLink {
+export class SharedAppendCall {
   readonly #authorization: string | null
   readonly #unsent = new SendQueue<number>()
   readonly #unanswered = new Map<number, OpenCall>()
