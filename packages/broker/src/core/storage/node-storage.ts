@@ -15,6 +15,7 @@ import {
   type SnapshotStores,
 } from '@millrace/log-store'
 import { MemoryLogStore, MemorySnapshotStores } from '@millrace/log-store/memory'
+import { Semaphore } from '@millrace/record'
 import { type KeyStore, type NotesFile, openDiskKeyStore, openLmdbStateStore, type StateStore } from '@millrace/topics'
 import { MemoryKeyStore, MemoryStateStore } from '@millrace/topics/memory'
 import type { Logger } from 'pino'
@@ -160,6 +161,7 @@ async function openStores(options: StorageOptions, folder: DataFolder): Promise<
     const foundingNodes = founding.state === 'prepared' ? founding.nodes : undefined
     const joining = joiningOf(founding, logStore)
     const folderId = founding.state === 'founded' ? (founding.joined?.folder ?? '') : (joining?.folder ?? '')
+    const marking = new Semaphore(1)
     return {
       identity: folder.identity,
       logStore,
@@ -177,7 +179,7 @@ async function openStores(options: StorageOptions, folder: DataFolder): Promise<
       providerKeys: notesIn(folder.path, NOTES.providerKeys),
       beginServing: () => markServed(folder.path),
       markFeatureLevel: async level => {
-        await markFeatureLevel(folder.path, level)
+        await marking.run(() => markFeatureLevel(folder.path, level))
         // Versions that would ignore a journal refuse the folder now.
         if (level >= JOURNAL_LEVEL) logStore.allowJournal?.()
       },

@@ -16,6 +16,13 @@ test('software refuses a folder with an unknown feature level', async () => {
   })
 })
 
+test('a replay of earlier levels does not lower the mark', async () => {
+  const folder = temporaryFolder()
+  await markFeatureLevel(folder, FEATURE_LEVEL + 1)
+  await markFeatureLevel(folder, FEATURE_LEVEL)
+  await expect(checkFinished(folder)).rejects.toMatchObject({ code: 'VERSION_TOO_OLD' })
+})
+
 test('the first release refuses a folder with a feature level, as unfinished work', async () => {
   const folder = temporaryFolder()
   await markFeatureLevel(folder, 2)

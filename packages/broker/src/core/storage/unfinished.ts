@@ -26,12 +26,16 @@ export async function beginWork(dataDir: string, work: UnfinishedWork): Promise<
   await writeDurably(dataDir, UNFINISHED_FILE, `${JSON.stringify(work)}\n`)
 }
 
-/** Allows only software with this feature level to run in the folder from now on. Durable when it resolves. */
+/**
+ * Allows only software with at least this feature level to run in the folder from now on. Durable when it resolves. A higher mark
+ * stays, since a node that replays its catalogue passes earlier levels again. Calls for one folder must not overlap.
+ */
 export async function markFeatureLevel(dataDir: string, featureLevel: number): Promise<void> {
+  const text = await readIfExists(join(dataDir, UNFINISHED_FILE))
+  if (text !== undefined && (workOf(text).featureLevel ?? 0) >= featureLevel) return
   const advice = `its data has feature level ${featureLevel}: install a version of Millrace that knows it`
   const mark: LevelMark = { what: 'going back to an older version', advice, featureLevel }
-  const text = `${JSON.stringify(mark)}\n`
-  if ((await readIfExists(join(dataDir, UNFINISHED_FILE))) !== text) await writeDurably(dataDir, UNFINISHED_FILE, text)
+  await writeDurably(dataDir, UNFINISHED_FILE, `${JSON.stringify(mark)}\n`)
 }
 
 /** Allows nodes to run in the folder again. Durable when it resolves. Does nothing if no work was begun. */
