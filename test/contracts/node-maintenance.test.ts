@@ -52,6 +52,14 @@ test('an upgrade fails while the leader has an earlier version', async () => {
   await expect(run('upgrade', url)).rejects.toThrow('For level 18: install the new version on node 3')
 })
 
+test('a drain warns that the catalogue of two nodes needs both', { tags: ['slow'] }, async () => {
+  cluster = await durableCluster(2, { 'raft.heartbeatMs': 50, 'raft.electionTimeoutMinMs': 500 })
+  onTestFinished(() => cluster.close())
+  await Promise.all([1, 2].map(node => cluster.start(node)))
+  await expect.poll(async () => (await run('upgrade', urlOf(1))).output).toContain('the highest')
+  expect((await run('drain-node 2', urlOf(1))).output).toMatch(/stand still while it is down: .*catalogue/)
+})
+
 describe('a cluster of three nodes', { tags: ['slow'] }, () => {
   beforeEach(async () => {
     cluster = await durableCluster(3, { 'raft.heartbeatMs': 50, 'raft.electionTimeoutMinMs': 500 })

@@ -119,8 +119,12 @@ export function clusterMembers(
   }
   const drain = async (node: number, undo: boolean): Promise<void> => {
     const { state } = machine
-    if (!undo && state.memberNodes().every(other => other === node || state.isDrained(other)))
-      throw invalid(`node ${node} cannot be drained: no other node could lead. Add a node, or undo another drain`)
+    const { voters, places } = handle.status().configuration
+    const isVoter = (id: number): boolean => places.some(place => place.node === id && voters.includes(place.replica))
+    if (!undo && !state.memberNodes().some(other => other !== node && isVoter(other) && !state.isDrained(other))) {
+      const remedy = state.memberNodes().length > 1 ? 'Undo another drain, or remove a drained node' : 'Add a node'
+      throw invalid(`node ${node} cannot be drained: no other node could lead the catalogue. ${remedy}`)
+    }
     await proposals.propose({ type: 'drainNode', node, undo })
   }
   return {

@@ -229,6 +229,18 @@ test('a sixth and a seventh node are learners of the catalogue, until a voter is
   await until(() => /^2 3 4 5 6 7\?$|^2 3 4 5 6\? 7$/.test(members()))
 })
 
+test('the last voter of the catalogue cannot be drained in favour of a learner', { timeout: 40_000 }, async () => {
+  await until(() => cluster.topics(1).featureLevel >= 3)
+  for (const node of [4, 5, 6]) {
+    await cluster.onLeader(topics => topics.members.admit(node, false))
+    await cluster.join(node, 'new')
+    await until(() => members().endsWith(node === 6 ? ' 6?' : ` ${node}`))
+  }
+  for (const node of [1, 2, 3, 4]) await cluster.onLeader(topics => topics.members.drain(node, false))
+  await until(() => cluster.topics(5).replicas()[0]!.handle.leading)
+  await expect(cluster.topics(5).members.drain(5, false)).rejects.toThrow('remove a drained node')
+})
+
 /** Nodes with a replica of the catalogue according to its leader; those without a vote have a `?`. */
 function members(): string {
   const configuration = cluster.catalogueLeader()?.replicas()[0]?.handle.status().configuration

@@ -48,10 +48,11 @@ async function awaited(terminal: Terminal, request: StopRequest, waitMs: number)
 
 function printVerdict(terminal: Terminal, node: number, { mayStop, reason, pausing }: StopVerdict): void {
   terminal.print(`node ${node} may ${mayStop ? '' : 'not '}stop: ${reason}`)
-  if (pausing.length === 0) return
+  if (pausing.length > 0) terminal.print(terminal.paint('yellow', pausingWarning(pausing)))
+}
+
+/** Names the groups that have no majority while a node is down. */
+export function pausingWarning(pausing: readonly string[]): string {
   const more = pausing.length > NAMES_MAX ? `, and ${pausing.length - NAMES_MAX} more` : ''
-  const names = `${pausing.slice(0, NAMES_MAX).join(', ')}${more}`
-  terminal.print(
-    terminal.paint('yellow', `with fewer than three replicas, these stand still while it is down: ${names}`),
-  )
+  return `with fewer than three replicas, these stand still while it is down: ${pausing.slice(0, NAMES_MAX).join(', ')}${more}`
 }

@@ -11,6 +11,7 @@ import { addFieldOptions, namedFields } from '../../options/field-options.ts'
 import { parseCount } from '../../terminal/quantities.ts'
 import { left, right, tableLines } from '../../terminal/table.ts'
 import type { Terminal } from '../../terminal/terminal.ts'
+import { pausingWarning } from './may-stop.ts'
 
 interface BalanceOptions extends ClusterFlags {
   readonly json?: boolean
@@ -84,9 +85,12 @@ async function drain(terminal: Terminal, node: number, { undo = false, wait, ...
   await watchCluster(cluster, terminal, (members, statuses, reports) => {
     const led = ledBy(statuses, node)
     if (led > 0) return `node ${node} still leads ${led} groups`
-    const { mayStop, reason } = decideStop(node, reports, { earlier })
+    const { mayStop, reason, pausing } = decideStop(node, reports, { earlier })
     earlier = commitsOf(reports)
-    return mayStop ? waitingFor(unsettledGroups(members, statuses)) : `node ${node} may not stop yet: ${reason}`
+    if (!mayStop) return `node ${node} may not stop yet: ${reason}`
+    const waiting = waitingFor(unsettledGroups(members, statuses))
+    if (waiting === undefined && pausing.length > 0) terminal.note(pausingWarning(pausing))
+    return waiting
   })
   terminal.note(`node ${node} is drained and can be stopped; afterwards: millrace cluster drain-node ${node} --undo`)
 }
