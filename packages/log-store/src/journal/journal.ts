@@ -113,9 +113,8 @@ export class Journal {
 
   /** Notes a small write that has gone to a segment. It could have shared a write with each task that competes for the disk. */
   noteSmallWrite(): void {
-    if (this.#state !== 'allowed' || this.#running !== undefined) return
+    if (this.#state !== 'allowed' || this.#running !== undefined || this.#isPaused) return
     const nowMs = this.#parts.clock.monotonicMs()
-    if (nowMs < this.#pausedUntilMs) return
     if (nowMs >= this.#contention.untilMs) this.#contention = { untilMs: nowMs + 1_000, writes: 0 }
     this.#contention.writes += this.#parts.scheduler.competitors
     if (this.#contention.writes < this.#limits.savedWritesMin) return
@@ -152,6 +151,10 @@ export class Journal {
   refuseWrites(): void {
     this.#current?.due.resolve()
     this.#current = undefined
+  }
+
+  get #isPaused(): boolean {
+    return this.#parts.clock.monotonicMs() < this.#pausedUntilMs
   }
 
   #pause(): void {
@@ -197,7 +200,7 @@ export class Journal {
     const open = wantsFile && this.#parts.faults.hasReserve ? await this.#createFile() : undefined
     this.#current = open
     this.#writer.savedWrites = 0
-    if (this.#state === 'stopped') this.refuseWrites()
+    if (this.#state === 'stopped' || this.#isPaused) this.refuseWrites()
     return open
   }
 

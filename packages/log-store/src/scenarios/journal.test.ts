@@ -234,6 +234,20 @@ test('a journal that has lacked space opens again only after ten minutes', async
   }
 })
 
+test('a lack of space also closes the file that is being created', async () => {
+  const at = await JournaledStore.open()
+  await at.append(0, 1)
+  const { promise, resolve } = Promise.withResolvers<void>()
+  at.disk.faults.delay = (call, path) => (call === 'syncFolder' && path.includes('journal') ? promise : undefined)
+  await at.advance(10_000)
+  at.disk.faults.failing = (call, path) => (call === 'writev' && path.includes('journal') ? 'ENOSPC' : undefined)
+  await at.append(0, 1)
+  resolve()
+  await at.advance(0)
+  expect(at.files).toEqual([])
+  await expectRecovered(at)
+})
+
 test('damage is never taken for the end, and no stale record is believed', async () => {
   expect(await exploreJournalDamage(251)).toBeGreaterThan(100)
 })
