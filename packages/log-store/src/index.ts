@@ -23,7 +23,7 @@ export {
 } from './disk/disk.ts'
 export { filesLimit } from './disk/files-limit.ts'
 export { availableBytes, nodeDisk } from './disk/node-disk.ts'
-export { BALLAST_FILE_NAME, CHECKPOINT_BALLAST_FILE_NAME } from './resources/ballast.ts'
+export { BALLAST_FILE_NAMES } from './resources/ballast.ts'
 export type { SpaceChange } from './resources/space-watch.ts'
 export { openSnapshotStore, type SnapshotStoreOptions } from './snapshots/file-snapshot-store.ts'
 export { openSnapshotFolder, type SnapshotFolderOptions } from './snapshots/snapshot-folder.ts'

@@ -30,6 +30,6 @@ test('a damaged record is reported, with the group that has lost an entry', asyn
 })
 
 test('the ballast is not reported as a foreign file', async () => {
-  for (const name of ['ballast', 'ballast-checkpoints']) await writeFile(join(folder, 'log', name), '')
+  for (const name of ['ballast', 'ballast.new', 'ballast-checkpoints']) await writeFile(join(folder, 'log', name), '')
   expect((await verifyDataFolder(folder)).notChecked).toEqual([])
 })

@@ -13,7 +13,7 @@ import { JOURNAL_FOLDER } from '../files/journal-record.ts'
 import { MARK_FILE_NAMES } from '../files/mark-file.ts'
 import { VOTE_FILE_NAME } from '../files/vote-file.ts'
 import { listGroups } from '../log/store-context.ts'
-import { BALLAST_FILE_NAME, CHECKPOINT_BALLAST_FILE_NAME } from '../resources/ballast.ts'
+import { BALLAST_FILE_NAMES } from '../resources/ballast.ts'
 import { SPARE_FOLDER, TRASH_FOLDER } from '../resources/trash.ts'
 
 import { type Damage, Findings, type LogExtent, type Remark, type VerifyCounts } from './findings.ts'
@@ -38,8 +38,7 @@ const KNOWN_IN_LOG: ReadonlySet<string> = new Set([
   VOTE_FILE_NAME,
   ...MARK_FILE_NAMES,
   JOURNAL_FOLDER,
-  BALLAST_FILE_NAME,
-  CHECKPOINT_BALLAST_FILE_NAME,
+  ...BALLAST_FILE_NAMES,
   'groups',
 ])
 /** Folders whose files belong to no log. */

@@ -113,3 +113,17 @@ test('the ballast returns when a full disk has room for it again', async () => {
   await quota.until(hasBallast)
   await quota.over(store.close())
 })
+
+test('the ballast returns if the disk was full only between two measurements', async () => {
+  const quota = new Quota()
+  const hasBallast = () => quota.disk.files().includes(`log/${BALLAST_FILE_NAME}`)
+  const store = await quota.open()
+  const log = await store.create(1, { replicaId: 1, base: testBase() })
+  let failures = 0
+  quota.disk.faults.failing = operation => (operation === 'writev' && failures++ === 0 ? 'ENOSPC' : undefined)
+  const write = written(log, { frames: new TestLog(1, log.base).append(1) })
+  await quota.until(() => !hasBallast())
+  await quota.over(write)
+  await quota.until(hasBallast)
+  await quota.over(store.close())
+})

@@ -13,7 +13,10 @@ import type { RandomFill } from '../disk/clock.ts'
 import { type Disk, lacksSpace, openIfThere, removeIfThere } from '../disk/disk.ts'
 
 export const BALLAST_FILE_NAME = 'ballast'
-export const CHECKPOINT_BALLAST_FILE_NAME = 'ballast-checkpoints'
+const UNFINISHED_FILE_NAME = 'ballast.new'
+const CHECKPOINT_FILE_NAME = 'ballast-checkpoints'
+/** The files in a store's folder that only hold space. They may be deleted while the store is closed. */
+export const BALLAST_FILE_NAMES: readonly string[] = [BALLAST_FILE_NAME, UNFINISHED_FILE_NAME, CHECKPOINT_FILE_NAME]
 /** Written at a time. The bytes are random, so that no file system can compress them. */
 const PIECE_BYTES = 1_048_576
 
@@ -22,6 +25,7 @@ export class Ballast {
   readonly #disk: Disk
   readonly #path: string
   readonly #checkpointPath: string
+  readonly #unfinishedPath: string
   readonly #random: RandomFill
   #work: Promise<unknown> = Promise.resolve()
   #checkpointBytes = 0
@@ -30,7 +34,8 @@ export class Ballast {
   constructor(disk: Disk, storeFolder: string, bytes: number, random: RandomFill) {
     this.#disk = disk
     this.#path = `${storeFolder}/${BALLAST_FILE_NAME}`
-    this.#checkpointPath = `${storeFolder}/${CHECKPOINT_BALLAST_FILE_NAME}`
+    this.#checkpointPath = `${storeFolder}/${CHECKPOINT_FILE_NAME}`
+    this.#unfinishedPath = `${storeFolder}/${UNFINISHED_FILE_NAME}`
     this.bytes = bytes
     this.#random = random
   }
@@ -90,7 +95,7 @@ export class Ballast {
   }
 
   async #make(): Promise<boolean> {
-    const temporaryPath = `${this.#path}.new`
+    const temporaryPath = this.#unfinishedPath
     await removeIfThere(this.#disk, temporaryPath)
     const piece = this.#newPiece()
     try {

@@ -60,7 +60,7 @@ export class SpaceWatch {
   #isOverQuota = false
   /** Whether something was deleted since the quota was found to be used up. */
   #hasFreed = false
-  /** Whether the disk has been below its reserve since the ballast was last checked. */
+  /** Whether the disk has been full or below its reserve since the ballast was last checked. */
   #wasLow = false
   #accepted = true
   /** Whether the last question about free space failed. Only the first failure in a row is reported. */
@@ -124,6 +124,7 @@ export class SpaceWatch {
   startWaiting(isQuota: boolean): () => void {
     const { ballast, onLow, onProblem } = this.#options
     this.#failedWrites++
+    this.#wasLow = true
     if (isQuota && ballast.isUsed) {
       this.#isOverQuota = true
       this.#hasFreed = false

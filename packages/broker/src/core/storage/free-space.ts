@@ -2,13 +2,7 @@
 import { existsSync } from 'node:fs'
 import { rm, statfs } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
-import {
-  availableBytes,
-  BALLAST_FILE_NAME,
-  CHECKPOINT_BALLAST_FILE_NAME,
-  LogError,
-  lacksSpace,
-} from '@millrace/log-store'
+import { availableBytes, BALLAST_FILE_NAMES, LogError, lacksSpace } from '@millrace/log-store'
 import { StartError } from '../../base/support/start-error.ts'
 import { formatSize } from '../../base/text/quantity.ts'
 
@@ -27,9 +21,7 @@ export async function withBallast<T>(dataDir: string, open: () => Promise<T>): P
     return await open()
   } catch (error) {
     const isFull = error instanceof StartError ? error.code === 'DISK_FULL' : lacksSpace(causeOf(error))
-    const files = [BALLAST_FILE_NAME, CHECKPOINT_BALLAST_FILE_NAME]
-      .map(name => join(dataDir, 'log', name))
-      .filter(existsSync)
+    const files = BALLAST_FILE_NAMES.map(name => join(dataDir, 'log', name)).filter(existsSync)
     if (!isFull || files.length === 0) throw error
     for (const file of files) await rm(file)
     return await open()
