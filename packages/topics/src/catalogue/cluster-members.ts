@@ -6,6 +6,7 @@ import type { GroupHandle } from '@millrace/raft-node'
 import { MillraceError } from '@millrace/record'
 import type { NodeLevel } from '../base/cluster-level.ts'
 import type { PartitionInfo } from '../base/topic-config.ts'
+import { TOPIC_LIMITS } from '../base/topic-limits.ts'
 import { balancePlan, movedGroups, type ReplicaMove } from './balance-plan.ts'
 import type { CatalogueCommand, NodeChanges, NodeInfo } from './catalogue-command.ts'
 import type { CatalogueMachine } from './catalogue-machine.ts'
@@ -118,13 +119,7 @@ export function clusterMembers(
     return moves
   }
   const drain = async (node: number, undo: boolean): Promise<void> => {
-    const { state } = machine
-    const { voters, places } = handle.status().configuration
-    const isVoter = (id: number): boolean => places.some(place => place.node === id && voters.includes(place.replica))
-    if (!undo && !state.memberNodes().some(other => other !== node && isVoter(other) && !state.isDrained(other))) {
-      const remedy = state.memberNodes().length > 1 ? 'Undo another drain, or remove a drained node' : 'Add a node'
-      throw invalid(`node ${node} cannot be drained: no other node could lead the catalogue. ${remedy}`)
-    }
+    if (!undo) assertSuccessor(machine.state, handle, node)
     await proposals.propose({ type: 'drainNode', node, undo })
   }
   return {
@@ -198,6 +193,17 @@ function membersOf(handle: GroupHandle): DesiredMembers {
   const replicas = places.flatMap(({ replica, node }) => (members.has(replica) ? [{ replica, node }] : []))
   const used = [lastReplica, ...members, ...votersOutgoing, ...places.map(({ replica }) => replica)]
   return { replicas, nextReplica: Math.max(...used) + 1 }
+}
+
+/** @throws MillraceError INVALID_ARGUMENT unless another node may lead the catalogue, now or once it is promoted */
+function assertSuccessor(state: CatalogueMachine['state'], handle: GroupHandle, node: number): void {
+  const { voters, places } = handle.status().configuration
+  const others = state.memberNodes().filter(other => other !== node && !state.isDrained(other))
+  const refusal = `node ${node} cannot be drained: no other node could lead`
+  if (others.length === 0) throw invalid(`${refusal}. Add a node, or undo another drain`)
+  if (voters.length < TOPIC_LIMITS.catalogueVotersMax) return
+  if (!places.some(place => others.includes(place.node) && voters.includes(place.replica)))
+    throw invalid(`${refusal} the catalogue, since the rest are learners. Undo another drain, or remove a drained node`)
 }
 
 function checkNode(node: number): void {
