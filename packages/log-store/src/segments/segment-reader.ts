@@ -18,6 +18,9 @@ const INDEX_GAP_BYTES_MAX = 4 * 1_048_576
 /** Memory of idle walks that the next read may continue: about 1 MiB each. */
 const IDLE_WALK_BYTES_MAX = 16 * 1_048_576
 
+/** Read at a time. A search for one frame ends within a stride of the index, and a read by key makes one for each record. */
+const CHUNK_BYTES = { range: 262_144, search: 32_768 } as const
+
 export interface FrameSearch {
   readonly reached: (frame: Frame) => boolean
   /** The opposite of `reached`, for index entries. */
@@ -60,7 +63,9 @@ export class SegmentReader {
     const [idle] = idleAt < 0 ? [] : this.#idleWalks.splice(idleAt, 1)
     const last = Math.min(to - 1, segment.limit)
     if (idle !== undefined) await this.#files.read(segment.path, file => idle.run(file, last, visit))
-    this.#keepIdle(idle ?? (await this.#walk(segment, from, entry => entry.index <= from, last, visit)))
+    this.#keepIdle(
+      idle ?? (await this.#walk(segment, from, entry => entry.index <= from, last, visit, CHUNK_BYTES.range)),
+    )
     return found
   }
 
@@ -126,10 +131,11 @@ export class SegmentReader {
     before: (entry: IndexEntry) => boolean,
     last: number,
     visit: Visit,
+    chunkBytes: number = CHUNK_BYTES.search,
   ): Promise<SegmentWalk> {
     const stop = Math.min(last, segment.limit)
     const { index, fromFile } = await this.#indexOf(segment)
-    const walk = this.#newWalk(segment, startOf(segment, from, index, before))
+    const walk = this.#newWalk(segment, startOf(segment, from, index, before), chunkBytes)
     try {
       await this.#files.read(segment.path, file => walk.run(file, stop, visit))
       return walk
@@ -137,14 +143,14 @@ export class SegmentReader {
       // No frame was valid where the index file pointed, so the index may be wrong, not the segment.
       if (!fromFile || walk.verified > 0 || !(error instanceof LogError)) throw error
       const scanned = this.#keep(segment, this.#scan(segment))
-      const again = this.#newWalk(segment, startOf(segment, from, (await scanned).index, before))
+      const again = this.#newWalk(segment, startOf(segment, from, (await scanned).index, before), chunkBytes)
       await this.#files.read(segment.path, file => again.run(file, stop, visit))
       return again
     }
   }
 
-  #newWalk(segment: Segment, entry: WalkStart | undefined): SegmentWalk {
-    return new SegmentWalk(segment, entry, (into, position) =>
+  #newWalk(segment: Segment, entry: WalkStart | undefined, chunkBytes: number): SegmentWalk {
+    return new SegmentWalk(segment, entry, chunkBytes, (into, position) =>
       this.#files.readIfFree(segment.path, file => file.read(into, position)),
     )
   }

@@ -20,8 +20,6 @@ import { isRecordOf } from '../files/segment-header.ts'
 import type { Segment } from './segment.ts'
 import type { IndexEntry } from './segment-index.ts'
 
-const CHUNK_BYTES = 262_144
-
 /** What to do with a frame that ends at `end`: continue after it, stop after it, or stop before it. */
 export type Visit = (frame: Frame, end: number) => 'continue' | 'stop' | 'stopBefore'
 
@@ -32,14 +30,17 @@ export class SegmentWalk {
   /** Number of frames that were verified. */
   verified = 0
   readonly segment: Segment
+  readonly #chunkBytes: number
   readonly #readAhead: ReadAhead
   #window: FileWindow | null = null
   #position: number
   #nextIndex: number
   #chain: number
 
-  constructor(segment: Segment, entry: WalkStart | undefined, readAhead: ReadAhead) {
+  /** @param chunkBytes read from the file at a time */
+  constructor(segment: Segment, entry: WalkStart | undefined, chunkBytes: number, readAhead: ReadAhead) {
     this.segment = segment
+    this.#chunkBytes = chunkBytes
     this.#readAhead = readAhead
     this.#position = entry?.position ?? segment.header.length
     this.#nextIndex = entry?.index ?? segment.header.base.index + 1
@@ -59,7 +60,7 @@ export class SegmentWalk {
   /** Calls `visit` for each frame up to `last`. @throws LogError `DAMAGED` at the first frame that is not valid */
   async run(file: DiskFile, last: number, visit: Visit): Promise<void> {
     const { end } = this.segment
-    const window = this.#window ?? new FileWindow(file, CHUNK_BYTES, end, this.#readAhead)
+    const window = this.#window ?? new FileWindow(file, this.#chunkBytes, end, this.#readAhead)
     this.#window = window
     window.reopen(file, end)
     while (this.#nextIndex <= last) {
