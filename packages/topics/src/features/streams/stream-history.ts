@@ -27,7 +27,7 @@ export interface StreamLog {
     key: Uint8Array,
     fromOffset: number,
     bytesMax: number,
-  ): Promise<{ readonly records: readonly LoggedRecord[]; readonly nextOffset: number }>
+  ): Promise<{ readonly records: readonly LoggedRecord[]; readonly nextOffset: number; readonly isSlow?: true }>
   /** Lets the node do other work. */
   giveWay(): Promise<void>
 }
@@ -88,7 +88,8 @@ export async function readChunks(
   let last = from.offset
   let bytes = 0
   if (last === end) return chunks
-  for await (const record of recordsOf(log, Buffer.from(name), last + 1, end, bytesMax)) {
+  const mayEnd = (): boolean => chunks.length > 0
+  for await (const record of recordsOf(log, Buffer.from(name), { first: last + 1, last: end, bytesMax, mayEnd })) {
     const { offset, timestamp, data } = record
     const note = data.value === null ? undefined : noteIn(record)
     if (note?.id !== from.id || data.value === null) continue
@@ -140,13 +141,19 @@ function unlessEmpty(chunks: readonly StoredChunk[], size: number): readonly Sto
   throw new MillraceError('RECORD_TOO_LARGE', `the next chunk has ${size} bytes`, { details: { size } })
 }
 
+interface KeyRange {
+  readonly first: number
+  readonly last: number
+  readonly bytesMax: number
+  /** Asked after a slow read: whether the records so far are enough. */
+  readonly mayEnd: () => boolean
+}
+
 /** The records of a key from `first` to `last`, as far as the log still has them. */
 async function* recordsOf(
   log: StreamLog,
   key: Uint8Array,
-  first: number,
-  last: number,
-  bytesMax: number,
+  { first, last, bytesMax, mayEnd }: KeyRange,
 ): AsyncGenerator<LoggedRecord> {
   for (let next = Math.max(first, log.logStartOffset()); next <= last; next = Math.max(next, log.logStartOffset())) {
     const read = await log.readKey(key, next, bytesMax).catch((error: unknown) => {
@@ -154,6 +161,7 @@ async function* recordsOf(
     })
     if (read === undefined) continue
     yield* read.records.filter(({ offset }) => offset <= last)
+    if (read.isSlow && mayEnd()) return
     next = read.nextOffset
     if (next <= last) await log.giveWay()
   }
