@@ -40,3 +40,6 @@ export const WORK_SIZES = {
   /** Records that a read by key looks up in the index at a time. */
   keyCandidates: 256,
 } as const
+
+/** The time for the disk reads of one call. A client gives up a silent node, and would repeat a long call indefinitely. */
+export const READ_MS_MAX = 500

@@ -5,21 +5,26 @@ import { partsOf, siblingOf } from './stream-pages.ts'
 import { offsetIn } from './stream-timelines.ts'
 import type { LastItems, StreamRef } from './streams.ts'
 
-/** Stops early at the beginning of the stream, and where retention has removed its records. */
-export async function findLastItems(
+/** Yields between the steps of a long search. Stops early at the beginning of the stream, and at the log start. */
+export async function* findLastItems(
   router: StepRouter,
   stream: StreamRef,
   view: StreamView,
   count: number,
-): Promise<LastItems> {
+): AsyncGenerator<void, LastItems> {
   let left = count
   for (let { generation } = view.state; ; generation--) {
     const isOwn = generation === view.state.generation
     const { name, id, created, end } = isOwn ? { ...view.state, name: stream.name } : partsOf(stream, view)[generation]!
     const owner = siblingOf(stream, name)
-    const walked = end === created ? undefined : await router.run(owner, { type: 'back', created, end, items: left })
-    const reached = walked?.reached ?? end
-    left -= walked?.items ?? 0
+    let reached = end
+    while (left > 0 && reached > created) {
+      if (reached < end || !isOwn) yield
+      const walked = await router.run(owner, { type: 'back', created, end: reached, items: left })
+      if (walked.reached === reached) break
+      reached = walked.reached!
+      left -= walked.items!
+    }
     if (left <= 0 || reached > created || generation === 0 || view.origin === undefined)
       return { start: offsetIn(owner, { generation, id }, reached), skipped: Math.max(0, -left) }
   }

@@ -147,12 +147,12 @@ export class NodeStreams implements Streams {
     return infoOf(stream, (await this.#run(stream, { type: 'describe', streamId })).stream!)
   }
 
-  async findLast(stream: StreamRef, count: number): Promise<LastItems> {
+  async *findLast(stream: StreamRef, count: number): AsyncGenerator<void, LastItems> {
     checkNumber('streamLast', count, 'last')
     const { level } = this.#context.topics
     if (level.current < LAST_ITEMS_LEVEL) await catchUp(this.#context)
     level.assertReached(LAST_ITEMS_LEVEL, 'reads of the last items of a stream')
-    return await findLastItems(this.#router, stream, (await this.#run(stream, { type: 'describe' })).stream!, count)
+    return yield* findLastItems(this.#router, stream, (await this.#run(stream, { type: 'describe' })).stream!, count)
   }
 
   async read(stream: StreamRef, from: string, bytesMax: number, isStrict = false): Promise<StreamPage> {

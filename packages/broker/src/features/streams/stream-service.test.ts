@@ -6,7 +6,7 @@ import { Code, createClient } from '@connectrpc/connect'
 import { createConnectTransport } from '@connectrpc/connect-node'
 import { hashToken } from '@millrace/credentials'
 import { AccessService, type IdentitySchema, Permission, StreamService, TopicService } from '@millrace/proto'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { changesNothing } from '../../calls/node-calls.ts'
 import { type MemoryNode, startMemoryNodes } from '../../testing/memory-nodes.ts'
 
@@ -61,6 +61,19 @@ test('the answer to a write is never held back or refused as that of a read', ()
     false,
     true,
   ])
+})
+
+test('a search for the last items continues after a step that ends early, and sends keep-alives', async () => {
+  for (const text of 'bcde') await append({ body: Buffer.from(text) })
+  const partition = node.topics.partition('chats', 0)!
+  const runStep = partition.runStreamStep.bind(partition)
+  vi.spyOn(partition, 'runStreamStep').mockImplementation((name, step) =>
+    runStep(name, step.type === 'back' ? { ...step, items: 1 } : step),
+  )
+  const pages = []
+  for await (const page of (await callerWith('reader', READ)).readStream({ ...CHAT, last: 3 })) pages.push(page)
+  expect(pages.map(({ isSearching }) => isSearching)).toEqual([true, true, false])
+  expect(String(Buffer.concat(pages[2]!.chunks.map(({ data }) => data)))).toBe('cde')
 })
 
 test('a fork needs to read its source', async () => {

@@ -124,7 +124,7 @@ export async function* serveStreamRead(
   const { streams } = context.features
   const stream = await streams.find(request.topic, request.stream)
   const idleMs = context.settings.readIdleMs
-  const last = request.last > 0 ? await streams.findLast(stream, request.last) : undefined
+  const last = request.last > 0 ? yield* withKeepAlives(streams.findLast(stream, request.last), signal) : undefined
   const follower = streams.follow(stream, last?.start ?? (request.from || '-1'), { held: access.held, idleMs })
   const close = (): void => follower.close()
   signal.addEventListener('abort', close)
@@ -149,6 +149,19 @@ export async function* serveStreamRead(
     signal.removeEventListener('abort', close)
     close()
   }
+}
+
+/** @returns undefined if the signal ends the search */
+async function* withKeepAlives<T>(
+  search: AsyncGenerator<void, T>,
+  signal: AbortSignal,
+): AsyncGenerator<ReadStreamResponse, T | undefined> {
+  while (!signal.aborted) {
+    const step = await search.next()
+    if (step.done) return step.value
+    yield create(ReadStreamResponseSchema, { isSearching: true })
+  }
+  return undefined
 }
 
 function pageFields({ chunks, offset, isUpToDate, isClosed, isAbandoned = false }: StreamPage) {

@@ -177,8 +177,8 @@ export interface Streams {
   /** Does not count as a use. @throws MillraceError UNKNOWN_STREAM, STREAM_GONE */
   describe(stream: StreamRef, streamId?: number): Promise<StreamInfo>
 
-  /** @throws MillraceError as `describe`; UNSUPPORTED */
-  findLast(stream: StreamRef, count: number): Promise<LastItems>
+  /** Yields between the steps of a long search. @throws MillraceError as `describe`; UNSUPPORTED */
+  findLast(stream: StreamRef, count: number): AsyncGenerator<void, LastItems>
 
   /**
    * One page. It has a chunk unless it is up to date.

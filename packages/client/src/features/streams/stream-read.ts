@@ -154,7 +154,7 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
       const request = { ...name, from: this.#items.offset, last: this.#last, live }
       const responses = connection.streams.readStream(request, { signal: call.signal })[Symbol.asyncIterator]()
       let idleMs = 0
-      for (let isFirst = true; ; isFirst = false) {
+      for (let isFirst = true; ; ) {
         const silenceMs = (calls.attemptTimeoutMs + 2 * idleMs) * 2 ** this.#silences
         const leftMs = this.#wasAnswered ? silenceMs : startedAt + reader.connectTimeoutMs - reader.now()
         const limitMs = Math.max(0, Math.min(silenceMs, leftMs))
@@ -163,7 +163,9 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
           return new MillraceError('CONNECTION_LOST', `${route.url} has been silent for ${Math.ceil(limitMs)} ms`)
         })
         if (done) throw new MillraceError('CONNECTION_LOST', `${route.url} has ended the read`)
-        if (isFirst) {
+        this.#wasAnswered = true
+        if (isFirst && !page.isSearching) {
+          isFirst = false
           idleMs = page.idleMs
           this.#opened(route, page)
         }
@@ -190,7 +192,6 @@ export class StreamRead<T> implements AsyncIterableIterator<StreamItem<T>, undef
       this.#items = new StreamItems(this.#source.name, this.#source.codec, { offset: start, subOffset: skipped })
       this.#last = 0
     }
-    this.#wasAnswered = true
     this.#streamId ||= streamId
     this.#source.handle.streamId ??= streamId
     this.#failures = 0

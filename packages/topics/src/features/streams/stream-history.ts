@@ -1,7 +1,9 @@
 /** Reads what the applied records of a partition say about a stream. Records of its key that have no state are no part of it. */
 
+import type { Clock } from '@millrace/raft-node'
 import { MillraceError, type RecordData } from '@millrace/record'
 import { retainable } from '../../base/retained-bytes.ts'
+import { READ_MS_MAX } from '../../base/work-sizes.ts'
 import { jsonMessages, mediaTypeOf } from './stream-body.ts'
 import { isPacked, type Stream } from './stream-change.ts'
 import { foreignOffset, streamOffset } from './stream-offset.ts'
@@ -18,6 +20,7 @@ export interface LoggedRecord {
 
 /** The applied records of a partition. Its methods throw as reads by key do. */
 export interface StreamLog {
+  readonly clock: Pick<Clock, 'monotonicMs'>
   logStartOffset(): number
   /** The newest record of a key that belongs to a stream. It ends a change, so it has the whole state. */
   newest(key: Uint8Array): Promise<LoggedRecord | undefined>
@@ -118,12 +121,14 @@ export async function readChunks(
 export async function walkBack(log: StreamLog, step: BackStep): Promise<{ reached: number; items: number }> {
   let reached = step.end
   let items = 0
+  const endMs = log.clock.monotonicMs() + READ_MS_MAX
   for (let passed = 1; items < step.items && reached > step.created; passed++) {
     const record = await log.at(reached)
     const previous = noteIn(record)?.previous ?? reached
     if (record === undefined || previous >= reached) break
     items += itemsIn(record.data)
     reached = previous
+    if (log.clock.monotonicMs() > endMs) break
     if (passed % RECORDS_PER_TURN === 0) await log.giveWay()
   }
   return { reached, items }

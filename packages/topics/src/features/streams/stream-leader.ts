@@ -20,7 +20,7 @@ import { hasOpenLease, type StreamState } from './stream-state.ts'
 
 /** The partition as the leader of its streams sees it. */
 export interface LedLog extends StreamLog {
-  readonly clock: Pick<Clock, 'nextTurn' | 'setTimer'>
+  readonly clock: Pick<Clock, 'monotonicMs' | 'nextTurn' | 'setTimer'>
   timeMs(): number
   highWatermark(): number
   leases(): ReadonlyMap<string, Lease>

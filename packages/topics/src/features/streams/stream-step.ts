@@ -83,7 +83,10 @@ export interface PartStep extends PageLimit {
   readonly end: number
 }
 
-/** Walks back from the record `end` of a stream over at least so many items, or until `created` or the log start. */
+/**
+ * Walks back from the record `end` of a stream over at least so many items, or until `created` or the log start. A slow walk
+ * ends early, after at least one record.
+ */
 export interface BackStep {
   readonly type: 'back'
   readonly created: number
