@@ -108,6 +108,7 @@ export class MergedReader {
           hello: CLIENT_HELLO,
           // The history of a key is read in order to decide on it, so it has to be complete.
           anyReplica: directory.routing === 'any' && key === undefined,
+          linearizable: true,
           ...(key !== undefined && { key }),
         },
         { signal: call.signal },
@@ -115,7 +116,9 @@ export class MergedReader {
       for await (const response of responses) {
         const cursor = reading.get(response.partition)
         if (cursor === undefined) continue
-        const batch = await this.#take(response, cursor, connection, call)
+        if (response.event.case === 'failed')
+          this.#partitionFailed(cursor, detailError(response.event.value), url, call)
+        const batch = await this.#take(response, cursor, connection)
         if (batch !== null) yield batch
         if (cursor.atEnd || response.event.case === 'failed') reading.delete(cursor.partition)
       }
@@ -132,12 +135,7 @@ export class MergedReader {
     { event }: ReadPartitionsResponse,
     cursor: PartitionCursor,
     connection: Connection,
-    call: AbortController,
   ): Promise<PartitionBatch | null> {
-    if (event.case === 'failed') {
-      this.#partitionFailed(cursor, detailError(event.value), call)
-      return null
-    }
     if (event.case !== 'read') return null
     if (event.value.event.case === 'subscribed') {
       const { topic, identity, key } = this.#options
@@ -156,8 +154,9 @@ export class MergedReader {
   }
 
   /** The others go on, and after a while all are asked for again. */
-  #partitionFailed(cursor: PartitionCursor, error: MillraceError, call: AbortController): void {
+  #partitionFailed(cursor: PartitionCursor, error: MillraceError, url: string, call: AbortController): void {
     this.#retry.check(error, [cursor])
+    this.#retry.partitionFailed(error, url, cursor)
     this.#failing.add(cursor)
     const { status } = this.#context
     status.report(this, { state: 'reconnecting', what: `read of ${cursor.where}`, reason: error.message })

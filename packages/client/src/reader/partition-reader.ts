@@ -72,6 +72,7 @@ export class PartitionReader {
           batchBytesMax,
           hello: CLIENT_HELLO,
           anyReplica: directory.isForwarding(topic, cursor.partition, url),
+          linearizable: true,
         },
         { signal: attempt.signal },
       )

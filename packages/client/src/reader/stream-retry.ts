@@ -82,6 +82,12 @@ export class StreamRetry {
     if (cursors.some(isLate)) throw error
   }
 
+  /** The node at `url` cannot read one partition of a stream. It may be cut off, so the next stream goes to another one. */
+  partitionFailed(error: MillraceError, url: string, { partition }: PartitionCursor): void {
+    this.#lastError = error
+    this.#context.directory.forgetLeader(this.#options.topic, partition, url)
+  }
+
   /** Reports the failure of the stream at `url`, and waits before the next try. The first one is made at once. */
   async wait(error: MillraceError, url: string | undefined, cursors: readonly PartitionCursor[]): Promise<void> {
     const { topic, signal } = this.#options

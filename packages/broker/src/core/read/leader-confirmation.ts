@@ -9,7 +9,7 @@ import { within } from '../../base/support/timing.ts'
 const CONFIRM_MS = 1_000
 
 /**
- * Resolves when a majority has confirmed that this node still leads, and everything that was committed before the call
+ * Resolves when a majority has confirmed the partition's leader, and everything that was committed before the call
  * is applied here; at once in a partition that has halted.
  *
  * @throws MillraceError NO_LEADER if no majority confirms it within a second

@@ -9,6 +9,7 @@ import { retry } from '../../base/support/retry.ts'
 import { atLeader } from '../calls/leader-call.ts'
 import { isPlacedHere, localPartition } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
+import { otherNodes } from '../cluster/other-nodes.ts'
 import { openPartitionRead } from './partition-read.ts'
 import { cutAt, type OpenRead, type ReadEvent, type ReadOptions } from './read-event.ts'
 import { openRemoteRead, type RemoteReadOptions } from './remote-read.ts'
@@ -19,16 +20,22 @@ const RETRY_LIMIT_MS = 15_000
 const RETRY_MIN_MS = 20
 const RETRY_MAX_MS = 500
 
-/** Reads from the leader, or from the replica of this node if the request accepts any. */
+/** Reads from the leader, or from the replica of this node if the request accepts any and that replica is current enough. */
 export async function openRead(
   context: BrokerContext,
   topic: TopicInfo,
   partition: number,
   options: ReadOptions,
 ): Promise<OpenRead> {
-  if (options.anyReplica) {
-    const local = await localPartition(context, topic, partition)
-    if (local !== undefined && isPlacedHere(context, local)) return openPartitionRead(context, local, options)
+  const local = options.anyReplica ? await localPartition(context, topic, partition) : undefined
+  if (local !== undefined && isPlacedHere(context, local)) {
+    try {
+      return await openPartitionRead(context, local, options)
+    } catch (error) {
+      // A node that is cut off refuses at once, so that the client tries another one.
+      const reachesLeader = otherNodes(context).includes(local.leaderNode)
+      if (!options.linearizable || !reachesLeader || !isTransient(error)) throw error
+    }
   }
   return openLeaderRead(context, topic, partition, { ...options, anyReplica: false })
 }

@@ -28,7 +28,7 @@ const LEADERLESS_MS = 30_000
 const LEADING_CHECK_MS = 500
 
 /**
- * Opens the read. Unless `anyReplica` is set, it includes everything that was acknowledged before the call.
+ * Opens the read. Without `anyReplica`, or with `linearizable`, it includes everything that was acknowledged before the call.
  *
  * @throws MillraceError NOT_LEADER, LEADER_STARTING, NO_LEADER, REPLICA_BEHIND, OFFSET_OUT_OF_RANGE, PARTITION_HALTED
  */
@@ -41,7 +41,7 @@ export async function openPartitionRead(
   mayServe()
   // Another replica may have given the reader records that this one has not applied yet.
   const mayBeBehind = options.from.type === 'offset' && options.from.offset > partition.highWatermark
-  if (!options.anyReplica || mayBeBehind) await confirmLeadership(partition)
+  if (!options.anyReplica || options.linearizable || mayBeBehind) await confirmLeadership(partition)
   const { key } = options
   if (key !== undefined) await checkIndex(partition, key)
   const highWatermark = endOffset(partition)

@@ -12,6 +12,8 @@ export interface ReadOptions {
   readonly live: boolean
   /** Read from this replica even if it does not lead. */
   readonly anyReplica: boolean
+  /** With `anyReplica`: the replica must first apply the leader's commit index. Default false. */
+  readonly linearizable?: boolean
   readonly batchBytesMax: number
   readonly idleMs: number
   /** Ends the read, when the reader disconnects or the node stops. */

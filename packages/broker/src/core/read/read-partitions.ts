@@ -105,7 +105,7 @@ type SharedOptions = Omit<ReadOptions, 'from'>
 
 function sharedOptions(
   { settings }: BrokerContext,
-  { key, live, anyReplica, partitions, batchBytesMax, format }: ReadPartitionsRequest,
+  { key, live, anyReplica, linearizable, partitions, batchBytesMax, format }: ReadPartitionsRequest,
   signal: AbortSignal,
   held: Allowance,
 ): SharedOptions {
@@ -114,6 +114,7 @@ function sharedOptions(
     key,
     live,
     anyReplica,
+    linearizable,
     batchBytesMax: batchBytesMax === 0 ? shared.batchBytesMax : Math.min(batchBytesMax, shared.batchBytesMax),
     idleMs: settings.readIdleMs,
     signal,

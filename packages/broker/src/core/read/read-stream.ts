@@ -88,6 +88,7 @@ async function open(
     key: request.key,
     live: request.live,
     anyReplica: request.anyReplica,
+    linearizable: request.linearizable,
     batchBytesMax: request.batchBytesMax === 0 ? batchBytesMax : Math.min(request.batchBytesMax, batchBytesMax),
     idleMs: settings.readIdleMs,
     signal,
