@@ -42,7 +42,11 @@ export function exploreInThread(task: ExplorerTask): Promise<ExplorerReport> {
       void worker.terminate()
     }, TIMEOUT_MS)
     worker.once('message', resolve)
-    worker.once('error', reject)
+    worker.once('error', (error: Error) => {
+      // A fatal error of a store ends its thread.
+      if (error.name !== 'LogError') reject(error)
+      else resolve({ crashStates: 0, damagedDisks: 0, violation: `the store has failed: ${error.message}` })
+    })
     worker.once('exit', () => {
       clearTimeout(timer)
       reject(new Error('an exploration ended without a report'))

@@ -5,6 +5,18 @@ export const JOURNAL_DEFECTS: readonly (readonly [name: string, file: string, so
   ['a file is removed without a checkpoint', 'journal/journal.ts', '[...users]', '[]'],
   ['a file is removed before the mark covers it', 'journal/journal.ts', 'await mark.writeBothCopies()', ''],
   ['a start does not sync the removal of files', 'journal/journal.ts', 'if (stored.hasFolder)', 'if (false)'],
+  [
+    'the ring overwrites frames before their checkpoint',
+    'segments/group-tail.ts',
+    'index >= this.#pinnedFrom',
+    'false',
+  ],
+  [
+    'a checkpoint takes replaced frames from the tail',
+    'log/journaled-writes.ts',
+    'this.#detached = this.#storedFrames()',
+    '',
+  ],
   ['the salt is not compared', 'files/journal-record.ts', 'salt) !== 0', 'salt) === 2'],
   ['the position is not compared', 'files/journal-record.ts', ' || getU64(header, 32) !== position', ''],
   ['the claims have no checksum', 'files/journal-record.ts', 'crc32(body) !== header.getUint32(40, true)', 'false'],

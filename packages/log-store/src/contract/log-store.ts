@@ -238,6 +238,8 @@ export interface LogStoreStats {
   readonly diskFreeBytes: number
   /** Of the file system; 0: not known. */
   readonly diskSizeBytes?: number
+  /** Whether the journal takes small writes now. */
+  readonly isJournalOpen?: boolean
   /** Progress of the background check of stored data. Absent if that check is off. */
   readonly storedData?: Readonly<StoredDataProgress>
 }

@@ -1,12 +1,14 @@
 /**
  * The writes of one group that the journal has taken and its segments lack. They precede everything in the group's queue.
+ * Their frames wait in the tail cache, whose ring spares the garbage collector.
  *
  * Invariant: they continue the newest segment, and no other operation changes the segments before their checkpoint.
  */
 import { type Frame, FrameKind } from '@millrace/record'
-import { positionAfter } from '../contract/frame-sequence.ts'
+import { assertJoined, positionAfter } from '../contract/frame-sequence.ts'
 import type { Ballot } from '../contract/log-store.ts'
 import type { JournalUser, Submission } from '../journal/journal-writer.ts'
+import type { GroupTail } from '../segments/group-tail.ts'
 import type { LogWriter } from './log-writer.ts'
 import type { QueuedChange, QueuedWrite } from './queued-writes.ts'
 import type { StoreContext } from './store-context.ts'
@@ -21,11 +23,12 @@ export interface JournaledOwner {
   readonly replicaId: number
   readonly writer: LogWriter
   readonly queue: (QueuedWrite | QueuedChange)[]
+  readonly tail: GroupTail
   readonly answer: (writes: readonly QueuedWrite[]) => void
   /** Called when the log may have something to flush. */
   readonly changed: () => void
-  /** Called with frames that the segments have now. */
-  readonly checkpointed: (frames: readonly Frame[]) => void
+  /** Called when the segments have more frames. */
+  readonly checkpointed: () => void
 }
 
 export class JournaledWrites implements JournalUser {
@@ -33,7 +36,8 @@ export class JournaledWrites implements JournalUser {
   readonly #owner: JournaledOwner
   readonly #unanswered: (Submission & { readonly writes: readonly QueuedWrite[] })[] = []
   #unansweredBytes = 0
-  readonly #stored: Frame[] = []
+  /** The stored frames, while the tail may have others at their indexes. */
+  #detached: Frame[] | undefined
   #storedBytes = 0
   /** The journal waits for the segments to reach this index. */
   #wanted: { readonly index: number; readonly reached: () => void } | undefined
@@ -61,7 +65,12 @@ export class JournaledWrites implements JournalUser {
 
   /** Readers find the frames from this index on only in memory. */
   get firstIndex(): number {
-    return (this.#stored[0] ?? this.#unanswered[0]?.frames[0])?.header.index ?? Number.POSITIVE_INFINITY
+    return this.#isEmpty ? Number.POSITIVE_INFINITY : this.#owner.writer.end.index + 1
+  }
+
+  /** Must be called before the tail replaces frames, since their checkpoint precedes the replacement on disk. */
+  detachFromTail(): void {
+    this.#detached = this.#storedFrames()
   }
 
   /** Moves the whole queue to the journal if it consists of small appends. No flush may be working on the queue. */
@@ -91,6 +100,7 @@ export class JournaledWrites implements JournalUser {
       commit,
     }
     const submission = { user: this, claim, frames, bytes, writes }
+    if (this.#isEmpty) this.#detached = undefined
     this.#unanswered.push(submission)
     this.#unansweredBytes += bytes
     journal.submit(submission)
@@ -104,14 +114,15 @@ export class JournaledWrites implements JournalUser {
 
   /** Writes the stored frames to the segments, as one round. Only a flush of the log may call it. */
   async writeCheckpoint(ballot: Ballot, commit: number): Promise<void> {
-    const { writer, checkpointed } = this.#owner
-    const frames = [...this.#stored]
+    const { group, writer, checkpointed } = this.#owner
+    const frames = this.#storedFrames()
+    assertJoined(group, frames, writer.end)
     const bytes = this.#storedBytes
     if (!(await writer.append(frames, ballot, commit)) || this.#isClosed) return
-    this.#stored.splice(0, frames.length)
+    this.#detached = this.#detached?.filter(({ header }) => header.index > writer.end.index)
     this.#storedBytes -= bytes
     this.#context.space.unqueue(bytes)
-    checkpointed(frames)
+    checkpointed()
     if (writer.end.index < (this.#wanted?.index ?? 0)) return
     this.#wanted?.reached()
     this.#wanted = undefined
@@ -120,7 +131,7 @@ export class JournaledWrites implements JournalUser {
   stored(): void {
     if (this.#isClosed) return
     const { frames, bytes, writes } = this.#unanswered.shift()!
-    this.#stored.push(...frames)
+    this.#detached?.push(...frames)
     this.#unansweredBytes -= bytes
     this.#storedBytes += bytes
     this.#owner.writer.noteJournaled(positionAfter(frames.at(-1)!))
@@ -136,8 +147,8 @@ export class JournaledWrites implements JournalUser {
   }
 
   async checkpoint(): Promise<void> {
-    const index = this.#stored.at(-1)?.header.index
-    if (index === undefined) return
+    if (this.#storedBytes === 0) return
+    const { index } = this.#owner.writer.acknowledged
     await new Promise<void>(reached => {
       this.#wanted = { index, reached }
       this.#owner.changed()
@@ -148,9 +159,19 @@ export class JournaledWrites implements JournalUser {
   close(): void {
     this.#isClosed = true
     this.#context.space.unqueue(this.#storedBytes)
-    this.#stored.length = 0
+    this.#detached = undefined
     this.#storedBytes = 0
     this.#wanted?.reached()
+  }
+
+  get #isEmpty(): boolean {
+    return this.#storedBytes === 0 && !this.hasUnanswered
+  }
+
+  #storedFrames(): Frame[] {
+    const { tail, writer } = this.#owner
+    const [from, to] = [writer.end.index + 1, writer.acknowledged.index + 1]
+    return [...(this.#detached ?? tail.slice(from, to, Number.POSITIVE_INFINITY) ?? [])]
   }
 }
 

@@ -76,20 +76,17 @@ export class LogReader {
 
   /** Searches memory if that is sufficient, otherwise the segments. */
   async #search(search: Search): Promise<Frame | undefined> {
-    const { reached, isBefore } = search
+    const { isBefore } = search
     for (;;) {
       this.#log.assertOpen()
       if (search.isCompacted()) throw this.#compacted(search.asked, `offset ${this.#log.base.nextOffset}`)
-      const oldest = this.#log.tail.at(this.#log.tail.first)
-      const inTail = this.#log.tail.firstReached(reached)
+      const { frame: inTail, searchedFrom } = this.#log.tail.search(search)
       const nothingOlder =
-        this.#log.tail.first <= this.#log.base.index + 1 || (oldest !== undefined && inTail !== oldest)
+        searchedFrom <= this.#log.base.index + 1 || searchedFrom < (inTail?.header.index ?? this.#log.end.index + 1)
       if (nothingOlder || this.#log.end.index === this.#log.base.index) return inTail
-      const inRing = search.rises ? this.#log.tail.findOlder(reached) : undefined
-      if (inRing !== undefined) return inRing
       const { index: endIndex } = this.#log.end
       const epoch = this.#log.epoch
-      const limit = this.#log.tail.first - 1
+      const limit = searchedFrom - 1
       const pieces = this.#log.repair.pieces
         .filter(({ before }) => before.index < limit)
         .filter((piece, at) => at === 0 || isBefore(piece.before) || (!search.rises && goesBack(piece)))

@@ -20,8 +20,8 @@ import type {
   WriteDone,
 } from '../contract/log-store.ts'
 import type { FlushTask } from '../resources/flush-scheduler.ts'
+import type { GroupTail } from '../segments/group-tail.ts'
 import { extentsOf } from '../segments/segment-extents.ts'
-import type { GroupTail } from '../segments/tail-cache.ts'
 import { JournaledWrites } from './journaled-writes.ts'
 import { LogReader } from './log-reader.ts'
 import type { LogRepair } from './log-repair.ts'
@@ -83,9 +83,10 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
       replicaId: state.replicaId,
       writer: this.#writer,
       queue: this.#queue,
+      tail: this.tail,
       answer: writes => this.#answer(writes),
       changed: () => this.#dispatch(),
-      checkpointed: frames => this.#releaseFrames(frames),
+      checkpointed: () => this.#unpinWritten(),
     })
   }
 
@@ -212,6 +213,7 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
     this.#end = base
     this.#epoch++
     this.#resets++
+    this.#journaled.detachFromTail()
     this.tail.clear()
     return this.#change(async () => {
       if (!(await this.#writer.reset(base))) return false
@@ -317,7 +319,7 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
     else if (!(await this.#writer.append(frames, ballot, commit))) return
     this.#queue.splice(0, batch.length)
     const bytes = batch.reduce((sum, queued) => sum + queued.bytes, 0)
-    this.#releaseFrames(frames)
+    this.#unpinWritten()
     if (frames.length > 0) this.#journaled.noteRound(bytes)
     // Writes without frames that became ready during this round need no round of their own.
     this.#answer([...batch, ...takeReadyWithoutFrames(this.#queue)])
@@ -328,6 +330,7 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
       this.#ballot = write.ballot ?? this.#ballot
       this.#commit = Math.max(this.#commit, write.commit)
       this.#subtractPending(bytes)
+      if (bytes > 0) this.#context.tails.release(this.tail, write.frames)
       if (this.#isRunning) done()
     }
   }
@@ -350,7 +353,10 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
     const hole = this.holes.find(({ before, last }) => before.index < index - 1 && index - 1 < last.index)
     if (hole !== undefined) throw new LogDamaged(this.group, hole)
     assertJoined(this.group, frames, this.#knownPosition(index - 1))
-    if (index <= this.#end.index) this.#epoch++
+    if (index <= this.#end.index) {
+      this.#epoch++
+      this.#journaled.detachFromTail()
+    }
     this.tail.append(frames)
     this.tail.pinFrom(Math.min(index, this.tail.pinnedFrom))
     this.#end = positionAfter(frames.at(-1)!)
@@ -365,10 +371,9 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
     return frame === undefined ? undefined : positionAfter(frame)
   }
 
-  /** Releases frames that the segments have, except those that are still queued. */
-  #releaseFrames(frames: readonly Frame[]): void {
+  /** Unpins the frames that the segments have. */
+  #unpinWritten(): void {
     this.tail.pinFrom(Math.min(this.#journaled.firstIndex, firstQueuedIndex(this.#queue)))
-    if (frames.length > 0) this.#context.tails.release(this.tail, frames)
   }
 
   #change(run: () => Promise<boolean>): Promise<void> {

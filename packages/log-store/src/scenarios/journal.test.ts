@@ -50,8 +50,10 @@ test('the journal opens only when it is allowed and groups compete, and goes awa
   await at.advance(10_000)
   expect(at.files).toHaveLength(1)
   expect(at.files).not.toContain(first)
+  expect(at.store.stats().isJournalOpen).toBe(true)
   await at.append(0)
   await at.advance(10_000)
+  expect(at.store.stats().isJournalOpen).toBe(false)
   expect(at.files).toEqual([])
   await expectRecovered(at)
 })
@@ -79,6 +81,27 @@ test('appends go on during a checkpoint, and the old file stays until its end', 
   await at.advance(0)
   expect(at.files).toHaveLength(1)
   expect(await readAll(at.logs[0]!)).toHaveLength(3)
+  await expectRecovered(at)
+})
+
+test.for([0, 1_000, 5_000])('a checkpoint finds its frames in a tail cache of %i bytes', async tailCacheBytesMax => {
+  const at = await JournaledStore.open({ tailCacheBytesMax })
+  for (let i = 0; i < 20; i++) await at.append(0, 1, 2)
+  await at.store.close()
+  expect(at.files).toEqual([])
+  await expectRecovered(at)
+})
+
+test('a checkpoint writes journaled frames that a queued write has replaced in memory', async () => {
+  const at = await JournaledStore.open()
+  const log = at.logs[0]!
+  await at.append(0)
+  const replacement = new TestLog(0, log.end).next({ payload: new Uint8Array(7) })
+  await at.append(0)
+  await Promise.all([at.append(0), written(log, { frames: [replacement] })])
+  at.acknowledged[0]!.splice(-2, 2, replacement)
+  await at.append(0)
+  await at.advance(10_000)
   await expectRecovered(at)
 })
 

@@ -1,34 +1,38 @@
-/**
- * Copies of durable frames of all groups in one circular buffer, so that the frames themselves can be collected young.
- *
- * Invariant: no view on the buffer leaves this module. Readers get copies, which later frames cannot overwrite.
- */
-import { decodeFrameHeader, Fifo, type Frame, frameBytes, lastWhere } from '@millrace/record'
+/** Copies of durable frames of all groups in one circular buffer, so that the frames themselves can be collected young. */
+import { decodeFrameHeader, Fifo, type Frame, frameBytes } from '@millrace/record'
+
+export interface RingUser {
+  /** Called before the frame at `position` is overwritten. It can still be copied. */
+  evict(index: number, position: number): void
+}
 
 export class FrameRing {
   readonly #size: number
   #buffer: Buffer | undefined
   /** Positions count on over all laps. */
   #end = 0
-  /** The position and the owner of each frame, oldest first. */
+  /** The position, index and owner of each frame, oldest first. */
   readonly #positions = new Fifo<number>()
-  readonly #owners = new Fifo<RingFrames>()
+  readonly #indexes = new Fifo<number>()
+  readonly #owners = new Fifo<RingUser>()
 
   constructor(size: number) {
     this.#size = size
   }
 
   /** Overwrites the oldest frames. @returns its position; undefined if the frame is larger than the ring */
-  add(owner: RingFrames, { bytes }: Frame): number | undefined {
+  add(owner: RingUser, { header, bytes }: Frame): number | undefined {
     const size = this.#size
     if (bytes.length > size) return undefined
     const left = size - (this.#end % size)
     const position = bytes.length > left ? this.#end + left : this.#end
     this.#end = position + bytes.length
-    while ((this.#positions.first ?? position) < this.#end - size) this.#owners.shift()!.evict(this.#positions.shift()!)
+    while ((this.#positions.first ?? position) < this.#end - size)
+      this.#owners.shift()!.evict(this.#indexes.shift()!, this.#positions.shift()!)
     this.#buffer ??= Buffer.allocUnsafeSlow(size)
     this.#buffer.set(bytes, position % size)
     this.#positions.push(position)
+    this.#indexes.push(header.index)
     this.#owners.push(owner)
     return position
   }
@@ -39,60 +43,12 @@ export class FrameRing {
   }
 }
 
-/** The consecutive frames that one group has in the ring. */
-export class RingFrames {
-  readonly #ring: FrameRing
-  readonly #positions = new Fifo<number>()
-  #first = 0
-
-  constructor(ring: FrameRing) {
-    this.#ring = ring
-  }
-
-  add(frame: Frame): void {
-    const { index } = frame.header
-    if (index !== this.#first + this.#positions.length) {
-      this.#positions.clear()
-      this.#first = index
-    }
-    const position = this.#ring.add(this, frame)
-    if (position !== undefined) this.#positions.push(position)
-  }
-
-  evict(position: number): void {
-    if (this.#positions.first !== position) return
-    this.#positions.shift()
-    this.#first++
-  }
-
-  /** Forgets the frames from `index` on. That is rare, so the earlier ones go too. */
-  cutFrom(index: number): void {
-    if (index < this.#first + this.#positions.length) this.#positions.clear()
-  }
-
-  /** Frames [from, to) up to `bytesMax` bytes, at least one; null if `from` is not in the ring. */
-  slice(from: number, to: number, bytesMax: number): readonly Frame[] | null {
-    if (from < this.#first) return null
-    const views: Uint8Array[] = []
-    const end = Math.min(to - this.#first, this.#positions.length)
-    for (let at = from - this.#first, total = 0; at < end; at++) {
-      const { bytes } = this.#ring.view(this.#positions.at(at)!)
-      total += bytes.length
-      if (total > bytesMax && views.length > 0) break
-      views.push(bytes)
-    }
-    if (views.length === 0) return null
-    const copy = Buffer.concat(views)
-    const frames: Frame[] = []
-    for (let at = 0; at < copy.length; at += frames.at(-1)!.bytes.length) frames.push(frameAt(copy, at))
-    return frames
-  }
-
-  /** The index of the last frame for which `reached` is false. It must be false for all earlier frames too. */
-  lastUnreached(reached: (frame: Frame) => boolean): number | undefined {
-    const position = lastWhere(this.#positions, at => !reached(this.#ring.view(at)))
-    return position === undefined ? undefined : this.#ring.view(position).header.index
-  }
+/** Copies the frames into one new buffer. */
+export function copyFrames(views: readonly Frame[]): readonly Frame[] {
+  const copy = Buffer.concat(views.map(({ bytes }) => bytes))
+  const frames: Frame[] = []
+  for (let at = 0; at < copy.length; at += frames.at(-1)!.bytes.length) frames.push(frameAt(copy, at))
+  return frames
 }
 
 function frameAt(bytes: Uint8Array, start: number): Frame {

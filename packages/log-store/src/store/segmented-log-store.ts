@@ -149,6 +149,7 @@ class SegmentedLogStore implements LogStore {
       stuckMs: Math.max(scheduler.stuckMs(), journal.stuckMs),
       diskFreeBytes: this.#context.space.freeBytes,
       diskSizeBytes: this.#context.space.sizeBytes,
+      isJournalOpen: journal.hasRoom,
       ...(this.#check !== null && { storedData: this.#check.progress }),
     }
   }

@@ -186,6 +186,11 @@ const DISK_GAUGES: readonly DiskMetric[] = [
   ['millrace_disk_free_bytes', 'Free space of the data folder.', store => store.stats().diskFreeBytes],
   ['millrace_disk_size_bytes', 'Size of its file system.', store => store.stats().diskSizeBytes ?? 0],
   ['millrace_accepts_appends', '0 while the disk reserve is reached.', store => Number(store.acceptsAppends)],
+  [
+    'millrace_journal_open',
+    '1 while small appends share synced writes.',
+    store => Number(store.stats().isJournalOpen === true),
+  ],
   ...STORED_DATA,
 ]
 

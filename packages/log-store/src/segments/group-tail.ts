@@ -1,0 +1,144 @@
+/**
+ * The newest frames of one group, without gaps, up to the end of its log. Each is held by reference or in the node's ring.
+ *
+ * Invariants: a pinned frame stays until it is replaced, so it is copied out of the ring before the ring overwrites it. No view on
+ * the ring is returned.
+ */
+import type { Frame } from '@millrace/record'
+import { copyFrames, type FrameRing, type RingUser } from './frame-ring.ts'
+import type { FrameSearch } from './segment-reader.ts'
+
+export interface TailMatch {
+  /** The first frame after the last one that is not reached; the oldest searched frame if all are reached. */
+  readonly frame: Frame | undefined
+  /** The search covered the frames from this index on, which include all pinned ones. Infinity: none. */
+  readonly searchedFrom: number
+}
+
+export class GroupTail implements RingUser {
+  readonly #ring: FrameRing
+  /** A frame, or its position in the ring. The slots of dropped frames are empty until they are cleaned up. */
+  #slots: (Frame | number | undefined)[] = []
+  /** The index of the frame in slot 0. */
+  #origin = 0
+  #first = 0
+  #pinnedFrom = Number.POSITIVE_INFINITY
+  /** Frames below this index have been offered to the ring. */
+  #movedBelow = 0
+  /** Frames below this index are dropped as soon as they are not pinned. */
+  #expiredBelow = 0
+
+  constructor(ring: FrameRing) {
+    this.#ring = ring
+  }
+
+  /** Index of the oldest frame in memory, or Infinity if there is none. */
+  get first(): number {
+    return this.#first < this.#next ? this.#first : Number.POSITIVE_INFINITY
+  }
+
+  get pinnedFrom(): number {
+    return this.#pinnedFrom
+  }
+
+  /** Adds frames at the end. They replace all frames from the first one's index on. */
+  append(frames: readonly Frame[]): void {
+    const from = frames[0]!.header.index
+    if (from !== this.#next) this.#continueAt(from)
+    for (const frame of frames) this.#slots.push(frame)
+  }
+
+  clear(): void {
+    this.#continueAt(0)
+  }
+
+  /** Frames from `index` on must stay in memory. Infinity: none must. */
+  pinFrom(index: number): void {
+    this.#pinnedFrom = index
+    this.#dropExpired()
+  }
+
+  moveToRing(lastIndex: number): void {
+    const stop = Math.min(lastIndex + 1, this.#next)
+    for (let index = Math.max(this.#movedBelow, this.#first); index < stop; index++) {
+      const position = this.#ring.add(this, this.#view(index))
+      if (position === undefined) this.expire(index)
+      else this.#slots[index - this.#origin] = position
+      this.#movedBelow = index + 1
+    }
+  }
+
+  /** Drops the frames up to `lastIndex`; pinned ones when they are unpinned. */
+  expire(lastIndex: number): void {
+    this.#expiredBelow = Math.max(this.#expiredBelow, Math.min(lastIndex + 1, this.#next))
+    this.#dropExpired()
+  }
+
+  evict(index: number, position: number): void {
+    if (index < this.#first || this.#slots[index - this.#origin] !== position) return
+    if (index >= this.#pinnedFrom) this.#slots[index - this.#origin] = this.at(index)
+    this.expire(index)
+  }
+
+  at(index: number): Frame | undefined {
+    return this.slice(index, index + 1, 0)?.[0]
+  }
+
+  /** Frames [from, to) up to `bytesMax` bytes, at least one; null if `from` is not in memory. */
+  slice(from: number, to: number, bytesMax: number): readonly Frame[] | null {
+    const stop = Math.min(to, this.#next)
+    if (from < this.#first || from >= stop) return null
+    const frames: Frame[] = []
+    let copied = 0
+    for (let index = from, bytes = 0; index < stop; index++) {
+      const frame = this.#view(index)
+      bytes += frame.bytes.length
+      if (bytes > bytesMax && index > from) break
+      frames.push(frame)
+      if (frame !== this.#slots[index - this.#origin]) copied = frames.length
+    }
+    return copied === 0 ? frames : copyFrames(frames.slice(0, copied)).concat(frames.slice(copied))
+  }
+
+  /** Most readers are near the end, so it scans backwards. It bisects the ring if it can, and otherwise leaves it to the segments. */
+  search({ reached, rises }: Pick<FrameSearch, 'reached' | 'rises'>): TailMatch {
+    const scanFrom = Math.max(this.#first, rises ? this.#movedBelow : Math.min(this.#movedBelow, this.#pinnedFrom))
+    const from = rises ? this.#first : scanFrom
+    let found = this.#next
+    while (found > scanFrom && reached(this.#view(found - 1))) found--
+    for (let low = found > scanFrom ? found : from; low < found; ) {
+      const middle = Math.floor((low + found) / 2)
+      if (reached(this.#view(middle))) found = middle
+      else low = middle + 1
+    }
+    return { frame: this.at(found), searchedFrom: from < this.#next ? from : Number.POSITIVE_INFINITY }
+  }
+
+  get #next(): number {
+    return this.#origin + this.#slots.length
+  }
+
+  #view(index: number): Frame {
+    const slot = this.#slots[index - this.#origin]!
+    return typeof slot === 'number' ? this.#ring.view(slot) : slot
+  }
+
+  /** Makes `index` the next one. Earlier frames stay if they lead up to it. */
+  #continueAt(index: number): void {
+    if (index < this.#first || index > this.#next) {
+      this.#origin = index
+      this.#first = index
+    }
+    this.#slots.length = index - this.#origin
+    this.#movedBelow = Math.min(this.#movedBelow, index)
+    this.#expiredBelow = Math.min(this.#expiredBelow, index)
+  }
+
+  #dropExpired(): void {
+    const stop = Math.min(this.#expiredBelow, this.#pinnedFrom)
+    while (this.#first < stop) this.#slots[this.#first++ - this.#origin] = undefined
+    if (2 * (this.#first - this.#origin) <= this.#slots.length) return
+    this.#slots.splice(0, this.#first - this.#origin)
+    this.#origin = this.#first
+  }
+}
