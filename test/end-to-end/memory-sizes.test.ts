@@ -79,12 +79,31 @@ const KINDS: readonly (readonly [name: string, count: number, fill: Step])[] = [
   ['a reader', 500, readers],
 ]
 
-it.for(KINDS)('the account has about the real size of %s', async ([name, count, fill]) => {
-  using folder = temporaryFolder('memory')
-  const meter = join(folder.path, 'meter')
+/** Puts a meter into the node that starts next. @returns a function that measures the node's live bytes */
+function installMeter(folder: string): () => Promise<number> {
+  const meter = join(folder, 'meter')
   vi.stubEnv('NODE_OPTIONS', `--import=${new URL('memory-meter.ts', import.meta.url)}`)
   vi.stubEnv('MEMORY_METER', meter)
   onTestFinished(() => void vi.unstubAllEnvs())
+  return async () => Number(await readText(connect(meter)))
+}
+
+it('partitions keep no applied records outside the tail cache', async () => {
+  using folder = temporaryFolder('memory')
+  const liveBytes = installMeter(folder.path)
+  await using cluster = await startCluster({ nodes: 1, secure: false, settings: { 'storage.tailCacheBytesMax': 0 } })
+  await using client = cluster.connect(PATIENT)
+  const [partitions, value] = [100, 'x'.repeat(200_000)]
+  await client.topics.create('jobs', { partitions })
+  await jobs(client).append({ value })
+  const before = await liveBytes()
+  for (let partition = 0; partition < partitions; partition++) await jobs(client).append({ partition, value })
+  await expect.poll(liveBytes, { timeout: 20_000 }).toBeLessThan(before + (partitions * value.length) / 2)
+})
+
+it.for(KINDS)('the account has about the real size of %s', async ([name, count, fill]) => {
+  using folder = temporaryFolder('memory')
+  const liveBytes = installMeter(folder.path)
   await using cluster = await startCluster({ nodes: 1, secure: false, settings: { 'storage.tailCacheBytesMax': 0 } })
   await using client = cluster.connect(PATIENT)
   await client.topics.create('jobs', { partitions: PARTITIONS })
@@ -94,7 +113,7 @@ it.for(KINDS)('the account has about the real size of %s', async ([name, count, 
   await client.topics.create('large', { partitions: 1 })
   await client.topic('large', { value: text }).append({ value: 'x'.repeat(100_000) })
   const measure = async (): Promise<{ real: number; accounted: number }> => ({
-    real: Number(await readText(connect(meter))),
+    real: await liveBytes(),
     accounted: sumOf(await accountOf(cluster)),
   })
   // The first items also make the node compile code and allocate buffers.

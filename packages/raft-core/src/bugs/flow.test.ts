@@ -56,6 +56,17 @@ describe('flow', () => {
     expect(cluster.at(3).applied).toHaveLength(6)
   })
 
+  it('a lagging follower catches up although applied entries are not cached', () => {
+    const cluster = new TestCluster([1, 2, 3], { config: { ...PLAIN, cacheApplied: false } })
+    cluster.elect(1)
+    cluster.isolate(3)
+    for (let i = 0; i < 6; i++) cluster.propose(1, 'entry')
+    cluster.settle()
+    cluster.heal()
+    cluster.tick(1)
+    expect(cluster.at(3).applied).toHaveLength(6)
+  })
+
   it('the window is also limited in bytes', () => {
     const cluster = new TestCluster([1, 2, 3], { config: { ...PLAIN, inflightBytesMax: 10 } })
     const leader = cluster.elect(1)

@@ -40,6 +40,7 @@ export function handleStorageApplied<P>(s: GroupState<P>, m: StorageApplied<P>):
 function applied<P>(s: GroupState<P>, index: number, bytes: number): void {
   s.apply.appliedTo(index, bytes)
   s.log.configsAppliedTo(s.apply.applied)
+  if (!s.settings.cacheApplied) s.log.window.evict(Math.min(s.apply.applied, s.log.durable), 0)
   skipHoles(s)
   leaveJointWhenApplied(s)
 }

@@ -55,6 +55,8 @@ export interface RaftConfig {
    * Size of the durable entries that are kept in memory. Entries that are not durable are always kept. Default 4 MiB.
    */
   readonly cacheBytesMax?: number
+  /** Whether applied entries stay in that cache for lagging followers. Otherwise the host fetches them. Default true. */
+  readonly cacheApplied?: boolean
   /** Reads waiting for the first commit of the term. Default 1,024. */
   readonly pendingReadsMax?: number
   /** Size of the entries that the core creates itself, for byte limits. Default 0. */

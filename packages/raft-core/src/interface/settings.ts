@@ -24,6 +24,7 @@ export interface Settings {
   readonly uncommittedBytesMax: number
   readonly applyingBytesMax: number
   readonly cacheBytesMax: number
+  readonly cacheApplied: boolean
   readonly pendingReadsMax: number
   readonly ownEntryBytes: number
   readonly trace: ((event: TraceEvent) => void) | undefined
@@ -51,6 +52,7 @@ export const DEFAULTS: Omit<Settings, 'id' | 'trace'> = {
   uncommittedBytesMax: 64 * MiB,
   applyingBytesMax: 16 * MiB,
   cacheBytesMax: 4 * MiB,
+  cacheApplied: true,
   pendingReadsMax: 1_024,
   ownEntryBytes: 0,
 }

@@ -42,6 +42,7 @@ export class RandomSchedule {
         preVote: this.#random(4) > 0,
         checkQuorum: this.#random(4) > 0,
         cacheBytesMax: this.#random(60),
+        cacheApplied: seed % 2 === 0,
         messageBytesMax: 1 + this.#random(60),
         inflightMessagesMax: 1 + this.#random(4),
         inflightBytesMax: this.#random(3) === 0 ? 0 : 1 + this.#random(80),

@@ -33,7 +33,7 @@ const OUTPUTS_IN_A_ROW_MAX = 32
 const OWN_ENTRY_BYTES = frameBytes(0)
 
 /**
- * Durable entries that the core of each group keeps. What it needs beyond that comes from the log's cache, which has one
+ * Durable entries that the core of each group keeps until they are applied. Others come from the log's cache, which has one
  * budget for all groups.
  */
 const CORE_CACHE_BYTES_MAX = 256 * 1024
@@ -61,6 +61,7 @@ export class GroupStepper {
       finalizeChanges: true,
       ownEntryBytes: OWN_ENTRY_BYTES,
       cacheBytesMax: CORE_CACHE_BYTES_MAX,
+      cacheApplied: false,
       trace: event => {
         if (event.type === 'certain') this.#storage.certain()
         else if (event.type === 'entryMissed') replica.repair.missed()
