@@ -12,6 +12,8 @@ const GROWTH_BYTES_MAX = 24 * 1_048_576
 const INTERVAL_MS = { min: 10, max: 320 }
 
 export function sweepYoungBuffers(): void {
+  // After a burst, V8 would allocate writes and messages as old objects, which keep their buffers until a full collection.
+  setFlagsFromString('--no-allocation-site-pretenuring')
   setFlagsFromString('--expose-gc')
   const collect: (options: { type: 'minor' }) => void = runInNewContext('gc')
   let lastBytes = 0

@@ -97,7 +97,8 @@ export class ProducerTable {
       timestamp: header.timestamp,
     }
     const batches = known === undefined ? [batch] : successors(key, known, batch, header)
-    this.#entries.delete(key)
+    // Emptying a map reallocates its table, in the old generation.
+    if (this.#entries.size > 1) this.#entries.delete(key)
     this.#entries.set(key, { epoch: header.producerEpoch, batches, lastIndex: header.index })
     this.#changed.add(key)
     if (this.#entries.size > this.#producersMax) this.#forgetOldest()
