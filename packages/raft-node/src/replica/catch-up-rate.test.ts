@@ -4,7 +4,7 @@ import { GroupMembers } from '../group/group-members.ts'
 import { replicaOn, TestCluster } from '../testing/test-cluster.ts'
 
 const ENTRIES = 40
-/** More than the core keeps in memory for all of them. */
+/** All entries together are a backlog. */
 const TEXT = 'x'.repeat(20_000)
 
 let c: TestCluster
@@ -29,4 +29,14 @@ test('a new replica gets old entries at a limited rate, and one that was down ge
   await vi.waitUntil(() => c.machine(4).entries.length === ENTRIES, { timeout: 20_000 })
   const bytes = after.mock.calls.reduce((sum, [size]) => sum + size, 0)
   expect(bytes).toBeGreaterThan((ENTRIES * TEXT.length) / 4)
+})
+
+test('a new replica that lacks only a few entries does not wait for other transfers', async () => {
+  const after = vi.spyOn(RateLimit.prototype, 'after')
+  c = await TestCluster.start({})
+  await c.append(TEXT)
+  await c.startNode(4)
+  await new GroupMembers(c.handle(await c.leader())).addVoter({ replica: replicaOn(4), node: 4 })
+  await vi.waitUntil(() => c.machine(4).entries.length === 1, { timeout: 20_000 })
+  expect(after.mock.calls.filter(([bytes]) => bytes >= TEXT.length)).toEqual([])
 })

@@ -25,6 +25,9 @@ import type { GroupReplica } from './group-replica.ts'
 
 export type Responses = readonly Message<EntryPayload>[]
 
+/** A learner that lacks no more bypasses the rate limit. It would otherwise always lag by the time that it waits there. */
+const CAUGHT_UP_BYTES_MAX = 256 * 1024
+
 export class GroupStorage {
   /** Base of the log as the core knows it. */
   baseIndex: LogIndex
@@ -198,13 +201,12 @@ export class GroupStorage {
   }
 
   #fetched(request: FetchRequest, frames: readonly Frame[]): void {
-    if (request.purpose !== 'send' || !this.#isLearner(request.peer)) {
-      this.#handOver(request, frames)
-      return
-    }
-    // A new replica may have to get a large log: what clients append must not wait behind that.
     const bytes = frames.reduce((sum, frame) => sum + frame.bytes.length, 0)
-    this.#replica.services.snapshots.rate.after(bytes, () => this.#handOver(request, frames))
+    const isBacklog = bytes > CAUGHT_UP_BYTES_MAX || frames.length < request.to - request.from
+    // A new replica may have to get a large log: what clients append must not wait behind that.
+    if (isBacklog && request.purpose === 'send' && this.#isLearner(request.peer))
+      this.#replica.services.snapshots.rate.after(bytes, () => this.#handOver(request, frames))
+    else this.#handOver(request, frames)
   }
 
   #handOver(request: FetchRequest, frames: readonly Frame[]): void {
