@@ -20,7 +20,7 @@ async function startWithLaggingFollower(partitions: number) {
     (_, to, { group, message }) => group !== replica.group || to !== 3 || message.type !== 'append',
   )
   await orders.append({ partition: 0, value: 'b' })
-  return { leaderUrl: url, followerUrl: nodes[2]!.url, replica }
+  return { leaderUrl: url, followerUrl: nodes[2]!.url, replica, topics: nodes[2]!.topics }
 }
 
 async function readThrough(...urls: string[]) {
@@ -46,3 +46,13 @@ test.for([1, 16])(
     expect(await readThrough(followerUrl, leaderUrl)).toEqual(['a', 'b'])
   },
 )
+
+test('a partition that fails does not starve a lagging one in the same stream', async () => {
+  const { followerUrl, topics } = await startWithLaggingFollower(16)
+  const failing = await vi.waitUntil(() => topics.partition('orders', 1), { timeout: 20_000 })
+  vi.spyOn(failing, 'leaderNode', 'get').mockReturnValue(0)
+  vi.spyOn(failing, 'readBarrier').mockRejectedValue(new Error('no leader'))
+  await using client = connect(followerUrl, { routing: 'any' })
+  const read = client.topic('orders', { value: text }).read({ from: 'earliest', live: true })
+  expect((await read[Symbol.asyncIterator]().next()).value).toMatchObject({ partition: 0 })
+})

@@ -12,21 +12,24 @@ const CONFIRM_MS = 1_000
  * Resolves when a majority has confirmed the partition's leader, and everything that was committed before the call
  * is applied here; at once in a partition that has halted.
  *
- * @throws MillraceError NO_LEADER if no majority confirms it within a second
+ * @throws MillraceError NO_LEADER if no majority confirms it within `limitMs`, by default a second
  */
-export function confirmLeadership(partition: Partition): Promise<void> {
-  return confirmLeaderships([partition])
+export function confirmLeadership(partition: Partition, limitMs?: number): Promise<void> {
+  return confirmLeaderships([partition], limitMs)
 }
 
 /** The same for several partitions, whose confirmations travel together. */
-export async function confirmLeaderships(partitions: readonly Partition[]): Promise<void> {
+export async function confirmLeaderships(
+  partitions: readonly Partition[],
+  limitMs: number = CONFIRM_MS,
+): Promise<void> {
   const open = new Set(partitions.filter(({ halt }) => halt === undefined))
   if (open.size === 0) return
   const confirmations = [...open].map(async partition => {
     await partition.readBarrier()
     open.delete(partition)
   })
-  await within(CONFIRM_MS, Promise.all(confirmations))
+  await within(limitMs, Promise.all(confirmations))
   const [unconfirmed] = open
   if (unconfirmed === undefined) return
   throw new MillraceError(

@@ -26,6 +26,8 @@ type ReadContext = Pick<BrokerContext, 'topics' | 'directory' | 'nodeId'>
 const LEADERLESS_MS = 30_000
 /** How often a waiting read checks whether this node may still serve it. */
 const LEADING_CHECK_MS = 500
+/** A follower must forward a read well within the second after which the SDK reopens a stream with a failed partition. */
+const FOLLOWER_WAIT_MS = 250
 
 /**
  * Opens the read. Without `anyReplica`, or with `linearizable`, it includes everything that was acknowledged before the call.
@@ -41,7 +43,8 @@ export async function openPartitionRead(
   mayServe()
   // Another replica may have given the reader records that this one has not applied yet.
   const mayBeBehind = options.from.type === 'offset' && options.from.offset > partition.highWatermark
-  if (!options.anyReplica || options.linearizable || mayBeBehind) await confirmLeadership(partition)
+  if (options.linearizable && !partition.leading) await confirmLeadership(partition, FOLLOWER_WAIT_MS)
+  else if (!options.anyReplica || options.linearizable || mayBeBehind) await confirmLeadership(partition)
   const { key } = options
   if (key !== undefined) await checkIndex(partition, key)
   const highWatermark = endOffset(partition)
