@@ -212,8 +212,8 @@ export interface GroupLog {
    *
    * @param upTo for a hole that is too long to be held in memory, and is patched from its beginning in parts: the
    *   position of the log after the last of `frames`. The caller must have checked that the chain runs from the entry
-   *   before the hole through this position to the hole's last entry; otherwise the frames could belong to another
-   *   history. Default: the hole's last entry
+   *   before the hole through this position to the hole's last entry, or that both logs are committed up to it;
+   *   otherwise the frames could belong to another history. Default: the hole's last entry
    * @returns true: the frames are durable and will be read from now on; false: they do not fill a hole, and nothing was
    *   changed
    */

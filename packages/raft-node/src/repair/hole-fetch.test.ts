@@ -6,7 +6,7 @@ import { plainBody } from '../group/entry-frame.ts'
 import { birthRecord } from '../group/initial-record.ts'
 import type { FrameAnswer } from '../peers/frame-calls.ts'
 import { configurationOf } from '../testing/test-cluster.ts'
-import { fetchHole, type HoleFetchOptions, type HoleSource } from './hole-fetch.ts'
+import { fetchCommittedPart, fetchHole, type HoleFetchOptions, type HoleSource } from './hole-fetch.ts'
 
 const GROUP = 7
 const PAYLOAD_BYTES = 1_000
@@ -115,6 +115,18 @@ describe('a hole', () => {
       expect(patched).toEqual([])
       expect(ranges(log)).toEqual([[11, 30]])
     }
+  })
+
+  test.each([
+    [10, 11],
+    [20, 21],
+    [30, 11],
+  ])('whose end the leader lacks, committed up to %i, begins at %i afterwards', async (commit, first) => {
+    const { log, frames } = await damagedLog()
+    const leader = peerWith([...frames.slice(0, 19), ...framesAfter(positionAfter(frames[18]!), 20, 99, 3)])
+    const source: HoleSource = { ask: request => leader.ask({ ...request, bytesMax: 4 * PAYLOAD_BYTES }) }
+    await fetchCommittedPart({ log, source, patched: () => undefined }, log.holes[0]!, commit)
+    expect(ranges(log)).toEqual([[first, 30]])
   })
 
   test('is not touched by frames that do not join its start', async () => {

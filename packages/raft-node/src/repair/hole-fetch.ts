@@ -1,11 +1,12 @@
 /**
  * Fetches the frames of a hole from one peer into the log.
  *
- * Frames are accepted only where they join the chain on both sides, and memory holds one part of a hole at a time. For a long
+ * Frames must join the chain on both sides, or be known as committed. Memory holds one part of a hole at a time. For a long
  * hole the chain is first followed to the other side without keeping a frame, noting where the parts end. Then the frames are
  * fetched again and patched part by part, each up to a position that is known to be in the chain.
  */
 import { frameMisfit, type GroupLog, type Hole, type LogPosition, positionAfter } from '@millrace/log-store'
+import type { LogIndex } from '@millrace/raft-core'
 import type { Frame } from '@millrace/record'
 import { FETCH_PIECE_BYTES_MAX, type FrameAnswer, type FrameRefusal, type FrameRequest } from '../peers/frame-calls.ts'
 
@@ -42,6 +43,25 @@ export async function fetchHole(options: HoleFetchOptions, hole: Hole): Promise<
     before = end
   }
   return 'repaired'
+}
+
+/**
+ * Fills a hole up to `commit`. The rest may be uncommitted entries that no peer has, which the leader can replace only afterwards.
+ * The source must be the leader: no chain proves these frames, but a leader's log has every committed entry.
+ *
+ * @param commit the log as it is stored is committed up to this index
+ * @throws as {@link fetchHole}
+ */
+export async function fetchCommittedPart(options: HoleFetchOptions, hole: Hole, commit: LogIndex): Promise<void> {
+  if (commit >= hole.last.index) return
+  // No entry has term 0, so the peer answers only if it has committed that index too.
+  const last = { index: commit, term: 0, chain: 0 }
+  for (let at = hole.before; at.index < commit; ) {
+    const answer = await options.source.ask({ first: at.index + 1, last, bytesMax: FETCH_PIECE_BYTES_MAX })
+    if (answer.status !== 'frames' || answer.frames.length === 0) return
+    at = positionAfter(answer.frames.at(-1)!)
+    if (!(await patch(options, hole, answer.frames, at))) return
+  }
 }
 
 interface Walk {

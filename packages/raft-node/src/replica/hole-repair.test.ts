@@ -374,3 +374,21 @@ test('with the same range damaged on all replicas the group goes on, and reads o
   await c.append('d')
   expect(c.handle(leader)).toMatchObject({ leading: true, term })
 })
+
+test('a hole with committed and replaced entries is repaired up to the commit index, and then replaced', async () => {
+  const { c, damage } = await memoryCluster({ timing: { ...FAST, electionTimeoutMinMs: 2_000 } })
+  for (let i = 0; i < 3; i++) await c.append(`committed ${i}`)
+  const old = await c.leader()
+  c.network.isolate(old)
+  const { log } = c.handle(old)
+  const commit = log.end.index
+  for (let i = 0; i < 3; i++) propose(c.handle(old), `lost ${i}`)
+  await until('the old leader has stored them', () => log.durable.index === commit + 3)
+  await damage(old, commit - 1, commit + 2)
+  c.network.heal()
+  await c.append('kept')
+  await c.startNode(old)
+  expect((await c.converged(4)).join()).not.toContain('lost')
+  expect(await repaired(c, old)).toMatchObject({ framesRepaired: 2 })
+  await expectEqualLogs(c, c.nodeIds)
+})

@@ -2,8 +2,7 @@
  * Repairs the log of one replica from its peers, for as long as the log has holes.
  *
  * Needs no leader: every other replica whose node is connected is asked in turn. Where none can help they are asked again, ever
- * more rarely, and at once when a node comes back. The log is changed only by patches, which the store accepts only
- * where they join on both sides.
+ * more rarely, and at once when a node comes back. The log is changed only by patches, which restore the entries that it had.
  */
 import type { GroupLog, LogPosition } from '@millrace/log-store'
 import type { HoleRange, LogIndex, ReplicaId } from '@millrace/raft-core'
@@ -11,7 +10,7 @@ import { type Frame, FrameKind, framePayload } from '@millrace/record'
 import { decodeGroupConfiguration } from '../group/configuration-codec.ts'
 import type { GroupDamage } from '../group/group-handle.ts'
 import type { FrameAnswer, FrameRequest } from '../peers/frame-calls.ts'
-import { type FetchEnd, fetchHole } from '../repair/hole-fetch.ts'
+import { type FetchEnd, fetchCommittedPart, fetchHole } from '../repair/hole-fetch.ts'
 import type { GroupReplica } from './group-replica.ts'
 
 /** Pauses between two rounds of all peers. */
@@ -188,13 +187,18 @@ export class HoleRepair {
   }
 
   async #fetch(replica: ReplicaId, node: number, hole: Parameters<typeof fetchHole>[1]): Promise<FetchEnd> {
-    const { storedLog: log, services } = this.#replica
+    const { storedLog: log, services, stepper } = this.#replica
     if (!services.isConnected(node)) return 'absent'
     const source = {
       ask: (request: Pick<FrameRequest, 'first' | 'last' | 'bytesMax'>) => this.#ask(replica, node, request),
     }
+    const options = { log, source, patched: (frames: readonly Frame[]) => this.#patched(node, frames) }
     try {
-      return await fetchHole({ log, source, patched: frames => this.#patched(node, frames) }, hole)
+      const end = await fetchHole(options, hole)
+      const leaderLacksEnd = node === this.#replica.leaderNode && (end === 'differs' || end === 'absent')
+      // While a write or a snapshot is pending, the commit index may refer to other entries than the stored ones.
+      if (leaderLacksEnd && stepper.idle) await fetchCommittedPart(options, hole, stepper.commit)
+      return end
     } catch (error) {
       if (!this.#closed) {
         this.#replica.reportOnce('warn', `node ${node} did not help to repair ${textOf(hole)}: ${String(error)}`)
