@@ -6,6 +6,7 @@ import type { NodeProcess } from '../../end-to-end/testkit.ts'
 import type { ClusterEvent } from '../base/parts.ts'
 import { readRecords, WAIT_MS } from '../base/records.ts'
 import { type Stage, until } from '../base/stage.ts'
+import { KEY_COUNT } from '../programs/keys.ts'
 
 /** Changes the file of a node's settings, for its next start. */
 export function changeSettings<T>({ layout }: NodeProcess, change: (settings: T) => void): void {
@@ -46,7 +47,8 @@ export const damagedRange: ClusterEvent = async (stage, programs) => {
   await stage.cluster.processes.stop(WAIT_MS)
   const toMs = Date.now()
   await stage.cluster.processes.start()
-  await programs.progress()
+  // Each key needs a newer record, since a look-up rightly fails if the key's newest record is damaged.
+  await Promise.all([programs.progress(), programs.progress(KEY_COUNT, ['keys'])])
   await stage.cluster.processes.stop(WAIT_MS)
   for (const { layout } of stage.cluster.nodes) damage(layout.dataDir, names)
   await stage.cluster.processes.start()

@@ -7,13 +7,16 @@ import { type Finding, finding } from '../base/findings.ts'
 import type { Feature } from '../base/program.ts'
 import { named, type StoredRecord } from '../base/records.ts'
 
+/** Each round writes the next of so many keys. */
+export const KEY_COUNT = 7
+
 export const keys: Feature = async program => {
   const { ledger } = program
   const topic = await program.createTopic('accounts', true)
   const newest = new Map<string, string>()
 
   program.repeat('conditional appends', async number => {
-    const key = `key-${number % 7}`
+    const key = `key-${number % KEY_COUNT}`
     const [last, known] = [await topic.latest(key), newest.get(key)]
     if (known !== undefined && last?.value.name !== known)
       program.findings.push(
