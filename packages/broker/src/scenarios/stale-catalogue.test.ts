@@ -226,3 +226,11 @@ test('a replica that is behind does not call the position of a reader out of ran
   await expect.poll(() => open(1)).toMatchObject({ startOffset: 1 })
   await expect(open(2)).rejects.toMatchObject({ code: 'OFFSET_OUT_OF_RANGE' })
 })
+
+test('a leader that no majority confirms does not call an offset out of range', async () => {
+  await first.cluster.lead('orders', 0, 3)
+  const trim = () => third.context.call(TopicService.method.trimPartition, { topic: 'orders', beforeOffset: 1n })
+  await expect(trim()).rejects.toMatchObject({ code: 'OFFSET_OUT_OF_RANGE' })
+  vi.spyOn(third.topics.partition('orders', 0)!, 'readBarrier').mockRejectedValue(new Error('deposed'))
+  await expect(trim()).rejects.toMatchObject({ code: 'NO_LEADER', retryable: true })
+})

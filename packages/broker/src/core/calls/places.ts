@@ -9,6 +9,7 @@ import { within } from '../../base/support/timing.ts'
 import { levelHasRisen } from '../catalogue/level-rise.ts'
 import { localPartition } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
+import { confirmLeadership } from '../cluster/leader-confirmation.ts'
 import type {
   HandledCall,
   Handler,
@@ -74,13 +75,29 @@ export function onPartitionLeaders<M extends DescMethodUnary>(
           partition,
           forwarded: call.forwarded,
           isRead,
-          here: local => handle(context, local, own, call),
+          here: local => withConfirmedRange(local, () => handle(context, local, own, call)),
           there: leader => call.pass(leader, own, { isBackground }),
         })
       return isBackground ? attempt() : whileLeaderMoves(context, call, attempt)
     })
     return join(answers)
   })
+}
+
+/** Only a confirmed leader may call an offset out of range: a deposed one lacks its successor's records. */
+async function withConfirmedRange<T>(partition: Partition, handle: () => Promise<T>): Promise<T> {
+  const { term } = partition
+  try {
+    return await handle()
+  } catch (error) {
+    if (!(error instanceof MillraceError && error.code === 'OFFSET_OUT_OF_RANGE')) throw error
+    await confirmLeadership(partition)
+    if (partition.term === term) throw error
+    throw new MillraceError(
+      'NO_LEADER',
+      `the leader of ${partition.topic}/${partition.partition} has changed; try again`,
+    )
+  }
 }
 
 /**

@@ -4,10 +4,10 @@ import { type LogService, type PartitionOffsets, PartitionOffsetsSchema } from '
 import { MillraceError } from '@millrace/record'
 import type { Partition } from '@millrace/topics'
 import { checkPartition, findTopic } from '../catalogue/topic-lookup.ts'
+import { confirmLeadership } from '../cluster/leader-confirmation.ts'
 import type { PartitionMethod } from '../cluster/node-call.ts'
 import { endOffset } from '../cluster/serves-reads.ts'
 import { controlIn } from './control-records.ts'
-import { confirmLeadership } from './leader-confirmation.ts'
 
 /** Without partitions in the request: all. */
 export const listOffsets: PartitionMethod<typeof LogService.method.listOffsets> = {

@@ -16,8 +16,8 @@ import { decodeStreamState, type Partition, type ReadResult } from '@millrace/to
 import { giveWay } from '../../base/support/give-way.ts'
 import { mapSomeAtOnce } from '../../base/support/some-at-once.ts'
 import { checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
+import { confirmLeaderships } from '../../core/cluster/leader-confirmation.ts'
 import type { LeaderWiseRead } from '../../core/cluster/node-call.ts'
-import { confirmLeaderships } from '../../core/read/leader-confirmation.ts'
 
 const PARTITIONS_AT_ONCE = 4
 const READ_BYTES_MAX = 262_144

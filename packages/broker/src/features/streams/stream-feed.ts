@@ -10,7 +10,7 @@ import { performance } from '@millrace/record/real-timers'
 import { decodeStreamState, isPacked, retainable, type StreamNote, type TopicInfo } from '@millrace/topics'
 import { isPlacedHere } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
-import { confirmLeadership } from '../../core/read/leader-confirmation.ts'
+import { confirmLeadership } from '../../core/cluster/leader-confirmation.ts'
 import { openRead } from '../../core/read/leader-read.ts'
 
 export interface HeardRecord {

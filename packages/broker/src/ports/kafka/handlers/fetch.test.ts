@@ -26,16 +26,17 @@ async function append(partition: number, batches: number): Promise<void> {
   for (let i = 0; i < batches; i++) await node.cluster.appendUntilStored('demo', partition, batch)
 }
 
-/** Reads both partitions from their beginning. @returns for each of them, how many batches came, and the error */
+/** Reads both partitions. @returns for each of them, how many batches came, and the error */
 async function fetched(
   minBatches: number,
   partitionMaxBatches: number,
   signal: AbortSignal = node.stop.signal,
+  fetchOffset = 0,
 ): Promise<readonly (readonly [batches: number, error: KafkaError])[]> {
   const partitions = [0, 1].map(partition => ({
     partition,
     currentLeaderEpoch: -1,
-    fetchOffset: 0,
+    fetchOffset,
     lastFetchedEpoch: -1,
     logStartOffset: -1,
     partitionMaxBytes: (partitionMaxBatches + 0.5) * BATCH_BYTES,
@@ -120,4 +121,13 @@ test('records that are sent count as read, and those that did not fit do not', a
   await fetched(1, 2)
   const { recordsRead, bytesRead } = node.context.counters
   expect([recordsRead, Math.floor(bytesRead / BATCH_BYTES)]).toEqual([3, 3])
+})
+
+test('only a confirmed leader calls an offset beyond its end out of range', async () => {
+  for (const partition of [0, 1]) await append(partition, 1)
+  vi.spyOn(node.topics.partition('demo', 1)!, 'readBarrier').mockRejectedValue(new Error('deposed'))
+  expect(await fetched(1, 1, node.stop.signal, 2)).toEqual([
+    [0, KafkaError.OFFSET_OUT_OF_RANGE],
+    [0, KafkaError.NOT_LEADER_OR_FOLLOWER],
+  ])
 })

@@ -3,6 +3,7 @@ import { type APIS, KafkaError, type MessageOf } from '@millrace/kafka'
 import { Permission } from '@millrace/proto'
 import { performance } from '@millrace/record/real-timers'
 import type { Partition } from '@millrace/topics'
+import { confirmLeadership } from '../../../core/cluster/leader-confirmation.ts'
 import { newRecords } from '../../../core/read/new-records.ts'
 import { startOffset } from '../../../core/read/start-position.ts'
 import { Effort, ITEM_COST_BYTES } from '../effort.ts'
@@ -65,6 +66,8 @@ class Reads {
   /** A partition that is named several times is read for the first of them. */
   readonly #open = new Map<Partition, PartitionFetch>()
   #hasError = false
+  readonly #confirmed = new Set<Partition>()
+  #confirmation: Promise<void> = Promise.resolve()
 
   constructor(call: KafkaCall) {
     this.#call = call
@@ -90,6 +93,8 @@ class Reads {
     try {
       if (name === undefined) throw UNKNOWN_ID
       const partition = await this.#named.partition(name, wanted.partition)
+      // A deposed leader lacks its successor's records, and a client resets an offset that is called out of range.
+      if (wanted.fetchOffset > partition.highWatermark) await this.#confirm(partition)
       await startOffset(partition, { type: 'offset', offset: wanted.fetchOffset })
       const read = new PartitionFetch(wanted, partition)
       if (!this.#open.has(partition)) this.#open.set(partition, read)
@@ -98,6 +103,14 @@ class Reads {
       this.#hasError = true
       return new PartitionFetch(wanted, undefined).fail(error)
     }
+  }
+
+  /** Confirms each partition once. After a failure all others fail too, so a request waits for at most one timeout. */
+  #confirm(partition: Partition): Promise<void> {
+    if (!this.#confirmed.has(partition))
+      this.#confirmation = this.#confirmation.then(() => confirmLeadership(partition))
+    this.#confirmed.add(partition)
+    return this.#confirmation
   }
 
   /** Whether the client has to hear something at once, or waiting would add nothing. */
