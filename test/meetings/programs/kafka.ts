@@ -17,10 +17,14 @@ export const kafka: Feature = async program => {
   await program.createTopic(TOPIC)
   const received = new Set<string>()
   const committed = new Map<string, Span & { readonly partition: number }>()
+  // kafkajs keeps its position in a partition that a new topic lacks, and uses it when that partition is added much later.
+  const positionTimes = new Map<number, number>()
   // A consumer whose offset is out of range starts the partition again. kafkajs reports that only in its log.
   const client = stage.kafka(undefined, ({ message, partition }) => {
     if (!message.startsWith('Offset out of range')) return
-    program.findings.push(finding('OFFSET_OUT_OF_RANGE', `the consumer has reset partition ${partition}`))
+    const span = since(positionTimes.get(partition) ?? Date.now())
+    positionTimes.delete(partition)
+    program.findings.push(finding('OFFSET_OUT_OF_RANGE', `the consumer has reset partition ${partition}`, span))
     for (const [name, commit] of committed) if (commit.partition === partition) committed.delete(name)
   })
 
@@ -51,6 +55,7 @@ export const kafka: Feature = async program => {
       async eachMessage({ partition, message }) {
         const { name }: Value = JSON.parse(String(message.value))
         const [fromMs, commit] = [Date.now(), committed.get(name)]
+        positionTimes.set(partition, fromMs)
         if (commit !== undefined && commit.toMs >= Math.min(...fetchStarts.values())) return
         if (commit !== undefined) program.findings.push(finding('repeated', `${name} came after its commit`, commit))
         received.add(name)
