@@ -124,7 +124,13 @@ function withSlashes(id) {
 }
 
 /** Modules of the command that are started by their names: processes and worker threads. */
-const PROGRAMS = ['main', 'process/lifeline-thread', 'tour/consumer-process', 'tour/producer-process']
+const PROGRAMS = [
+  'main',
+  'process/fold-thread',
+  'process/lifeline-thread',
+  'tour/consumer-process',
+  'tour/producer-process',
+]
 
 /**
  * The `millrace` command as a few files instead of nearly a thousand, since finding and reading those is half of the time in

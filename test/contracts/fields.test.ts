@@ -66,9 +66,10 @@ function expectInReference(name: string, field: Field, meaning: string): void {
 
 describe('settings of a topic', () => {
   const limits = { partitions: 5, replication: 1, retentionMs: 7_200_000, retentionBytes: 3_145_728 }
-  const keyed = { keys: true, cleanupPolicy: 'compact,delete' } as const
-  const samples: Required<TopicSettings> = { ...limits, ...keyed, retention: 'consumed' }
-  beforeAll(() => client.topics.create('limited', { ...limits, ...keyed }))
+  const keyed = { keys: true, cleanupPolicy: 'compact,delete', keep: 'latest' } as const
+  const times = { tombstoneRetentionMs: 10_800_000, compactionLagMs: 300_000 }
+  const samples: Required<TopicSettings> = { ...limits, ...keyed, ...times, retention: 'consumed' }
+  beforeAll(() => client.topics.create('limited', { ...limits, ...keyed, ...times }))
 
   test.each(Object.entries(TOPIC_FIELDS))('%s', async (name, field) => {
     const topic = name === 'retention' ? 'jobs' : 'limited'
@@ -85,7 +86,9 @@ describe('settings of a topic', () => {
     )
     const [summary = ''] = (await millrace('topics', 'describe', topic)).split('\n')
     expect(summary.replace('3.0 MiB', '3MiB')).toMatch(new RegExp(`\\b${written(field, value)}\\b`))
-    expect(await millrace('topics', 'list')).toMatch(new RegExp(`^${topic} .*\\b${written(field, value)}\\b`, 'm'))
+    // The table has no columns for the times of compaction.
+    if (!(name in times))
+      expect(await millrace('topics', 'list')).toMatch(new RegExp(`^${topic} .*\\b${written(field, value)}\\b`, 'm'))
     await expect(client.topics.create(topic, { partitions: 9 })).rejects.toThrow(
       new RegExp(`exists with another configuration: .*\\b${value}\\b`),
     )
@@ -123,7 +126,7 @@ describe('settings of a topic', () => {
     expect(described).toContain('every record is kept (not in effect: kept 7d)')
     expect(described).toMatch(/^schemas grows without limit/m)
     expect(await millrace('cluster', 'status')).toMatch(/^schemas grows without limit/m)
-    expect(await millrace('topics', 'list')).toMatch(/^schemas +1 +1 +none +0 +false +compact$/m)
+    expect(await millrace('topics', 'list')).toMatch(/^schemas +1 +1 +none +0 +false +compact +all$/m)
   })
 })
 

@@ -87,6 +87,7 @@ function callsOf(own: string): Calls {
     ['ConsoleService/ListNextScheduled', { topic: own, partition: 2 }],
     ['ConsoleService/RetryNow', group],
     ['LogService/FindIds', { topic: own, partition: 1, from: 0 }, forNodes],
+    ['ClusterService/ReadKept', { group: '0' }, isSecure ? forNodes : 'not_found'],
     ['GroupService/FinishTake', { member: '1' }, forNodes],
     ['GroupService/OpenKeys', { ...group, partition: 1, keys: [7] }, forNodes],
     [
@@ -167,6 +168,7 @@ const NEWER = [
   'LogService/FindUnfinished',
   'LogService/ListScheduled',
   'LogService/FindIds',
+  'ClusterService/ReadKept',
   'LogService/Latest',
   'AccessService/NoteUses',
   'AccessService/ReadmitAccount',

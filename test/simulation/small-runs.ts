@@ -16,6 +16,7 @@ const TITLES: Readonly<Record<SmallSimulation, string>> = {
   schedules: 'scheduled records',
   repeats: 'rules of scheduled records',
   keys: 'keys',
+  compaction: 'compaction',
   streams: 'streams',
   results: 'results',
   'result-copies': 'copies of results',

@@ -35,6 +35,7 @@ export const SMALL_SIMULATIONS = [
   'flows',
   'flow-ids',
   'mixed',
+  'compaction',
   'changes',
   'elections',
 ] as const

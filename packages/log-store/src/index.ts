@@ -18,6 +18,10 @@ export {
   errnoOf,
   isOutOfFiles,
   lacksSpace,
+  listIfThere,
+  readWhole,
+  removeIfThere,
+  replaceWhole,
   retryOutOfFiles,
   spaceLack,
 } from './disk/disk.ts'

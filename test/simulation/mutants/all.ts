@@ -1,6 +1,7 @@
 /** All defects that the simulator must find. */
 import { APPENDS } from './appends.ts'
 import { CHANGES } from './changes.ts'
+import { COMPACTION } from './compaction.ts'
 import { CONSUMERS } from './consumers.ts'
 import { ELECTION } from './election.ts'
 import { FLOW_IDS } from './flow-ids.ts'
@@ -38,6 +39,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SCHEDULES,
   ...REPEATS,
   ...KEYS,
+  ...COMPACTION,
   ...STREAMS,
   ...RESULTS,
   ...JOB_ENDS,

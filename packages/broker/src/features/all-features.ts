@@ -1,6 +1,7 @@
 /** The one list of the broker's features. Calls, limits, metrics, node state, restore and recovery are assembled from it. */
 import type { RestoreRule } from '@millrace/topics/offline'
 import type { BrokerContext, FeatureStates } from '../core/cluster/broker-context.ts'
+import { COMPACTION } from './compaction/feature.ts'
 import { CONSOLE } from './console/feature.ts'
 import type { BrokerFeature } from './contract/broker-feature.ts'
 import { GROUPS } from './groups/feature.ts'
@@ -12,6 +13,7 @@ import { STREAMS } from './streams/feature.ts'
 /** A feature may import those before it. The order is also that of the metrics, and determines the order of restored entries. */
 export const FEATURES_BY_NAME: { readonly [Name in keyof FeatureStates]: BrokerFeature<Name> } = {
   keys: KEYS,
+  compaction: COMPACTION,
   schedules: SCHEDULES,
   results: RESULTS,
   streams: STREAMS,

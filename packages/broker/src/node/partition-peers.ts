@@ -4,6 +4,7 @@ import type { PartitionPeers } from '@millrace/topics'
 import { appendAsNode } from '../core/append/append-as-node.ts'
 import { askIds } from '../core/append/find-ids.ts'
 import type { BrokerContext } from '../core/cluster/broker-context.ts'
+import { askKept } from '../features/compaction/read-kept.ts'
 import { askOpenKeys } from '../features/groups/open-keys.ts'
 import { askKeys } from '../features/keys/find-keys.ts'
 import { sendCloseJobs, sendJobsReport, sendTransfer } from '../features/results/outbox-calls.ts'
@@ -20,5 +21,6 @@ export function partitionPeers(context: () => BrokerContext): PartitionPeers {
     transfer: request => sendTransfer(context(), request),
     reportJobs: request => sendJobsReport(context(), request),
     closeJobs: request => sendCloseJobs(context(), request),
+    readKept: (node, request) => askKept(context(), node, request),
   }
 }

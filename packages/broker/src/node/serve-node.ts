@@ -39,6 +39,8 @@ export interface ServeHooks {
   readonly signal?: AbortSignal | undefined
   /** Default: pino on stdout at `log.level`. */
   readonly log?: Logger | undefined
+  /** The module of the worker thread for compaction, which the command provides. Default: the node's thread compacts. */
+  readonly foldThread?: URL | undefined
 }
 
 /**
@@ -47,7 +49,7 @@ export interface ServeHooks {
  * @throws StartError with a message of one line; nothing is open or changed then. The reason of `hooks.signal`
  */
 export async function serveNode(config: NodeConfig, hooks: ServeHooks): Promise<RunningNode> {
-  checkOptions('serveNode()', hooks, ['onFatal', 'onRemoved', 'signal', 'log'])
+  checkOptions('serveNode()', hooks, ['onFatal', 'onRemoved', 'signal', 'log', 'foldThread'])
   const log = hooks.log ?? nodeLog(config.log.level, config.node)
   for (const warning of checkPlaintext(config)) log.warn(warning)
   checkListed(config)
@@ -102,6 +104,7 @@ async function serveFolder(config: NodeConfig, hooks: ServeHooks, log: Logger): 
     counters,
     timing,
     durable: true,
+    foldThread: hooks.foldThread,
     log,
     ...(signal && { signal }),
     ...(onRemoved && { onRemoved }),

@@ -5,6 +5,7 @@ import { Command, Option } from 'commander'
 import { addSettingOptions, nodesOption, type SettingFlags } from '../options/node-settings.ts'
 import { sweepYoungBuffers } from '../process/buffer-sweep.ts'
 import { keepCompiled } from '../process/compilation.ts'
+import { moduleUrl } from '../process/entry-point.ts'
 import { watchLifeline } from '../process/lifeline.ts'
 import { stopSignal } from '../process/stop-signal.ts'
 import { parseCount } from '../terminal/quantities.ts'
@@ -41,7 +42,12 @@ async function serve({ config: file, set, lifelineFd }: ServeFlags): Promise<voi
   const failed = Promise.withResolvers<never>()
   // Where the signal wins, a failure of the disk on the way out changes nothing any more.
   failed.promise.catch(() => undefined)
-  const starting = serveNode(config, { onFatal: failed.reject, onRemoved: failed.reject, signal: stop.signal })
+  const starting = serveNode(config, {
+    onFatal: failed.reject,
+    onRemoved: failed.reject,
+    signal: stop.signal,
+    foldThread: moduleUrl('process/fold-thread'),
+  })
   const node = await starting.catch((error: unknown) => {
     if (stop.signal.aborted && error === stop.signal.reason) return undefined
     throw error

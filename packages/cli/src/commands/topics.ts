@@ -1,6 +1,6 @@
 /** `millrace topics`: create, list, describe, change, trim and delete topics. */
 import { formatSize } from '@millrace/broker/text'
-import { type Topic, TopicService } from '@millrace/proto'
+import { type Partition, type Topic, TopicService } from '@millrace/proto'
 import {
   LIMITS,
   otherTopicSettings,
@@ -78,6 +78,7 @@ function addSettings(command: Command, withDefaults: boolean): Command {
     .option('--keys', TOPIC_MEANINGS.keys)
     .option('--no-keys', 'keep no index by key')
     .addOption(policy.choices(TOPIC_FIELDS.cleanupPolicy.choices))
+    .addOption(new Option('--keep <WHICH>', TOPIC_MEANINGS.keep).choices(TOPIC_FIELDS.keep.choices))
 }
 
 function alterCommand(terminal: Terminal): Command {
@@ -128,22 +129,28 @@ function configText({ config }: Topic): string {
     ...(retentionBytes === 0 ? [] : [`the oldest go above ${formatBytes(retentionBytes)} per partition`]),
   ]
   const kept =
-    others.cleanupPolicy === 'compact' ? [`every record is kept (not in effect: ${limits.join(', ')})`] : limits
+    others.cleanupPolicy === 'compact'
+      ? [`every ${others.keep === 'latest' ? 'key' : 'record'} is kept (not in effect: ${limits.join(', ')})`]
+      : limits
   return [
     `${partitions} partitions`,
     `replication ${replication}`,
     ...(retention === 'consumed' ? ['kept until consumed'] : kept),
-    ...Object.entries(others).map(([name, value]) => `${name} ${value}`),
+    ...Object.entries(others).map(
+      ([name, value]) => `${name} ${typeof value === 'number' ? formatDuration(value) : value}`,
+    ),
   ].join(', ')
 }
 
 function printTopics(terminal: Terminal, topics: readonly Topic[]): void {
   // At the end, and only where a topic has such a setting, so that scripts find the other columns.
   const hasMore = topics.some(({ config }) => config!.keys === true || config!.cleanupPolicy !== undefined)
+  const hasKeep = topics.some(({ config }) => config!.keep !== undefined)
   const columns = [
     ...left('topic'),
     ...right('partitions', 'replication', 'retention', 'records'),
     ...(hasMore ? left('keys', 'cleanup') : []),
+    ...(hasKeep ? left('keep') : []),
   ]
   const rows = topics.map(topic => [
     topic.name,
@@ -152,6 +159,7 @@ function printTopics(terminal: Terminal, topics: readonly Topic[]): void {
     retentionText(topic),
     formatCount(recordsOf(topic)),
     ...(hasMore ? [String(topic.config!.keys ?? false), topic.config!.cleanupPolicy ?? 'delete'] : []),
+    ...(hasKeep ? [topic.config!.keep ?? 'all'] : []),
   ])
   for (const line of tableLines(columns, rows)) terminal.print(line)
 }
@@ -181,17 +189,28 @@ function printTopic(terminal: Terminal, topic: Topic): void {
   ])
   for (const line of tableLines(columns, rows)) terminal.print(line)
   for (const { haltReason } of topic.partitions) if (haltReason) terminal.print(terminal.paint('red', haltReason))
+  for (const line of topic.partitions.flatMap(compactionLines)) terminal.print(line)
   for (const hint of growthHints([topic])) terminal.print(hint)
   const scheduled = topic.partitions.reduce((sum, partition) => sum + Number(partition.scheduled), 0)
   if (scheduled > 0)
     terminal.print(`${formatCounted(scheduled, 'record')} to come later: millrace schedules list ${topic.name}`)
 }
 
+function compactionLines({ partition, compaction }: Partition): readonly string[] {
+  if (compaction === undefined) return []
+  const { endOffset, records, bytes, isFolding, problem } = compaction
+  const kept = `${formatCounted(Number(records), 'record')} (${formatBytes(Number(bytes))})`
+  const state = problem === undefined ? (isFolding ? '; a fold is running' : '') : `; compaction fails: ${problem}`
+  return [`partition ${partition} is compacted to ${kept} below offset ${endOffset}${state}`]
+}
+
 function recordsOf(topic: Topic): number {
-  return topic.partitions.reduce(
-    (sum, { highWatermark, logStartOffset }) => sum + Number(highWatermark - logStartOffset),
-    0,
-  )
+  return topic.partitions.reduce((sum, { highWatermark, logStartOffset, compaction }) => {
+    const isKept = compaction !== undefined && compaction.endOffset > logStartOffset
+    return (
+      sum + Number(isKept ? highWatermark - compaction.endOffset + compaction.records : highWatermark - logStartOffset)
+    )
+  }, 0)
 }
 
 /**
@@ -206,6 +225,7 @@ function topicJson({ name, config, partitions }: Topic): object {
     config: settings,
     partitions: partitions.map(({ group: _, ...partition }) => ({
       ...plainFields(partition),
+      ...(partition.compaction && { compaction: plainFields(partition.compaction) }),
       leader: partition.leaderNode === 0 ? null : partition.leaderNode,
       logStart: Number(partition.logStartOffset),
     })),

@@ -35,10 +35,22 @@ export class ProgressLine {
 export function extentOf({ groups }: BackupManifest): string {
   const partitions = groups.filter(({ topic }) => topic !== '')
   const topics = new Set(partitions.map(({ topic }) => topic)).size
-  const records = partitions.reduce((sum, { frames }) => sum + frames.records, 0)
-  const bytes = groups.reduce((sum, { frames, state }) => sum + frames.bytes + state.bytes, 0)
+  const records = partitions.reduce((sum, group) => sum + recordsOf(group), 0)
+  const bytes = groups.reduce(
+    (sum, { frames, state, kept }) => sum + frames.bytes + state.bytes + (kept?.bytes ?? 0),
+    0,
+  )
   const of = `${formatCounted(partitions.length, 'partition')} of ${formatCounted(topics, 'topic')}`
   return `${of}, ${formatCounted(records, 'record')}, ${formatBytes(bytes)}`
+}
+
+/** The log may still hold records that the kept files replace. */
+function recordsOf({
+  point,
+  frames,
+  kept,
+}: Pick<BackupManifest['groups'][number], 'point' | 'frames' | 'kept'>): number {
+  return kept === undefined ? frames.records : kept.records + Math.min(frames.records, point.nextOffset - kept.end)
 }
 
 function offsetRange(first: number, next: number): string {
@@ -49,10 +61,10 @@ function offsetRange(first: number, next: number): string {
 export function pointLines({ groups }: BackupManifest): string[] {
   return tableLines(
     [...left('partition'), ...right('records'), ...left('offsets'), ...right('up to entry'), ...left('newest entry')],
-    groups.map(({ topic, partition, base, point, frames }) => [
+    groups.map(({ topic, partition, base, point, frames, kept }) => [
       topic === '' ? '(catalogue)' : `${topic}/${partition}`,
-      topic === '' ? '' : formatCount(frames.records),
-      topic === '' ? '' : offsetRange(base.nextOffset, point.nextOffset),
+      topic === '' ? '' : formatCount(recordsOf({ point, frames, ...(kept && { kept }) })),
+      topic === '' ? '' : offsetRange(kept?.records ? kept.start : base.nextOffset, point.nextOffset),
       String(point.index),
       point.timestamp === 0 ? '-' : new Date(point.timestamp).toISOString(),
     ]),

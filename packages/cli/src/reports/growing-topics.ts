@@ -1,4 +1,4 @@
-/** Topics whose cleanup policy promises compaction: nothing compacts them, so only a limit that counts bounds their size. */
+/** Topics whose cleanup policy says `compact`, and that keep every record. Only a limit that counts bounds their size. */
 import type { Topic } from '@millrace/proto'
 import { retentionLimits } from '@millrace/record'
 
@@ -10,11 +10,13 @@ export function growthHints(topics: readonly Topic[]): readonly string[] {
   if (names.length === 0) return []
   const more = names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : ''
   const subject = `${names.slice(0, NAMES_MAX).join(', ')}${more} ${names.length === 1 ? 'grows' : 'grow'}`
-  return [`${subject} without limit: cleanupPolicy compact keeps every record, also the older ones of a key`]
+  return [
+    `${subject} without limit: cleanupPolicy compact keeps every record, also the older ones of a key; millrace topics alter --keep latest starts compaction`,
+  ]
 }
 
 function isGrowing({ config }: Topic): boolean {
-  if (config?.cleanupPolicy === undefined) return false
+  if (config?.cleanupPolicy === undefined || config.keep === 'latest') return false
   const { retentionMs, retentionBytes } = retentionLimits(config)
   return retentionMs === 0 && retentionBytes === 0
 }

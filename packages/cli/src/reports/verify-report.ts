@@ -33,11 +33,11 @@ export async function verifyAndReport(terminal: Terminal, dir: string, json: boo
   }
 }
 
-/** Everything that a node keeps in its data folder, in one report: the log, snapshots, and the checkpoints beside it. */
+/** Everything that a node keeps in its data folder, in one report: the log, snapshots, checkpoints and kept files. */
 async function verifyAll(dir: string, onProgress: (read: number, total: number) => void): Promise<FullReport> {
   // Loaded only here: the other commands start without them.
   const { verifyDataFolder } = await import('@millrace/log-store/offline')
-  const { STATE_FOLDER, verifyState } = await import('@millrace/topics/offline')
+  const { KEPT_FOLDER, STATE_FOLDER, verifyKept, verifyState } = await import('@millrace/topics/offline')
   const state = { checkpoints: 0, values: 0, valueBytes: 0 }
   const checkpoints: BesideCheck = {
     name: STATE_FOLDER,
@@ -47,7 +47,10 @@ async function verifyAll(dir: string, onProgress: (read: number, total: number) 
       return found
     },
   }
-  const report = await verifyDataFolder(dir, { onProgress, beside: [checkpoints] })
+  const report = await verifyDataFolder(dir, {
+    onProgress,
+    beside: [checkpoints, { name: KEPT_FOLDER, check: verifyKept }],
+  })
   const damage = report.damage.map(each => ({
     ...each,
     advice: each.advice ?? adviceFor(each, report.identity?.nodeId),

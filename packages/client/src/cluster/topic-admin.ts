@@ -41,8 +41,14 @@ export interface TopicConfig {
    * and one that has got more cannot have it: choose 12 where growth is likely.
    */
   readonly keys?: boolean | undefined
-  /** `compact` keeps every record, whatever the two limits say; with `compact,delete` they count. Default `delete`. */
+  /** With `compact` the two limits do not count. Only `keep` starts compaction. Default `delete`. */
   readonly cleanupPolicy?: 'delete' | 'compact' | 'compact,delete' | undefined
+  /** `latest` compacts the topic to the newest record of each key. It needs `keys`, and makes 0 the default of `retentionMs`. */
+  readonly keep?: 'all' | 'latest' | undefined
+  /** How long compaction keeps a tombstone after it has removed the older records of its key. Default 1 day. */
+  readonly tombstoneRetentionMs?: number | undefined
+  /** Compaction leaves younger records alone. Default 0. */
+  readonly compactionLagMs?: number | undefined
 }
 
 export interface PartitionDescription {

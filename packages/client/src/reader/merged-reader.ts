@@ -109,6 +109,7 @@ export class MergedReader {
           // The history of a key is read in order to decide on it, so it has to be complete.
           anyReplica: directory.routing === 'any' && key === undefined,
           linearizable: true,
+          acceptsGaps: true,
           ...(key !== undefined && { key }),
         },
         { signal: call.signal },

@@ -73,6 +73,7 @@ export class PartitionReader {
           hello: CLIENT_HELLO,
           anyReplica: directory.isForwarding(topic, cursor.partition, url),
           linearizable: true,
+          acceptsGaps: true,
         },
         { signal: attempt.signal },
       )

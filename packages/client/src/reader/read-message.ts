@@ -1,7 +1,7 @@
 /**
  * From what a Read stream sends to runs of records, in both formats: frames, verified and opened here, or records that
  * the broker has decoded (where this runtime cannot). Offsets must go on without a gap from what was asked for,
- * except in a read by key.
+ * except in a read by key and where a node says that it has compacted them.
  */
 import { decodeHeaders, type ReadRecord } from '@millrace/proto'
 import {
@@ -71,7 +71,7 @@ export function openRecords(given: readonly ReadRecord[], next: number, end: num
   return { runs, baseOffset: next, nextOffset, byteLength }
 }
 
-/** The same for records of one key, whose offsets have gaps. */
+/** The same for records whose offsets have gaps. */
 export function openKeyRecords(given: readonly ReadRecord[], next: number, end: number): OpenedMessage {
   const records = given.filter(({ offset }) => offset >= next && offset < end)
   let byteLength = 0

@@ -80,16 +80,15 @@ async function newest(
   starts: readonly PartitionStart[],
 ): Promise<readonly PartitionStart[]> {
   const partitions = starts.map(({ partition }) => partition)
-  const ranges = (await partitionOffsets(context, options, startedAt, partitions)).map(range =>
-    options.withControl ? { ...range, mayHaveControl: false } : range,
-  )
+  const ranges = await partitionOffsets(context, options, startedAt, partitions)
   const offsetsAt = async (timeMs: number): Promise<readonly number[]> =>
     (await partitionOffsets(context, options, startedAt, partitions, { time: BigInt(timeMs) })).map(
       ({ atTime }) => atTime,
     )
   const controlIn = async (partition: number, from: number, end: number): Promise<ControlPage> => {
     const question = { controlFrom: BigInt(from), controlEnd: BigInt(end) }
-    return (await partitionOffsets(context, options, startedAt, [partition], question))[0]!.control
+    const { control } = (await partitionOffsets(context, options, startedAt, [partition], question))[0]!
+    return options.withControl ? { ...control, offsets: [] } : control
   }
   const offsets = await newestData(ranges, count, { offsetsAt, controlIn }, wallMs())
   return ranges.map(({ partition, first, end }, i) => {

@@ -14,10 +14,16 @@ export interface RetentionInput {
   readonly size: string
   /** `delete`, `compact` or `compact,delete`; only the first goes with `consumed`. */
   readonly cleanupPolicy: string
+  /** `all` or `latest`; only the first goes with `consumed`. */
+  readonly keep: string
 }
 
 /** `kept 7 days`, without its first word. */
-export function keptText({ retentionMs, retentionBytes, untilConsumed, cleanupPolicy }: Config): string {
+export function keptText(config: Config): string {
+  return `${limitsText(config)}${config.keep === 'latest' ? ', newest of each key' : ''}`
+}
+
+function limitsText({ retentionMs, retentionBytes, untilConsumed, cleanupPolicy }: Config): string {
   if (cleanupPolicy === 'compact') return 'without limit (compact)'
   if (untilConsumed) return 'until all groups are done'
   const limits = [
@@ -27,24 +33,31 @@ export function keptText({ retentionMs, retentionBytes, untilConsumed, cleanupPo
   return limits.length === 0 ? 'without limit' : limits.join(', ')
 }
 
-export function retentionInput({ retentionMs, retentionBytes, untilConsumed, cleanupPolicy }: Config): RetentionInput {
+export function retentionInput({
+  retentionMs,
+  retentionBytes,
+  untilConsumed,
+  cleanupPolicy,
+  keep,
+}: Config): RetentionInput {
   const bytes = Number(retentionBytes ?? 0)
   return {
     kind: untilConsumed ? 'consumed' : 'age',
     age: Number(retentionMs ?? 0) === 0 ? '0' : shortDuration(Number(retentionMs)),
     size: bytes === 0 ? '' : bytes % 2 ** 20 === 0 ? `${bytes / 2 ** 20}MiB` : String(bytes),
     cleanupPolicy: cleanupPolicy ?? 'delete',
+    keep: keep ?? 'all',
   }
 }
 
 /** Settings for the routes. @returns undefined where a value cannot be read */
 export function retentionOf(input: RetentionInput): object | undefined {
-  const { cleanupPolicy } = input
-  if (input.kind === 'consumed') return { retention: 'consumed', cleanupPolicy }
+  const { cleanupPolicy, keep } = input
+  if (input.kind === 'consumed') return { retention: 'consumed', cleanupPolicy, keep }
   const retentionMs = parseDuration(input.age)
   const retentionBytes = input.size.trim() === '' ? 0 : parseSize(input.size)
   if (retentionMs === undefined || retentionBytes === undefined) return undefined
-  return { retentionMs, retentionBytes, cleanupPolicy }
+  return { retentionMs, retentionBytes, cleanupPolicy, keep }
 }
 
 interface RetentionFieldsProps {
@@ -55,7 +68,9 @@ interface RetentionFieldsProps {
 export function RetentionFields({ value, onChange }: RetentionFieldsProps): VNode {
   const { kind, age, size: bytes, cleanupPolicy } = value
   const choose = (next: string): void =>
-    onChange(next === 'consumed' ? { ...value, kind: next, cleanupPolicy: 'delete' } : { ...value, kind: 'age' })
+    onChange(
+      next === 'consumed' ? { ...value, kind: next, cleanupPolicy: 'delete', keep: 'all' } : { ...value, kind: 'age' },
+    )
   return (
     <>
       <label>
@@ -90,8 +105,17 @@ export function RetentionFields({ value, onChange }: RetentionFieldsProps): VNod
             onChange={event => onChange({ ...value, cleanupPolicy: event.currentTarget.value })}
           >
             <option value="delete">delete: the limits count</option>
-            <option value="compact">compact: all is kept, the topic grows</option>
+            <option value="compact">compact: the limits do not count</option>
             <option value="compact,delete">compact,delete: the limits count</option>
+          </select>
+        </label>
+      )}
+      {kind === 'age' && (
+        <label>
+          Compaction
+          <select value={value.keep} onChange={event => onChange({ ...value, keep: event.currentTarget.value })}>
+            <option value="all">off</option>
+            <option value="latest">only the newest record of each key stays</option>
           </select>
         </label>
       )}

@@ -70,6 +70,7 @@ export function TopicSettingsDialog({ topic, config, missing, onClose }: TopicSe
     { name: 'retentionMs', words: ['--retention', durationWord(age)], inputs: ['kind', 'age'] },
     { name: 'retentionBytes', words: ['--retention-bytes', size.trim() || '0'], inputs: ['kind', 'size'] },
     { name: 'cleanupPolicy', words: ['--cleanup-policy', cleanupPolicy], inputs: ['cleanupPolicy'] },
+    { name: 'keep', words: ['--keep', retention.keep], inputs: ['keep'] },
     { name: 'keys', words: [keys ? '--keys' : '--no-keys'], inputs: ['keys'] },
   ].filter(({ name, inputs }) => name in values && edited.some(input => inputs.includes(input)))
   const changes = Object.fromEntries(changed.map(({ name }) => [name, values[name]]))

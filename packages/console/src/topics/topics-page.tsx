@@ -109,12 +109,14 @@ function CreateDialog({ onClose }: { readonly onClose: () => void }): VNode {
     age: '7d',
     size: '',
     cleanupPolicy: 'delete',
+    keep: 'all',
   })
   const settings = retentionOf(retention)
   const { cleanupPolicy } = retention
   const flags = [
     ...(keys ? ['--keys'] : []),
     ...(cleanupPolicy === 'delete' ? [] : ['--cleanup-policy', cleanupPolicy]),
+    ...(retention.keep === 'all' ? [] : ['--keep', retention.keep]),
   ]
   const later = keys
     ? 'With an index by key there can be no more: choose 12 where growth is likely.'

@@ -20,6 +20,8 @@ export interface KafkaHeader {
 }
 
 export interface KafkaRecord {
+  /** From the base offset of a batch with gaps. Default: the record's position in the batch. */
+  readonly offsetDelta?: number
   /** Milliseconds since 1970. */
   readonly timestamp: number
   readonly key: Uint8Array | null
@@ -161,7 +163,7 @@ function batchOf(baseOffset: number, records: readonly KafkaRecord[], attributes
   let lastTimestamp = firstTimestamp
   let length = HEAD_BYTES
   const lengths = records.map((record, i) => {
-    const bytes = recordBytes(record, i, record.timestamp - firstTimestamp)
+    const bytes = recordBytes(record, record.offsetDelta ?? i, record.timestamp - firstTimestamp)
     length += varintBytes(bytes) + bytes
     lastTimestamp = Math.max(lastTimestamp, record.timestamp)
     return bytes
@@ -174,7 +176,7 @@ function batchOf(baseOffset: number, records: readonly KafkaRecord[], attributes
   // The checksum, which is known at the end.
   writer.int32(0)
   writer.int16(attributes)
-  writer.int32(records.length - 1)
+  writer.int32(records.at(-1)!.offsetDelta ?? records.length - 1)
   writer.int64(firstTimestamp)
   writer.int64(lastTimestamp)
   // No producer.
@@ -184,7 +186,7 @@ function batchOf(baseOffset: number, records: readonly KafkaRecord[], attributes
   writer.int32(records.length)
   for (const [i, record] of records.entries()) {
     writer.varint(lengths[i]!)
-    writeRecord(writer, record, i, record.timestamp - firstTimestamp)
+    writeRecord(writer, record, record.offsetDelta ?? i, record.timestamp - firstTimestamp)
   }
   const parts = writer.finish()
   const batch = parts.length === 1 ? (parts[0] as Buffer) : Buffer.concat(parts)
@@ -192,8 +194,9 @@ function batchOf(baseOffset: number, records: readonly KafkaRecord[], attributes
   return batch
 }
 
-/** @param plain a batch of {@link encodeBatch} */
+/** @param plain a batch of {@link encodeBatch}, or a marker, which stays as it is */
 export async function compressBatch(plain: Uint8Array, compression: Compression, pause: Pause): Promise<Uint8Array> {
+  if ((plain[ATTRIBUTES_AT + 1]! & IS_CONTROL) !== 0) return Uint8Array.from(plain)
   return withPackedRecords(plain, compression, await pack(plain.subarray(HEAD_BYTES), compression, pause))
 }
 

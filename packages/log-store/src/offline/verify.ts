@@ -59,7 +59,7 @@ export interface BesideCheck {
   /** Name in the data folder. The file or folder may be missing. */
   readonly name: string
   /** Called after everything else, while the folder is locked. Must change nothing, and must not hide system errors. */
-  check(dataFolder: string, extents: readonly LogExtent[]): BesideFindings
+  check(dataFolder: string, extents: readonly LogExtent[]): BesideFindings | Promise<BesideFindings>
 }
 
 export interface VerifyOptions {
@@ -125,7 +125,7 @@ async function verifyFolder(
   await verifySnapshots(context, path)
   await listNotChecked(context, path, new Set(beside.map(({ name }) => name)))
   for (const each of beside) {
-    const found = each.check(path, findings.extents)
+    const found = await each.check(path, findings.extents)
     findings.damage.push(...found.damage)
     findings.notes.push(...found.notes)
     findings.notChecked.push(...found.notChecked)

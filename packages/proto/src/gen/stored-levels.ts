@@ -332,6 +332,14 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     topic: 16,
     topic_id: 16,
   },
+  'millrace.v1alpha1.Fold': {
+    start: 19,
+    end: 19,
+    tombstones_below: 19,
+    aging_below: 19,
+    aging_since: 19,
+    seed: 19,
+  },
   'millrace.v1alpha1.ForgetNodesCommand': {
     nodes: 1,
   },
@@ -570,6 +578,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     results: 12,
     schedule_with_rules: 12,
     skip: 12,
+    fold: 19,
   },
   'millrace.v1alpha1.PartitionState': {
     log_start_offset: 1,
@@ -792,6 +801,9 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     replication_by: 3,
     keys: 10,
     cleanup_policy: 10,
+    keep: 19,
+    tombstone_retention_ms: 19,
+    compaction_lag_ms: 19,
   },
   'millrace.v1alpha1.TopicGrowth': {
     partitions: 5,

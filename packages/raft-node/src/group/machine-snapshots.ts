@@ -30,6 +30,11 @@ export interface MachineSnapshots {
    */
   view(): StateView
   /**
+   * Called when a snapshot has arrived, before the algorithm learns of it. The replica goes on voting and applying meanwhile. A
+   * rejection refuses the snapshot, and the leader offers it again.
+   */
+  prepare?(snapshot: SnapshotInfo, content: AsyncIterable<Uint8Array>): Promise<void>
+  /**
    * Replaces the state by the content of a view. Durable, or sure to be read from the store's newest snapshot at the next
    * start, when it resolves. No other method but `leadership` is called meanwhile; afterwards `apply` goes on after the
    * position that is returned. For kind `base`, the content is empty in a new group (`BIRTH_INDEX`): the state is that of an

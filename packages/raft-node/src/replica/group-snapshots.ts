@@ -63,6 +63,7 @@ export class GroupSnapshots {
       term: () => leadership.term,
       commit: () => stepper.commit,
       admits: (from, node) => places.admits(from, node),
+      prepare: machine?.prepare && (() => prepareNewest(machine)),
       deliver: offer => this.#deliver(offer),
       received: bytes => {
         snapshots.traffic.bytesReceived += bytes
@@ -294,6 +295,16 @@ export class GroupSnapshots {
     } finally {
       await reader.close()
     }
+  }
+}
+
+async function prepareNewest(machine: MachineSnapshots): Promise<void> {
+  const reader = await machine.store.openNewest()
+  if (reader === null) throw new Error('the snapshot was received and cannot be read')
+  try {
+    await machine.prepare?.(reader.info, contentOf(reader))
+  } finally {
+    await reader.close()
   }
 }
 

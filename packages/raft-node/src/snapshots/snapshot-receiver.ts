@@ -26,6 +26,8 @@ export interface SnapshotReceiverOptions {
   commit(): LogIndex
   /** Whether messages of that replica may come from that node. */
   admits(replica: ReplicaId, fromNode: number): boolean
+  /** Precedes the delivery of a stored snapshot. A rejection refuses it. */
+  readonly prepare?: (() => Promise<void>) | undefined
   /** A snapshot that is durable, or that is not needed here any more. */
   deliver(offer: SnapshotOffer): void
   received(bytes: number): void
@@ -112,8 +114,9 @@ export class SnapshotReceiver {
 
   async #begin(call: ReceivingCall): Promise<void> {
     const { info, snapshotId: id } = call.offer
-    const { store, commit } = this.#options
+    const { store, commit, prepare } = this.#options
     if (store === undefined || info.index <= commit() || (await holds(store, info))) {
+      if (prepare !== undefined && info.index > commit()) await prepare()
       this.#deliver(call)
       return
     }
@@ -157,6 +160,7 @@ export class SnapshotReceiver {
       return
     }
     await this.#finish(part)
+    if (this.#options.prepare !== undefined) await this.#options.prepare()
     this.#deliver(call)
   }
 

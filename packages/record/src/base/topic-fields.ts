@@ -11,6 +11,9 @@ export const TOPIC_FIELDS = {
   retention: { kind: 'choice', choices: ['consumed'] },
   keys: { kind: 'choice', choices: [true, false], fallback: false },
   cleanupPolicy: { kind: 'choice', choices: ['delete', 'compact', 'compact,delete'], fallback: 'delete' },
+  keep: { kind: 'choice', choices: ['all', 'latest'], fallback: 'all' },
+  tombstoneRetentionMs: { kind: 'duration', min: 0, max: 9_007_199_254_740_991, fallback: 86_400_000 },
+  compactionLagMs: { kind: 'duration', min: 0, max: 9_007_199_254_740_991, fallback: 0 },
 } as const
 
 export const TOPIC_MEANINGS: Readonly<Record<keyof typeof TOPIC_FIELDS, string>> = {
@@ -20,22 +23,38 @@ export const TOPIC_MEANINGS: Readonly<Record<keyof typeof TOPIC_FIELDS, string>>
   retentionBytes: 'size of a partition above which its oldest records may be removed; 0 sets no limit',
   retention: '"consumed" keeps each record until all consumer groups have done it, instead of the two limits',
   keys: 'keep an index by key, for look-ups, reads of one key and conditions; the topic then gets no more partitions',
-  cleanupPolicy: '"compact" keeps every record, whatever the two limits say; with "compact,delete" they count',
+  cleanupPolicy:
+    'with "compact" the two limits do not count, and with "compact,delete" they do; only keep starts compaction',
+  keep: '"latest" compacts the topic to the newest record of each key; it needs keys, and a new topic then has no limit of age by default',
+  tombstoneRetentionMs: 'how long compaction keeps a tombstone after it has removed the older records of its key',
+  compactionLagMs: 'age below which compaction leaves records alone',
 }
 
 export type TopicSettings = ValuesOf<typeof TOPIC_FIELDS>
 
 type Numbers<Value> = Readonly<Record<keyof NumbersOf<typeof TOPIC_FIELDS>, Value>>
+type CompactionTime = 'tombstoneRetentionMs' | 'compactionLagMs'
+
+/** The values of the settings that a topic leaves out while they have their defaults. */
+export const OMITTED_SETTINGS = {
+  keys: false,
+  cleanupPolicy: 'delete',
+  keep: 'all',
+  tombstoneRetentionMs: TOPIC_FIELDS.tombstoneRetentionMs.fallback as number,
+  compactionLagMs: 0,
+} as const
 
 /** Settings in a message or the catalogue. `untilConsumed` is the stored form of `retention: 'consumed'`. */
 interface StoredSettings extends Partial<Numbers<number | bigint | undefined>> {
   readonly untilConsumed?: boolean
   readonly keys?: boolean | undefined
   readonly cleanupPolicy?: string | undefined
+  readonly keep?: string | undefined
 }
 
-/** The settings of a topic that exists. Those that are no numbers are absent where they have their default. */
-interface ShownSettings extends Numbers<number> {
+/** The settings of a topic that exists. See {@link OMITTED_SETTINGS}. */
+interface ShownSettings extends Omit<Numbers<number>, CompactionTime>, Partial<Pick<Numbers<number>, CompactionTime>> {
+  readonly keep?: 'latest'
   readonly retention?: 'consumed'
   readonly keys?: true
   readonly cleanupPolicy?: 'compact' | 'compact,delete'
@@ -43,16 +62,22 @@ interface ShownSettings extends Numbers<number> {
 
 /** The settings that a message or the catalogue has, as users see them. */
 export function topicSettings(stored: StoredSettings): ShownSettings {
-  const { untilConsumed, keys, cleanupPolicy } = stored
+  const { untilConsumed, keys, cleanupPolicy, keep } = stored
+  const { tombstoneRetentionMs, compactionLagMs, ...numbers } = mapFields(numbersOf(TOPIC_FIELDS), name =>
+    Number(stored[name] ?? 0),
+  )
   return {
-    ...mapFields(numbersOf(TOPIC_FIELDS), name => Number(stored[name] ?? 0)),
+    ...numbers,
     ...(untilConsumed === true && { retention: 'consumed' }),
     ...(keys === true && { keys }),
     ...((cleanupPolicy === 'compact' || cleanupPolicy === 'compact,delete') && { cleanupPolicy }),
+    ...(keep === 'latest' && { keep }),
+    ...(stored.tombstoneRetentionMs !== undefined && { tombstoneRetentionMs }),
+    ...(compactionLagMs > 0 && { compactionLagMs }),
   }
 }
 
-/** The limits of age and size that count, where 0 is none. `compact` keeps every record, whatever is set. */
+/** The limits of age and size that count, where 0 is none. With `compact`, neither counts. */
 export function retentionLimits(stored: StoredSettings): Pick<Numbers<number>, 'retentionMs' | 'retentionBytes'> {
   const { retentionMs = 0, retentionBytes = 0 } = stored.cleanupPolicy === 'compact' ? {} : stored
   return { retentionMs: Number(retentionMs), retentionBytes: Number(retentionBytes) }
@@ -67,31 +92,29 @@ export function topicConfigJson({ retention, ...others }: TopicSettings): TopicC
   return { ...definedOnly(others), ...(retention === 'consumed' && { untilConsumed: true }) }
 }
 
-/** What a topic has where it does not show these settings. */
-const OFF = { keys: false, cleanupPolicy: 'delete' } as const
-
 /** What to tell somebody who wanted these settings of a topic that exists with others; undefined if it has them. */
 export function otherTopicSettings(name: string, wanted: TopicSettings, found: TopicSettings): string | undefined {
   // Both limits are 0 in such a topic, and its records go all the same.
   const isConsumed = found.retention && !wanted.retention && (wanted.retentionMs ?? wanted.retentionBytes) !== undefined
-  const others = otherValues(TOPIC_FIELDS, wanted, { ...OFF, ...found }) || (isConsumed && 'retention consumed')
+  const others =
+    otherValues(TOPIC_FIELDS, wanted, { ...OMITTED_SETTINGS, ...found }) || (isConsumed && 'retention consumed')
   return others
     ? `topic ${name} has ${others}. Settings count when it is created: topics.alter changes them`
     : undefined
 }
 
 /**
- * The answer to a call that creates or changes a topic. Nodes below feature level 10 leave out `keys` and `cleanupPolicy`
- * without a word, and then refuse a change that names nothing else.
+ * The answer to a call that creates or changes a topic. Older nodes silently leave out the settings that they do not
+ * know, and then refuse a change that names nothing else.
  *
  * @throws MillraceError UNSUPPORTED where that has happened; what `answer` throws
  */
 export async function withKnownSettings<Answer extends TopicAnswer>(
   { name, ifNotExists = false }: { readonly name: string; readonly ifNotExists?: boolean },
-  { keys, cleanupPolicy }: TopicSettings,
+  { keys, cleanupPolicy, keep, tombstoneRetentionMs, compactionLagMs }: TopicSettings,
   answer: Promise<Answer>,
 ): Promise<Answer> {
-  const wanted = definedOnly({ keys, cleanupPolicy })
+  const wanted = definedOnly({ keys, cleanupPolicy, keep, tombstoneRetentionMs, compactionLagMs })
   const names = Object.keys(wanted).join(' and ')
   if (names === '') return answer
   const unsupported = (outcome: string): MillraceError =>
@@ -101,7 +124,10 @@ export async function withKnownSettings<Answer extends TopicAnswer>(
     throw isEmpty ? unsupported('is not changed') : error
   })
   if (ifNotExists && answered.created !== true) return answered
-  const others = otherValues(TOPIC_FIELDS, wanted, { ...OFF, ...topicSettings(answered.topic?.config ?? {}) })
+  const others = otherValues(TOPIC_FIELDS, wanted, {
+    ...OMITTED_SETTINGS,
+    ...topicSettings(answered.topic?.config ?? {}),
+  })
   if (others !== '') throw unsupported(`exists now and has ${others}`)
   return answered
 }

@@ -193,11 +193,11 @@ export class RecordSetBuilder {
    *
    * @throws INVALID_ARGUMENT if there are no records, since a set needs at least one
    */
-  build(): EncodedRecordSet {
+  build(codec: Compression = this.#codec): EncodedRecordSet {
     const count = this.#count
     if (count === 0) throw new MillraceError('INVALID_ARGUMENT', 'a record set needs at least one record')
     const blockLength = this.#blockLength()
-    const packed = this.#codec === 'zstd' ? this.#compress(blockLength) : null
+    const packed = codec === 'zstd' ? this.#compress(blockLength) : null
     const bytes = new Uint8Array(this.byteLength - (packed === null ? 0 : blockLength - packed.length))
     let at = this.#writeIndex(bytes, blockLength, packed !== null)
     at = writeTag(bytes, at, 15, packed?.length ?? blockLength)

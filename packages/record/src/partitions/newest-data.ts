@@ -12,6 +12,8 @@ export interface DataRange extends OffsetRange {
 /** The control records of a partition from some offset on and below `nextOffset`, rising. */
 export interface ControlPage {
   readonly offsets: readonly number[]
+  /** The gaps that compaction has left there: for each its first offset, and the offset after it. */
+  readonly gapBounds?: readonly number[]
   readonly nextOffset: number
 }
 
@@ -25,7 +27,7 @@ export interface OffsetQuestions {
 /** Partitions that are searched at the same time. */
 const SEARCHES_MAX = 16
 
-/** As {@link newestRecords}, but control records do not count. */
+/** As {@link newestRecords}, but control records and gaps do not count. */
 export async function newestData(
   ranges: readonly DataRange[],
   count: number,
@@ -59,7 +61,8 @@ export async function newestData(
 class DataWindow {
   readonly #range: DataRange
   #start: number
-  #control: readonly number[] = []
+  /** The ranges without data, rising. */
+  readonly #skipped: (readonly [first: number, end: number])[] = []
 
   constructor(range: DataRange) {
     this.#range = range
@@ -67,29 +70,31 @@ class DataWindow {
   }
 
   get dataCount(): number {
-    return this.#range.end - this.#start - this.#control.length
+    return this.rankOf(this.#range.end)
   }
 
   async widenTo(start: number, controlIn: OffsetQuestions['controlIn']): Promise<void> {
     const { partition, mayHaveControl } = this.#range
-    const pages: (readonly number[])[] = []
     for (let from = start; mayHaveControl && from < this.#start; ) {
-      const { offsets, nextOffset } = await controlIn(partition, from, this.#start)
-      pages.push(offsets)
+      const { offsets, gapBounds = [], nextOffset } = await controlIn(partition, from, this.#start)
+      for (const offset of offsets) this.#skipped.push([offset, offset + 1])
+      for (let at = 0; at < gapBounds.length; at += 2) this.#skipped.push([gapBounds[at]!, gapBounds[at + 1]!])
       from = nextOffset
     }
-    this.#control = [...pages, this.#control].flat()
+    this.#skipped.sort(([a], [b]) => a - b)
     this.#start = Math.min(this.#start, start)
   }
 
   rankOf(offset: number): number {
-    return offset - this.#start - (this.#control.findLastIndex(control => control < offset) + 1)
+    let rank = offset - this.#start
+    for (const [first, end] of this.#skipped) if (first < offset) rank -= Math.min(end, offset) - first
+    return rank
   }
 
   /** The data record with this rank; the end of the partition if there is none. */
   offsetOf(rank: number): number {
     let offset = this.#start + rank
-    for (const control of this.#control) if (control <= offset) offset++
+    for (const [first, end] of this.#skipped) if (first <= offset) offset += end - first
     return offset
   }
 }

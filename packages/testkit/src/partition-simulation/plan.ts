@@ -2,7 +2,7 @@
 
 import { FEATURE_LEVEL } from '@millrace/record'
 import { CONSUMER_LIMITS } from '@millrace/topics/consumers'
-import { RESULT_LIMITS, TOPIC_LIMITS, WORK_SIZES } from '@millrace/topics/partitions'
+import { COMPACTION_LIMITS, RESULT_LIMITS, TOPIC_LIMITS, WORK_SIZES } from '@millrace/topics/partitions'
 import type { RandomStream } from '../simulation/base/random-stream.ts'
 import { KeyLog } from './checks/key-log.ts'
 import { ResultLog } from './checks/result-log.ts'
@@ -11,6 +11,7 @@ import type { ClusterSettings, SimCluster } from './cluster/sim-cluster.ts'
 import { flowIdsPlan, flowsPlan, resultCopiesPlan, resultsPlan } from './result-plans.ts'
 import { Acknowledgements } from './workloads/acknowledgements.ts'
 import { Appends } from './workloads/appends.ts'
+import { CompactedKeys } from './workloads/compacted-keys.ts'
 import { Counters } from './workloads/counters.ts'
 import { Flows } from './workloads/flows.ts'
 import { KafkaPositions } from './workloads/kafka-positions.ts'
@@ -38,6 +39,7 @@ export const FOCUSES = [
   'flows',
   'flow-ids',
   'mixed',
+  'compaction',
 ] as const
 
 /** What a run is mostly about. */
@@ -273,6 +275,37 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
           new KeyReaders(cluster, log, { keys: [...names, ...otherKeys], liveReaders: 3, pauseMs: 80 }),
         ]
       },
+    }
+  },
+
+  compaction(random) {
+    const others = some(random, ['damaged kept file', 'lost kept files', 'removed old records', 'stall', 'throttle'])
+    const keys = keyNames(random, random.between(5, 40))
+    const limits = {
+      frameBytes: random.pick([250, 400]),
+      fileBytes: random.pick([400, 4_000]),
+      frameOffsets: random.pick([40, 1_000]),
+      keyMapBytes: random.pick([400, 100_000]),
+      stepBytes: 500,
+      chunkBytes: 400,
+      leaseMs: random.pick([0, 200]),
+      retryMsMax: 2_000,
+    }
+    return {
+      partitions: 1,
+      level: FEATURE_LEVEL,
+      hasKeys: true,
+      compaction: { tombstoneRetentionMs: random.pick([0, 2_000]) },
+      retentionBytes: random.pick([0, 0, 0, 3_000]),
+      diskMs: random.pick([0, 3, 15]),
+      limits: [
+        [WORK_SIZES, keySizes(random)],
+        [COMPACTION_LIMITS, limits],
+      ],
+      faults: ['deposed leader', 'crash', 'prepared snapshot', 'prepared snapshot', 'no room for folds', ...others],
+      faultsEndMs: 12_000,
+      faultPauseMs: 1_500,
+      workloads: cluster => [new CompactedKeys(cluster, keys)],
     }
   },
 

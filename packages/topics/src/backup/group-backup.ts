@@ -15,6 +15,14 @@ import { digestOf } from '../checkpoints/checkpoint-entries.ts'
 import { encodeStateSnapshot } from '../checkpoints/state-snapshot.ts'
 import type { StateEntry } from '../checkpoints/state-store.ts'
 
+/** The records that precede the log of a compacted partition. */
+export interface KeptBackup {
+  /** @throws as {@link GroupBackup.frames} */
+  content(): AsyncIterable<Uint8Array>
+  /** Keeps compaction from trimming the log for a while. */
+  renewLease(): void
+}
+
 /** A group up to one point. */
 export interface GroupBackup {
   readonly group: number
@@ -24,6 +32,7 @@ export interface GroupBackup {
   readonly point: LogPosition
   /** Checksum of the state at the point; equal on all replicas. */
   readonly stateHash: number
+  readonly kept: KeptBackup | undefined
   /** The state at the point, in the form of a snapshot's content. */
   state(): AsyncIterable<Uint8Array>
   /**
@@ -45,11 +54,16 @@ export interface BackedUpMachine {
 /**
  * @throws MillraceError NO_LEADER, THROTTLED, PARTITION_HALTED, SHUTTING_DOWN, and those of {@link GroupBackup.frames}
  */
-export async function openGroupBackup(handle: GroupHandle, machine: BackedUpMachine): Promise<GroupBackup> {
+export async function openGroupBackup(
+  handle: GroupHandle,
+  machine: BackedUpMachine,
+  keptNow?: () => KeptBackup | undefined,
+): Promise<GroupBackup> {
   const { group, log } = handle
   await handle.waitApplied(await handle.readIndex())
-  // Read synchronously, so that base, position and state belong together.
+  // Read synchronously, so that base, kept files, position and state belong together.
   const { base } = log
+  const kept = keptNow?.()
   const { applied } = machine
   const entries = machine.stateEntries()
   const point = applied.index <= base.index ? base : await readable(group, positionOf(log, applied))
@@ -57,6 +71,7 @@ export async function openGroupBackup(handle: GroupHandle, machine: BackedUpMach
   return {
     group,
     base,
+    kept,
     point: pointOf(point),
     stateHash: digestOf(entries),
     state: () => encodeStateSnapshot(stateApplied, entries),

@@ -53,6 +53,9 @@ const USER_NAMES: Readonly<Record<string, string>> = {
   'Schedule.partition': 'scheduled records with a partitioner',
   'StreamState.lease_ms': 'streams with leaseMs',
   'TopicConfig.cleanup_policy': 'topics with the cleanup policy compact',
+  'TopicConfig.compaction_lag_ms': 'compacted topics',
+  'TopicConfig.keep': 'compacted topics',
+  'TopicConfig.tombstone_retention_ms': 'compacted topics',
   'TopicConfig.keys': 'topics with an index by key',
   'TopicConfig.until_consumed': 'consumer groups',
 }

@@ -9,6 +9,7 @@ import {
   definedOnly,
   MillraceError,
   numbersOf,
+  OMITTED_SETTINGS,
   TOPIC_FIELDS,
   TOPIC_MEANINGS,
   type TopicTimeline,
@@ -29,8 +30,14 @@ export interface TopicConfig {
   readonly replicationBy?: 'default' | 'choice'
   /** Every replica keeps an index by key. Absent where it is off. Such a topic has never got more partitions. */
   readonly keys?: boolean
-  /** `compact`: every record is kept, and the two limits do not count (see `retentionLimits`). Absent: `delete`. */
+  /** `compact`: the two limits do not count (see `retentionLimits`). Absent: `delete`. */
   readonly cleanupPolicy?: 'compact' | 'compact,delete'
+  /** Compaction removes a record when its key has a newer one. Absent: `all`. */
+  readonly keep?: 'latest'
+  /** Absent: a day. */
+  readonly tombstoneRetentionMs?: number
+  /** Absent: 0. */
+  readonly compactionLagMs?: number
 }
 
 export interface PartitionInfo {
@@ -55,13 +62,14 @@ export interface CreateTopic {
   readonly ifNotExists: boolean
 }
 
-/** What is to be changed of a topic. Absent: it stays. `keys: false` and `cleanupPolicy: 'delete'` end those settings. */
-export interface TopicChanges extends Partial<Omit<TopicConfig, 'cleanupPolicy'>> {
+/** What is to be changed of a topic. Absent: it stays. The values of `OMITTED_SETTINGS` end those settings. */
+export interface TopicChanges extends Partial<Omit<TopicConfig, 'cleanupPolicy' | 'keep'>> {
+  readonly keep?: 'all' | 'latest'
   readonly cleanupPolicy?: NonNullable<TopicConfig['cleanupPolicy']> | 'delete'
 }
 
 /** `replication` at most: fewer where there are fewer nodes. */
-export const TOPIC_DEFAULTS: TopicConfig = defaultsOf(numbersOf(TOPIC_FIELDS))
+export const TOPIC_DEFAULTS: TopicConfig = withoutDefaults(defaultsOf(numbersOf(TOPIC_FIELDS)))
 
 /**
  * The whole configuration of a topic to be made on a cluster of `nodes` nodes.
@@ -71,29 +79,34 @@ export const TOPIC_DEFAULTS: TopicConfig = defaultsOf(numbersOf(TOPIC_FIELDS))
 export function resolveConfig({ name, config = {} }: CreateTopic, nodes: number): TopicConfig {
   validateTopicName(name)
   const replication = Math.min(TOPIC_DEFAULTS.replication, nodes)
-  const limits = config.untilConsumed === true ? { retentionMs: 0 } : {}
+  // A policy decides itself whether the default limit counts.
+  const keepsState = config.keep === 'latest' && (config.cleanupPolicy ?? 'delete') === 'delete'
+  const limits = config.untilConsumed === true || keepsState ? { retentionMs: 0 } : {}
   const resolved = { ...TOPIC_DEFAULTS, replication, ...limits, ...definedOnly(config) }
   checkSettings(resolved, nodes)
-  return withoutDefaults(resolved)
+  const stored = withoutDefaults(resolved)
+  const refusal = compactionRefusal(name, stored)
+  if (refusal !== undefined) throw new MillraceError('INVALID_ARGUMENT', refusal)
+  return stored
 }
 
 /** What is off is left out, so that a topic without these settings can be stored at every feature level. */
-function withoutDefaults({
-  keys,
-  cleanupPolicy = 'delete',
-  ...others
-}: Omit<TopicConfig, 'cleanupPolicy'> & TopicChanges): TopicConfig {
-  return { ...others, ...(keys === true && { keys }), ...(cleanupPolicy !== 'delete' && { cleanupPolicy }) }
+function withoutDefaults(config: Omit<TopicConfig, 'cleanupPolicy' | 'keep'> & TopicChanges): TopicConfig {
+  const stored = { ...config }
+  for (const [name, value] of Object.entries(config)) if (isOmitted(name, value)) Reflect.deleteProperty(stored, name)
+  return stored as TopicConfig
+}
+
+function isOmitted(name: string, value: unknown): boolean {
+  return value === undefined || Reflect.get(OMITTED_SETTINGS, name) === value
 }
 
 /** The changes for a command: without the end of a setting that the topic does not have, which needs no feature level. */
 export function storedChanges(config: TopicConfig, changes: TopicChanges): TopicChanges {
-  const { keys, cleanupPolicy } = changes
-  return definedOnly({
-    ...changes,
-    keys: keys === false && config.keys === undefined ? undefined : keys,
-    cleanupPolicy: cleanupPolicy === 'delete' && config.cleanupPolicy === undefined ? undefined : cleanupPolicy,
-  })
+  // As in Kafka, the end of a policy with `compact` ends compaction.
+  const endsPolicy = changes.cleanupPolicy === 'delete' && config.cleanupPolicy !== undefined
+  const all = Object.entries({ ...(endsPolicy && { keep: 'all' }), ...definedOnly(changes) })
+  return Object.fromEntries(all.filter(([name, value]) => name in config || !isOmitted(name, value)))
 }
 
 /**
@@ -119,7 +132,7 @@ function checkSettings(settings: TopicChanges, nodes: number): void {
       details: { setting, value, min, max },
     })
   }
-  for (const setting of ['keys', 'cleanupPolicy'] as const)
+  for (const setting of ['keys', 'cleanupPolicy', 'keep'] as const)
     if (settings[setting] !== undefined) checkField(setting, TOPIC_FIELDS[setting], settings[setting])
   const { untilConsumed, retentionMs = 0, retentionBytes = 0, cleanupPolicy = 'delete' } = settings
   if (untilConsumed === true && cleanupPolicy !== 'delete')
@@ -127,6 +140,18 @@ function checkSettings(settings: TopicChanges, nodes: number): void {
   if (untilConsumed !== true || retentionMs + retentionBytes === 0) return
   const why = 'a topic that keeps records until they are consumed has no retentionMs and no retentionBytes'
   throw new MillraceError('INVALID_ARGUMENT', why)
+}
+
+/** Partitions are compacted separately, so keys must not move. Topics with Kafka's policies may grow, as they do in Kafka. */
+function compactionRefusal(
+  name: string,
+  { keep, keys, cleanupPolicy, untilConsumed }: TopicConfig,
+): string | undefined {
+  if (keep === undefined) return undefined
+  if (untilConsumed === true)
+    return `topic ${name}: keep latest does not go with retention consumed; choose one of them`
+  if (keys === true || cleanupPolicy !== undefined) return undefined
+  return `topic ${name}: keep latest needs keys; turn keys on, or choose keep all`
 }
 
 function fewerPartitions(name: string, { partitions }: Pick<TopicConfig, 'partitions'>): string {
@@ -147,7 +172,8 @@ export function changeRefusal({ name, config }: TopicInfo, next: TopicConfig, ha
   if (next.partitions < config.partitions) return fewerPartitions(name, config)
   if (next.untilConsumed === true && next.cleanupPolicy !== undefined)
     return `topic ${name}: ${consumedAndCompact(next.cleanupPolicy)}`
-  if (next.keys !== true) return undefined
+  const refusal = compactionRefusal(name, next)
+  if (refusal !== undefined || next.keys !== true) return refusal
   const advice = 'create a new topic with keys and enough partitions, and copy the records'
   if (hasGrown) return `topic ${name} cannot have keys: it has got more partitions, which moved its keys; ${advice}`
   if (next.partitions === config.partitions) return undefined

@@ -62,6 +62,8 @@ export class CheckpointWriter {
    * @throws StateStoreError
    */
   replace(): Promise<AppliedPosition> {
+    // A checkpoint that is already queued will collect the new state, too.
+    this.#full = true
     const next = this.#last.then(() => {
       this.#full = true
       this.#stored = { index: 0, term: 0 }

@@ -33,6 +33,8 @@ export interface CheckpointedMachineOptions {
 export abstract class CheckpointedMachine implements StateMachine {
   readonly group: number
   readonly snapshots?: MachineSnapshots
+  /** As `MachineSnapshots.prepare`, for a snapshot of the kind `base` that has a state. */
+  beforeSnapshot: ((snapshot: SnapshotInfo, stored: StoredState) => Promise<void>) | undefined
   readonly #name: string
   readonly #stateStore: StateStore
   readonly #checkpoints: CheckpointWriter
@@ -59,7 +61,13 @@ export abstract class CheckpointedMachine implements StateMachine {
     this.#checkpoints = new CheckpointWriter(stateStore, group, stored?.applied, full => this.#collect(full))
     if (snapshotStore !== undefined) {
       const restore: MachineSnapshots['restore'] = (snapshot, content) => this.#restore(snapshot, content)
-      this.snapshots = { kind: snapshotKind, store: snapshotStore, view: () => this.#view(), restore }
+      this.snapshots = {
+        kind: snapshotKind,
+        store: snapshotStore,
+        view: () => this.#view(),
+        restore,
+        ...(snapshotKind === 'base' && { prepare: (snapshot, content) => this.#prepare(snapshot, content) }),
+      }
     }
   }
 
@@ -159,6 +167,10 @@ export abstract class CheckpointedMachine implements StateMachine {
     if (stored === undefined) this.#assertWhole()
     const { applied, entries } = stored ?? { applied: this.#applied, entries: this.stateEntries() }
     return { applied, content: () => encodeStateSnapshot(applied, entries), release: () => undefined }
+  }
+
+  async #prepare(snapshot: SnapshotInfo, content: AsyncIterable<Uint8Array>): Promise<void> {
+    if (snapshot.contentBytes > 0) await this.beforeSnapshot?.(snapshot, await decodeStateSnapshot(content))
   }
 
   async #restore(snapshot: SnapshotInfo, content: AsyncIterable<Uint8Array>): Promise<AppliedPosition> {

@@ -26,6 +26,7 @@ const COMMANDS: Readonly<Record<Exclude<PartitionCommand['command']['case'], und
   skip: 'control',
   leave: 'control',
   left: 'control',
+  fold: 'control',
 }
 
 const RESULTS: Readonly<Record<NonNullable<ResultsCommand['command']['case']>, EntryContent>> = {

@@ -16,6 +16,7 @@ import type { PartitionName, ReplicaFactory } from '../replicas/replica-opener.t
 import { Retention, type RetentionOptions } from '../retention/retention.ts'
 import type { ClusterTime } from '../time/cluster-time.ts'
 import type { RecordAges } from '../time/record-ages.ts'
+import { Compaction, type CompactionResources } from './compaction/compaction.ts'
 import { ConsumerGroups } from './groups/leader/consumer-groups.ts'
 import { HostedReplica } from './hosted-replica.ts'
 import type { KeyStore } from './keys/key-store.ts'
@@ -42,6 +43,7 @@ export interface NodeFeaturesOptions {
   readonly proposals: CatalogueProposals
   readonly level: ClusterLevel
   readonly keys: KeyStore
+  readonly compaction: CompactionResources
   readonly peers: PartitionPeers
   /** The replicas that run on this node. */
   readonly replicas: () => readonly HostedReplica[]
@@ -65,12 +67,13 @@ export interface MovableTime {
 
 /** Results whose target partition is full do not stop `advanceTime` for longer than this. */
 const RESULTS_WAIT_MS = 5_000
+const COMPACTION_INTERVAL_MS = 500
 
 export class NodeFeatures implements ReplicaFactory<HostedReplica> {
   readonly consumers: ConsumerGroups
   readonly schedules: Schedules
   readonly results: Results
-  /** The owner starts and stops it. */
+  readonly compaction: Compaction
   readonly retention: Retention<HostedReplica>
   readonly #keys: NodeKeys
   readonly #memory: MemoryAccount
@@ -117,6 +120,32 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
       beforeRemoval: (replica, offset) => replica.groups.beginBefore(topicId(replica), offset),
       beforeTrim: replica => replica.schedules.makeRoom(),
     })
+    this.compaction = new Compaction({
+      ...options.compaction,
+      hasSpace,
+      clock,
+      time,
+      peers,
+      log,
+      intervalMs: Math.min(
+        COMPACTION_INTERVAL_MS,
+        options.retention.timing.retentionIntervalMs ?? Number.POSITIVE_INFINITY,
+      ),
+      seed: options.keys.seed,
+      topicOf: replica => this.#topicOf(replica),
+      whenCatalogueCurrent: options.whenCatalogueCurrent ?? (done => done()),
+      trimLog: replica => this.retention.trimSoon(replica),
+    })
+  }
+
+  /** Starts the periodic work. */
+  start(): void {
+    this.retention.start()
+    this.compaction.start()
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all([this.compaction.stop(), this.retention.stop()])
   }
 
   newMachine(options: PartitionMachineOptions): PartitionMachine {
@@ -132,6 +161,7 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
       ages,
       level,
       keys: this.#keys,
+      keptStore: this.#options.compaction.store,
       siblingKeys: {
         exist: () => (this.#topicOf(replica)?.partitions.length ?? 0) > 1,
         find: async keys => {
@@ -154,11 +184,13 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
       results,
     })
     this.#indexKeys(replica)
+    this.compaction.open(replica)
     return replica
   }
 
-  dropFiles(group: number): Promise<void> {
-    return this.#keys.store.drop(group)
+  async dropFiles(group: number): Promise<void> {
+    await this.compaction.drop(group)
+    await this.#keys.store.drop(group)
   }
 
   /** Must be called when the catalogue has changed, after the replicas of deleted topics were closed. */

@@ -1,4 +1,4 @@
-/** The calls that features make from one partition to the leader of another, wherever it runs. */
+/** The calls that features make from one partition to the leader of another, or to another replica. */
 
 import type {
   CloseJobsRequest,
@@ -10,13 +10,14 @@ import type {
 } from '@millrace/proto'
 import type { ConsumerGroupInfo } from '../catalogue/consumer-group-info.ts'
 import type { AppendBatch, Appended } from '../partition/partition.ts'
+import type { KeptRequest } from './compaction/replica/file-source.ts'
 import type { KeyAnswer, KeyQuestion } from './groups/dispatch/moved-keys.ts'
 import type { IdAnswer, IdQuestion } from './ids/identified-appends.ts'
 import type { KeyPlace } from './keys/condition-bases.ts'
 import type { UnfinishedQuestion } from './schedules/leader/overlaps.ts'
 
 /**
- * The broker implements it with calls between nodes, and the simulator with faults. Only leaders call it. Each call rejects
+ * The broker implements it with calls between nodes, and the simulator with faults. Each call rejects
  * within seconds if there is no answer, and may be repeated.
  */
 export interface PartitionPeers {
@@ -40,4 +41,6 @@ export interface PartitionPeers {
   reportJobs(request: ReportJobsRequest): Promise<ReportJobsResponse>
   /** Answered by `ResultsHost.closeJobs`. */
   closeJobs(request: CloseJobsRequest): Promise<CloseJobsResponse>
+  /** Answered by `Compaction.readKept` on that node. */
+  readKept(node: number, request: KeptRequest): Promise<Uint8Array>
 }

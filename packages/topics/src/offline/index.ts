@@ -2,6 +2,8 @@
 
 export type { StateEntry } from '../checkpoints/state-store.ts'
 export { loadState } from '../checkpoints/stored-state.ts'
+export { readArchive } from '../features/compaction/files/archive.ts'
+export { KEPT_FOLDER } from '../features/compaction/files/disk-kept-store.ts'
 export { type ComparedResults, compareResults, type PartitionCopy, type ResultMismatch } from './compare-results.ts'
 export { type CopiedResults, copiedResults, type ForgottenFlow, forgottenIn } from './copied-results.ts'
 export * from './group-replay.ts'
@@ -22,4 +24,5 @@ export {
   reconcileResults,
   reconcileSchedules,
 } from './reconcile-partition.ts'
+export { verifyKept } from './verify-kept.ts'
 export { type LogExtent, STATE_FOLDER, type StateDamage, type StateReport, verifyState } from './verify-state.ts'

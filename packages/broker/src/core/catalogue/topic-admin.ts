@@ -1,6 +1,6 @@
 /** Creates, changes and deletes topics, on the leader of the catalogue. */
 import { type Topic, TopicConfigSchema, TopicService } from '@millrace/proto'
-import { validateTopicName } from '@millrace/record'
+import { OMITTED_SETTINGS, validateTopicName } from '@millrace/record'
 import { configMessage, namedSettings } from '@millrace/topics'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import type { HandledCall, Handler, RequestOf } from '../cluster/node-call.ts'
@@ -26,10 +26,12 @@ export async function checkTopicSettings(
   { signal }: HandledCall,
 ): Promise<void> {
   validateTopicName(name)
-  const { keys = false, cleanupPolicy = 'delete' } = config ?? {}
-  if (!keys && cleanupPolicy === 'delete') return
+  const named = namedSettings(config)
+  const names = Object.keys(OMITTED_SETTINGS) as (keyof typeof OMITTED_SETTINGS)[]
+  const stored = names.filter(setting => named[setting] !== undefined && named[setting] !== OMITTED_SETTINGS[setting])
+  if (stored.length === 0) return
   await levelHasRisen(context, signal)
-  context.topics.level.assert(TopicConfigSchema.field[keys ? 'keys' : 'cleanupPolicy'])
+  for (const setting of stored) context.topics.level.assert(TopicConfigSchema.field[setting])
 }
 
 /** How long the creation of a topic waits for its leaders. The topic exists either way. */

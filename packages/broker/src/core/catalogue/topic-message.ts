@@ -1,7 +1,7 @@
 /** Converts topics to messages, with the leaders and offsets that this node knows. */
 import { create } from '@bufbuild/protobuf'
-import { PartitionSchema, type Topic, TopicSchema } from '@millrace/proto'
-import { configMessage, type TopicInfo, type Topics } from '@millrace/topics'
+import { type Compaction, CompactionSchema, PartitionSchema, type Topic, TopicSchema } from '@millrace/proto'
+import { type CompactionStatus, configMessage, type TopicInfo, type Topics } from '@millrace/topics'
 
 export function topicMessage(topics: Topics, info: TopicInfo): Topic {
   return create(TopicSchema, {
@@ -11,6 +11,7 @@ export function topicMessage(topics: Topics, info: TopicInfo): Topic {
     schedulePartitions: topics.schedules.partitionsOf(info.name),
     partitions: info.partitions.map(({ partition, group, replicas }) => {
       const here = topics.partition(info.name, partition)
+      const compaction = topics.compaction.status(group)
       return create(PartitionSchema, {
         partition,
         group: BigInt(group),
@@ -21,7 +22,18 @@ export function topicMessage(topics: Topics, info: TopicInfo): Topic {
         highWatermark: BigInt(here?.highWatermark ?? 0),
         scheduled: BigInt(here?.scheduled ?? 0),
         ...(here?.halt && { haltReason: here.halt.error.message }),
+        ...(compaction && { compaction: compactionMessage(compaction) }),
       })
     }),
+  })
+}
+
+function compactionMessage({ endOffset, records, bytes, isFolding, problem }: CompactionStatus): Compaction {
+  return create(CompactionSchema, {
+    endOffset: BigInt(endOffset),
+    records: BigInt(records),
+    bytes: BigInt(bytes),
+    isFolding,
+    ...(problem !== undefined && { problem }),
   })
 }

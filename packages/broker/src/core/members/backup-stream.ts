@@ -1,5 +1,5 @@
 /**
- * One BackUpGroup call: sends the head, the state, then the frames as they were stored. Each piece is read when the
+ * One BackUpGroup call: sends the head, the state, the kept files, then the frames as they were stored. Each piece is read when the
  * previous one has been sent, so a slow receiver costs the memory of one piece. If the log is trimmed meanwhile, the
  * call fails.
  */
@@ -24,14 +24,23 @@ const PIECE_BYTES = 1_048_576
 /** @param signal fires when the call is over or the node stops */
 export async function* backUpGroup(
   context: BrokerContext,
-  { group }: BackUpGroupRequest,
+  { group, withKept }: BackUpGroupRequest,
   signal: AbortSignal,
 ): AsyncGenerator<BackUpGroupResponse> {
   const { counters } = context
   if (counters.backupStreams >= BACKUP_STREAMS_MAX) throw tooMany(context)
   counters.backupStreams++
   try {
-    yield* parts(context, await context.topics.backUp(Number(group)), signal)
+    const backup = await context.topics.backUp(Number(group))
+    if (backup.kept !== undefined && !withKept)
+      throw new MillraceError(
+        'UNSUPPORTED',
+        'the partition is compacted; back it up with a newer version of the command',
+      )
+    for await (const part of parts(context, backup, signal)) {
+      backup.kept?.renewLease()
+      yield part
+    }
   } finally {
     counters.backupStreams--
   }
@@ -47,6 +56,10 @@ async function* parts(
     if (signal.aborted) throw ended(context)
     yield response({ case: 'state', value })
   }
+  for await (const value of backup.kept?.content() ?? []) {
+    if (signal.aborted) throw ended(context)
+    yield response({ case: 'kept', value })
+  }
   for await (const frames of backup.frames(PIECE_BYTES)) {
     if (signal.aborted) throw ended(context)
     yield response({ case: 'frames', value: joined(frames) })
@@ -57,7 +70,7 @@ function response(part: BackUpGroupResponse['part']): BackUpGroupResponse {
   return create(BackUpGroupResponseSchema, { part })
 }
 
-function head({ clusterId, version }: BrokerContext, { group, base, point, stateHash }: GroupBackup) {
+function head({ clusterId, version }: BrokerContext, { group, base, point, stateHash, kept }: GroupBackup) {
   return create(BackupHeadSchema, {
     clusterId,
     version,
@@ -67,6 +80,7 @@ function head({ clusterId, version }: BrokerContext, { group, base, point, state
     baseConfigurationIndex: BigInt(base.configurationIndex),
     point: position(point),
     stateHash,
+    hasKept: kept !== undefined,
   })
 }
 

@@ -1,13 +1,16 @@
-/** Finds the control records of streams in a partition of this node, for counts that come from offsets. */
-import { type ControlPage, type Frame, framePayload, MillraceError, recordSetIndex } from '@millrace/record'
+/** Finds the control records of streams and the gaps in a partition of this node, for counts that come from offsets. */
+import { type ControlPage, type Frame, FrameRecords, MillraceError } from '@millrace/record'
 import type { Partition } from '@millrace/topics'
 import { giveWay } from '../../base/support/give-way.ts'
 
 /** Bytes of frames that one call searches. */
 const SEARCH_BYTES = 1_048_576
 
+/** Also true for an offset in a gap. */
 export function isControlAt(frame: Frame, offset: number): boolean {
-  return recordSetIndex(framePayload(frame)).isControl(offset - frame.header.baseOffset)
+  const records = new FrameRecords(frame)
+  const i = records.indexOf(offset)
+  return i < 0 || records.set.isControl(i)
 }
 
 /** Records that are not in the log, any more or yet, count as none. */
@@ -17,20 +20,27 @@ export async function controlIn(partition: Partition, from: number, end: number)
   if (start >= Math.min(end, partition.highWatermark)) return { offsets: [], nextOffset: end }
   const { frames, nextOffset } = await partition.read(start, SEARCH_BYTES)
   const offsets: number[] = []
+  const gapBounds: number[] = []
   for (const frame of frames) {
-    const { baseOffset } = frame.header
-    const set = recordSetIndex(framePayload(frame))
-    if (!set.hasStreams) continue
-    const count = Math.min(set.count, end - baseOffset)
-    for (let i = Math.max(0, start - baseOffset); i < count; i++) if (set.isControl(i)) offsets.push(baseOffset + i)
+    const records = new FrameRecords(frame)
+    let next = Math.max(start, records.first)
+    for (let i = records.indexFrom(start), last = records.indexFrom(end); i < last; i++) {
+      const offset = records.offset(i)
+      if (offset > next) gapBounds.push(next, offset)
+      if (records.set.isControl(i)) offsets.push(offset)
+      next = offset + 1
+    }
+    if (next < Math.min(records.end, end)) gapBounds.push(next, Math.min(records.end, end))
   }
-  return { offsets, nextOffset: Math.min(nextOffset, end) }
+  return { offsets, gapBounds, nextOffset: Math.min(nextOffset, end) }
 }
 
 /** False also if one search does not reach `end`, or the records cannot be read now. */
 export async function hasOnlyControl(partition: Partition, from: number, end: number): Promise<boolean> {
   try {
-    return (await controlIn(partition, from, end)).offsets.length === end - from
+    const { offsets, gapBounds = [] } = await controlIn(partition, from, end)
+    const inGaps = gapBounds.reduce((sum, bound, at) => sum + (at % 2 === 0 ? -bound : bound), 0)
+    return offsets.length + inGaps === end - from
   } catch (error) {
     if (error instanceof MillraceError) return false
     throw error

@@ -7,7 +7,7 @@ import type { Partition } from '@millrace/topics'
 import type { Hold } from '../../access/allowance.ts'
 import { giveWay } from '../../base/support/give-way.ts'
 import { KeyWatch } from './key-watch.ts'
-import { cutAt, type ReadEvent, type ReadOptions, type RecordsEvent } from './read-event.ts'
+import { cutAt, endAfter, type ReadEvent, type ReadOptions, type RecordsEvent } from './read-event.ts'
 import { copyOf } from './record-copy.ts'
 
 /** Of the records of one event. They are opened and encoded in one turn. */
@@ -33,7 +33,8 @@ export async function checkIndex(partition: Partition, key: Uint8Array): Promise
 }
 
 export async function* keyEvents(read: KeyRead, start: number): AsyncGenerator<ReadEvent> {
-  const { partition, key, options, end, mayServe } = read
+  const { partition, key, options, mayServe } = read
+  let { end } = read
   const { live, idleMs, signal } = options
   if (signal.aborted) return
   using watch = live ? new KeyWatch(partition, key, idleMs, signal) : undefined
@@ -46,7 +47,8 @@ export async function* keyEvents(read: KeyRead, start: number): AsyncGenerator<R
     mayServe()
     if (offset >= partition.highWatermark && partition.readRefusal !== undefined) throw partition.readRefusal
     watch?.begin()
-    const event = yield* batch(read, offset, isAtEnd, watch)
+    const event = yield* batch({ ...read, end }, offset, isAtEnd, watch)
+    end = event?.end ?? end
     offset = event?.nextOffset ?? offset
     isAtEnd = event !== undefined && offset >= event.highWatermark
     if (watch !== undefined && isAtEnd && partition.readRefusal === undefined)
@@ -87,7 +89,7 @@ async function* batch(
   offset: number,
   isAtEnd: boolean,
   watch: KeyWatch | undefined,
-): AsyncGenerator<ReadEvent, Pick<RecordsEvent, 'nextOffset' | 'highWatermark'> | undefined> {
+): AsyncGenerator<ReadEvent, Record<'nextOffset' | 'highWatermark' | 'end', number> | undefined> {
   const { live, batchBytesMax, turns, room } = options
   if (turns !== undefined) await turns.take()
   let hold: Hold | undefined
@@ -98,8 +100,8 @@ async function* batch(
       if (hold === undefined) return undefined
     }
     const found = await readRecords(partition, key, offset, Math.min(batchBytesMax, BATCH_BYTES_MAX))
-    const event = live ? found : cutAt(found, end)
-    const progress = { nextOffset: event.nextOffset, highWatermark: event.highWatermark }
+    const event = live ? found : cutAt(found, endAfter(found, end))
+    const progress = { nextOffset: event.nextOffset, highWatermark: event.highWatermark, end: endAfter(found, end) }
     // Without records an event is still needed until the reader knows that it has caught up.
     if (event.records.length === 0 && offset >= end) return progress
     if (room !== undefined) {
@@ -129,5 +131,12 @@ async function readRecords(
   }
   // A reader that stalls must not keep the batches of its records in memory.
   const copies = records.map(({ offset, timestamp, data }) => ({ offset, timestamp, data: copyOf(data, key) }))
-  return { type: 'records', records: copies, nextOffset, highWatermark }
+  const { compactedBelow } = partition
+  return {
+    type: 'records',
+    records: copies,
+    nextOffset,
+    highWatermark,
+    ...(offset < compactedBelow && { compactedBelow }),
+  }
 }

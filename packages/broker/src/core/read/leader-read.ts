@@ -11,7 +11,7 @@ import { isPlacedHere, localPartition } from '../catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../cluster/broker-context.ts'
 import { otherNodes } from '../cluster/other-nodes.ts'
 import { openPartitionRead } from './partition-read.ts'
-import { cutAt, type OpenRead, type ReadEvent, type ReadOptions } from './read-event.ts'
+import { cutAt, endAfter, type OpenRead, type ReadEvent, type ReadOptions } from './read-event.ts'
 import { openRemoteRead, type RemoteReadOptions } from './remote-read.ts'
 import { NoRoomError } from './remote-room.ts'
 import type { StartPosition } from './start-position.ts'
@@ -64,11 +64,12 @@ async function* follow(
 ): AsyncGenerator<ReadEvent> {
   let offset = first.startOffset
   let current = first
-  const end = first.highWatermark
+  let end = first.highWatermark
   for (;;) {
     try {
       for await (const event of current.events) {
         offset = event.nextOffset ?? offset
+        end = endAfter(event, end)
         // A read that was opened again has a later end.
         if (live || event.type === 'idle' || offset <= end) yield event
         else {

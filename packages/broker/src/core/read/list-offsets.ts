@@ -26,10 +26,11 @@ export const listOffsets: PartitionMethod<typeof LogService.method.listOffsets> 
   handle: async ({ topics }, partition, { time, controlFrom, controlEnd }) => {
     await confirmLeadership(partition)
     const offsets = await offsetsOf(partition, time)
-    offsets.mayHaveControl = topics.describe(partition.topic).config.keys === true
+    offsets.mayHaveControl = topics.describe(partition.topic).config.keys === true || partition.compactedBelow > 0
     if (controlFrom !== undefined) {
       const page = await controlIn(partition, Number(controlFrom), Number(controlEnd || offsets.highWatermark))
       offsets.controlOffsets = page.offsets.map(BigInt)
+      offsets.gapBounds = page.gapBounds?.map(BigInt) ?? []
       offsets.controlNext = BigInt(page.nextOffset)
     }
     return { partitions: [offsets] }

@@ -3,7 +3,7 @@
  * `batchBytesMax` or one frame, and returns committed records only. A read that needs the leader fails with NOT_LEADER
  * as soon as this node no longer leads.
  */
-import { MillraceError } from '@millrace/record'
+import { isSparse, MillraceError } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { Partition } from '@millrace/topics'
 import type { Hold } from '../../access/allowance.ts'
@@ -12,9 +12,18 @@ import type { BrokerContext } from '../cluster/broker-context.ts'
 import { confirmLeadership } from '../cluster/leader-confirmation.ts'
 import { notLeader } from '../cluster/not-leader.ts'
 import { endOffset, servesReads } from '../cluster/serves-reads.ts'
+import { compactedRecords } from './compacted-records.ts'
 import { checkIndex, keyEvents } from './key-read.ts'
 import { newRecords } from './new-records.ts'
-import { cutAt, type FramesEvent, type OpenRead, type ReadEvent, type ReadOptions } from './read-event.ts'
+import {
+  type BatchEvent,
+  cutAt,
+  endAfter,
+  type FramesEvent,
+  type OpenRead,
+  type ReadEvent,
+  type ReadOptions,
+} from './read-event.ts'
 import { startOffset } from './start-position.ts'
 
 type ReadContext = Pick<BrokerContext, 'topics' | 'directory' | 'nodeId'>
@@ -76,11 +85,12 @@ async function* events(
   partition: Partition,
   options: ReadOptions,
   start: number,
-  end: number,
+  highWatermark: number,
   mayServe: () => void,
 ): AsyncGenerator<ReadEvent> {
   const { live, signal, idleMs } = options
   let offset = start
+  let end = highWatermark
   let quietSince = performance.now()
   let isAtEnd = false
   while (!signal.aborted && (live || offset < end)) {
@@ -96,7 +106,9 @@ async function* events(
       }
       continue
     }
-    offset = yield* batch(partition, options, { offset, end, isAtEnd })
+    const next = yield* batch(partition, options, { offset, end, isAtEnd })
+    offset = next?.offset ?? offset
+    end = next?.end ?? end
     isAtEnd = false
     quietSince = performance.now()
   }
@@ -110,18 +122,18 @@ interface BatchPlace {
   readonly isAtEnd: boolean
 }
 
-/** @returns the next offset; the same one if the batch has to be read again, for lack of room */
+/** @returns where the read goes on; undefined if the batch has to be read again, for lack of room */
 async function* batch(
   partition: Partition,
   { live, batchBytesMax, turns, room }: ReadOptions,
   { offset, end, isAtEnd }: BatchPlace,
-): AsyncGenerator<ReadEvent, number> {
+): AsyncGenerator<ReadEvent, Omit<BatchPlace, 'isAtEnd'> | undefined> {
   if (turns !== undefined) await turns.take()
   let hold: Hold | undefined
   try {
     if (room !== undefined && !isAtEnd) {
       hold = room.reserve() ?? (yield* room.wait(() => idle(partition)))
-      if (hold === undefined) return offset
+      if (hold === undefined) return undefined
     }
     const { frames, nextOffset, highWatermark } = await partition.read(offset, batchBytesMax)
     if (frames.length === 0 && nextOffset <= offset) {
@@ -130,15 +142,16 @@ async function* batch(
         `read of ${partition.topic}/${partition.partition} at ${offset} made no progress`,
       )
     }
-    const read: FramesEvent = { type: 'frames', frames, nextOffset, highWatermark }
+    const stored: FramesEvent = { type: 'frames', frames, nextOffset, highWatermark }
+    const read: BatchEvent = frames.some(isSparse) ? compactedRecords(stored, offset, partition.compactedBelow) : stored
     if (room !== undefined) {
       hold?.resize(room.bytesOf(read))
       hold ??= room.hold(read)
-      if (hold === undefined) return offset
+      if (hold === undefined) return undefined
     }
-    const wanted = live ? read : cutAt(read, end)
-    if (wanted.frames.length > 0) yield wanted
-    return nextOffset
+    const wanted = live ? read : cutAt(read, endAfter(read, end))
+    if (wanted.type === 'records' || wanted.frames.length > 0) yield wanted
+    return { offset: read.nextOffset, end: endAfter(read, end) }
   } finally {
     hold?.release()
     turns?.release()

@@ -32,9 +32,11 @@ export interface FramesEvent {
   readonly highWatermark: number
 }
 
-/** Records of the key that is read. There may be none, and the read has still moved on. */
+/** Records of the key that is read, or compacted records. There may be none, and the read has still moved on. */
 export interface RecordsEvent extends KeyReadResult {
   readonly type: 'records'
+  /** Only for compacted records: the records that replace the missing ones lie below this offset. */
+  readonly compactedBelow?: number
 }
 
 /** Keeps a quiet read alive. */
@@ -64,4 +66,9 @@ export function cutAt<E extends BatchEvent>(event: E, end: number): E {
   return event.type === 'frames'
     ? { ...event, frames: event.frames.filter(({ header }) => header.baseOffset < end), nextOffset }
     : { ...event, records: event.records.filter(({ offset }) => offset < end), nextOffset }
+}
+
+/** A read that is not live must reach the records that have replaced those it would have got. Otherwise it would miss their keys. */
+export function endAfter(event: ReadEvent, end: number): number {
+  return event.type === 'records' ? Math.max(end, event.compactedBelow ?? 0) : end
 }

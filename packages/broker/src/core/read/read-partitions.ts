@@ -140,6 +140,6 @@ async function* readOne(
   checkTimeline(topic, partition, from)
   const read = await openRead(context, topic, partition, { ...options, from })
   yield readResponse(subscribed(context, read, topic, request))
-  const single = { format: request.format, recordsMax: 0n }
+  const single = { ...request, recordsMax: 0n }
   for await (const message of readBatches(context, single, read)) yield readResponse(message)
 }

@@ -153,7 +153,7 @@ export function subscribed(
 /** The messages after `subscribed`. */
 export async function* readBatches(
   context: BrokerContext,
-  request: Pick<ReadRequest, 'format' | 'recordsMax'>,
+  request: Pick<ReadRequest, 'topic' | 'key' | 'format' | 'recordsMax' | 'acceptsGaps'>,
   read: OpenRead,
 ): AsyncGenerator<ReadMessage> {
   const { counters } = context
@@ -165,11 +165,14 @@ export async function* readBatches(
       continue
     }
     if (event.type === 'records') {
-      const { records, nextOffset, highWatermark } = firstRecords(event, left)
+      const { records, nextOffset, highWatermark, compactedBelow } = firstRecords(event, left)
+      if (compactedBelow !== undefined && request.key === undefined && !request.acceptsGaps)
+        throw gapsRefused(request.topic, read, compactedBelow)
       counters.recordsRead += records.length
       counters.bytesRead += records.reduce((sum, { data }) => sum + recordBytes(data), 0)
       const messages = records.map(record => recordMessage(record.data, record.offset, record.timestamp))
-      yield recordsMessage(messages, highWatermark, nextOffset)
+      yield recordsMessage(messages, highWatermark, nextOffset, compactedBelow)
+      offset = nextOffset
       left -= records.length
       if (left <= 0) return
       continue
@@ -183,6 +186,11 @@ export async function* readBatches(
     offset = nextOffset
     if (left <= 0) return
   }
+}
+
+function gapsRefused(topic: string, { partition }: OpenRead, compactedBelow: number): MillraceError {
+  const message = `${topic}/${partition} is compacted below offset ${compactedBelow}, and this client cannot read offsets with gaps; upgrade the SDK, or set accepts_gaps`
+  return new MillraceError('UNSUPPORTED', message, { details: { topic, partition, compactedBelow } })
 }
 
 /** Cuts an event behind so many records. The reader continues at the first one that is left out. */
@@ -228,12 +236,13 @@ async function* decodedMessages(
   yield recordsMessage(records, highWatermark)
 }
 
-/** @param nextOffset only in a read by key */
-function recordsMessage(records: ReadRecord[], highWatermark: number, nextOffset = 0): ReadMessage {
+/** @param nextOffset only where offsets have gaps */
+function recordsMessage(records: ReadRecord[], highWatermark: number, nextOffset = 0, compactedBelow = 0): ReadMessage {
   const value = create(RecordBatchSchema, {
     records,
     highWatermark: BigInt(highWatermark),
     nextOffset: BigInt(nextOffset),
+    compactedBelow: BigInt(compactedBelow),
   })
   return { type: 'response', response: create(ReadResponseSchema, { event: { case: 'records', value } }) }
 }

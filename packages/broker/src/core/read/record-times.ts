@@ -2,7 +2,7 @@
  * When records were appended. That stands in the log, so each look reads only what has changed since the last one: a group that
  * is stuck takes nothing.
  */
-import { MillraceError } from '@millrace/record'
+import { MillraceError, timestampAt } from '@millrace/record'
 import type { Topics } from '@millrace/topics'
 import { isControlAt } from './control-records.ts'
 
@@ -60,7 +60,11 @@ export class RecordTimes {
     try {
       const read = await this.#topics.partition(topic, partition)?.read(offset, 1)
       const frame = read?.frames[0]
-      return { offset, timeMs: frame?.header.timestamp, isControl: frame !== undefined && isControlAt(frame, offset) }
+      return {
+        offset,
+        timeMs: frame && timestampAt(frame, offset),
+        isControl: frame !== undefined && isControlAt(frame, offset),
+      }
     } catch (error) {
       if (error instanceof MillraceError) return { offset, timeMs: undefined, isControl: false }
       throw error

@@ -5,6 +5,7 @@ import {
   type ReadRecord,
   ReadRequestSchema,
   type ReadResponse,
+  type RecordBatch,
   StartPositionSchema,
   type StartPosition as WirePosition,
 } from '@millrace/proto'
@@ -13,7 +14,7 @@ import type { KeyRecord, TopicInfo } from '@millrace/topics'
 import type { Hold } from '../../access/allowance.ts'
 import { toMillraceError } from '../../base/support/connect-error.ts'
 import type { PeerClients } from '../cluster/node-directory.ts'
-import type { OpenRead, ReadEvent, ReadOptions } from './read-event.ts'
+import type { OpenRead, ReadEvent, ReadOptions, RecordsEvent } from './read-event.ts'
 import { whileThereIsRoom } from './remote-room.ts'
 import type { StartPosition } from './start-position.ts'
 
@@ -55,6 +56,7 @@ async function subscribe(
     from: wirePosition(from),
     live,
     batchBytesMax,
+    acceptsGaps: true,
     ...(key !== undefined && { key }),
   })
   const responses = clients.read(request, signal)
@@ -98,6 +100,7 @@ async function* events(next: NextResponse, start: number): AsyncGenerator<ReadEv
   for (let response = await next(); response !== undefined; response = await next()) {
     const { event } = response
     if (event.case === 'idle') yield { type: 'idle', highWatermark: Number(event.value.highWatermark) }
+    if (event.case === 'records') yield recordsEvent(event.value)
     if (event.case !== 'frames') continue
     const frames = decodeFrames(event.value.frames)
     const last = frames.at(-1)
@@ -109,10 +112,23 @@ async function* events(next: NextResponse, start: number): AsyncGenerator<ReadEv
 async function* keyEvents(next: NextResponse): AsyncGenerator<ReadEvent> {
   for (let response = await next(); response !== undefined; response = await next()) {
     const { event } = response
-    if (event.case !== 'idle' && event.case !== 'records') continue
-    const place = { nextOffset: Number(event.value.nextOffset), highWatermark: Number(event.value.highWatermark) }
-    if (event.case === 'idle') yield { type: 'idle', ...place }
-    else yield { type: 'records', records: event.value.records.map(recordOf), ...place }
+    if (event.case === 'records') yield recordsEvent(event.value)
+    if (event.case === 'idle')
+      yield {
+        type: 'idle',
+        nextOffset: Number(event.value.nextOffset),
+        highWatermark: Number(event.value.highWatermark),
+      }
+  }
+}
+
+function recordsEvent({ records, nextOffset, highWatermark, compactedBelow }: RecordBatch): RecordsEvent {
+  return {
+    type: 'records',
+    records: records.map(recordOf),
+    nextOffset: Number(nextOffset),
+    highWatermark: Number(highWatermark),
+    ...(compactedBelow > 0n && { compactedBelow: Number(compactedBelow) }),
   }
 }
 

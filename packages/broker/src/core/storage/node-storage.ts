@@ -8,6 +8,7 @@ import {
   type DataFolder,
   type LogError,
   type LogStore,
+  nodeDisk,
   openDataFolder,
   openSegmentedLogStore,
   openSnapshotFolder,
@@ -16,8 +17,16 @@ import {
 } from '@millrace/log-store'
 import { MemoryLogStore, MemorySnapshotStores } from '@millrace/log-store/memory'
 import { Semaphore } from '@millrace/record'
-import { type KeyStore, type NotesFile, openDiskKeyStore, openLmdbStateStore, type StateStore } from '@millrace/topics'
-import { MemoryKeyStore, MemoryStateStore } from '@millrace/topics/memory'
+import {
+  DiskKeptStore,
+  type KeptStore,
+  type KeyStore,
+  type NotesFile,
+  openDiskKeyStore,
+  openLmdbStateStore,
+  type StateStore,
+} from '@millrace/topics'
+import { MemoryKeptStore, MemoryKeyStore, MemoryStateStore } from '@millrace/topics/memory'
 import type { Logger } from 'pino'
 import type { NodeConfig } from '../../base/config/node-config.ts'
 import { StartError } from '../../base/support/start-error.ts'
@@ -38,6 +47,8 @@ export interface Storage {
   readonly snapshots: SnapshotStores
   /** Tables of the indexes by key. */
   readonly keys: KeyStore
+  /** The records that compaction has moved out of the logs. */
+  readonly kept: KeptStore
   /** Undefined for a node in memory. */
   readonly usage: DiskUsage | undefined
   /** All founding nodes, if the cluster must still be founded before this node may serve. */
@@ -158,6 +169,7 @@ async function openStores(options: StorageOptions, folder: DataFolder): Promise<
     opened.push(snapshots)
     const keys = await openDiskKeyStore(join(folder.path, 'keys'))
     opened.push(keys)
+    const kept = await retryOutOfFiles(() => DiskKeptStore.open(nodeDisk, folder.path, onProblem))
     const foundingNodes = founding.state === 'prepared' ? founding.nodes : undefined
     const joining = joiningOf(founding, logStore)
     const folderId = founding.state === 'founded' ? (founding.joined?.folder ?? '') : (joining?.folder ?? '')
@@ -168,6 +180,7 @@ async function openStores(options: StorageOptions, folder: DataFolder): Promise<
       stateStore,
       snapshots,
       keys,
+      kept,
       usage: new DiskUsage(folder.path),
       foundingNodes,
       restoredFrom: foundingNodes === undefined ? undefined : await readRestored(folder.path),
@@ -220,6 +233,7 @@ export function memoryStorage(identity: NodeIdentity, tokenHash = ''): Storage {
     stateStore,
     snapshots,
     keys: new MemoryKeyStore([randomInt(2 ** 32), randomInt(2 ** 32)]),
+    kept: new MemoryKeptStore(),
     usage: undefined,
     foundingNodes: [identity.nodeId],
     joining: undefined,

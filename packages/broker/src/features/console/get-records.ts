@@ -1,6 +1,6 @@
 /** Single records of a topic, from the leaders of their partitions. The client port asks for one at a time. */
 import type { ConsoleService } from '@millrace/proto'
-import { framePayload, RecordSetReader } from '@millrace/record'
+import { FrameRecords } from '@millrace/record'
 import type { Partition } from '@millrace/topics'
 import { renderRecord } from '../../base/text/record-line.ts'
 import { checkPartition, findTopic } from '../../core/catalogue/topic-lookup.ts'
@@ -39,8 +39,15 @@ export const getRecords: PartitionMethod<typeof ConsoleService.method.getRecords
 async function recordAt(partition: Partition, offset: number): Promise<PlacedData | undefined> {
   if (offset < partition.logStartOffset || offset >= partition.highWatermark) return undefined
   const { frames } = await partition.read(offset, 1)
-  const { baseOffset, timestamp } = frames[0]!.header
-  const set = new RecordSetReader(framePayload(frames[0]!))
-  const data = set.record(offset - baseOffset)
-  return { partition: partition.partition, offset, timestamp, data, isInStream: set.index.hasStreams }
+  const records = new FrameRecords(frames[0]!)
+  const i = records.indexOf(offset)
+  if (i < 0) return undefined
+  const { set } = records
+  return {
+    partition: partition.partition,
+    offset,
+    timestamp: records.timestamp(i),
+    data: set.record(i),
+    isInStream: set.index.hasStreams,
+  }
 }

@@ -11,7 +11,7 @@ import {
   type SearchRecordsResponse,
   SearchRecordsResponseSchema,
 } from '@millrace/proto'
-import { type Frame, framePayload, keyHash, MillraceError, nextOffsetAfter, RecordSetReader } from '@millrace/record'
+import { type Frame, FrameRecords, keyHash, MillraceError, type RecordSetReader, timestampAt } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
 import type { KeyRecord, Partition } from '@millrace/topics'
 import type { Steps } from '../../base/pieces/in-pieces.ts'
@@ -171,7 +171,7 @@ export class PartitionSearch {
     let reachedMs: number | undefined
     while (offset < end && (offset === start || !this.#mustStop)) {
       const { frames, nextOffset } = await partition.read(offset, READ_BYTES)
-      reachedMs ??= frames[0]?.header.timestamp
+      reachedMs ??= frames[0] && timestampAt(frames[0], offset)
       offset = await this.#pace.run(this.#look(partition, frames, offset, Math.min(nextOffset, end)))
     }
     const rest = { ...range, end: start, reachedMs: reachedMs ?? range.reachedMs }
@@ -237,12 +237,14 @@ export class PartitionSearch {
   /** Looks at one record at least. @returns the offset at which it has stopped */
   *#look(partition: Partition, frames: readonly Frame[], from: number, end: number): Steps<number> {
     for (const frame of frames) {
-      const { baseOffset, timestamp } = frame.header
-      const set = new RecordSetReader(framePayload(frame))
-      const last = Math.min(nextOffsetAfter(frame.header), end)
-      for (let offset = Math.max(baseOffset, from); offset < last; offset++) {
+      const records = new FrameRecords(frame)
+      const [first, last] = [records.indexFrom(from), records.indexFrom(end)]
+      // Gaps count as looked at, so that the pieces of a search grow where few records are left.
+      this.#lookedAt += Math.max(0, Math.min(records.end, end) - Math.max(records.first, from)) - (last - first)
+      for (let i = first; i < last; i++) {
+        const { set } = records
+        const offset = records.offset(i)
         if (offset > from && this.#mustStop) return offset
-        const i = offset - baseOffset
         this.#lookedAt++
         yield
         if (set.index.isControl(i) && !this.#request.withControl) continue
@@ -251,7 +253,11 @@ export class PartitionSearch {
         const matchAt = yield* matchAll(this.#terms, parts)
         if (matchAt === undefined) continue
         if (this.#request.live && this.#isFull) this.#leftOut++
-        else this.#keep({ partition: partition.partition, offset, timestamp, data: set.record(i) }, matchAt)
+        else
+          this.#keep(
+            { partition: partition.partition, offset, timestamp: records.timestamp(i), data: set.record(i) },
+            matchAt,
+          )
       }
     }
     return end
@@ -289,5 +295,5 @@ async function timeAt(partition: Partition, offset: number): Promise<number> {
   if (offset >= partition.highWatermark) return Number.POSITIVE_INFINITY
   if (offset < partition.logStartOffset) return 0
   const { frames } = await partition.read(offset, 1)
-  return frames[0]?.header.timestamp ?? 0
+  return frames[0] === undefined ? 0 : timestampAt(frames[0], offset)
 }

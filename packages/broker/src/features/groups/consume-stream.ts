@@ -45,7 +45,7 @@ import { notLeader } from '../../core/cluster/not-leader.ts'
 import { countReads } from '../../core/read/open-reads.ts'
 import { keptRequest, ReadRoom } from '../../core/read/read-room.ts'
 import { ensureGroup } from './group-admin.ts'
-import { handedOutParts } from './handed-out.ts'
+import { cancelCompacted, handedOutParts } from './handed-out.ts'
 import { LaterRequests } from './later-requests.ts'
 import { joinedMember, type MemberCall, memberInfo } from './member-info.ts'
 import { keepReport } from './reports.ts'
@@ -444,8 +444,12 @@ class MemberStream {
       this.credit.left += offsets.length
       link.host.settle(this.#group.id, this.member, [{ fence: handOut.fence, offsets, outcome: 'returned' }])
     }
+    const compacted = (offsets: readonly number[]): void => {
+      this.credit.left += offsets.length
+      void cancelCompacted(link.partition, this.#group, offsets)
+    }
     try {
-      yield* handedOutParts(link.partition, handOut, removed)
+      yield* handedOutParts(link.partition, handOut, removed, compacted)
     } catch (error) {
       if (this.#links.get(number) !== link) return
       link.host.leave(this.#group.id, link, false)

@@ -12,6 +12,7 @@ import {
   OpenRecordState,
 } from '@millrace/proto'
 import type { Frame } from '@millrace/record'
+import { timestampAt } from '@millrace/record'
 import type { ConsumerHost, Partition, PartitionInfo } from '@millrace/topics'
 import { type ConsumerGroupInfo, fenceTimeMs } from '@millrace/topics/consumers'
 import { giveWay } from '../../base/support/give-way.ts'
@@ -128,8 +129,9 @@ async function addOldest(
   const isAtEnd =
     open !== undefined && isControlAt(open, oldestOpen) && (await hasOnlyControl(partition, oldestOpen, end))
   if (isAtEnd) view.unsettled = BigInt(listed)
-  else if (open !== undefined) view.oldestOpenTime = BigInt(open.header.timestamp)
-  const timeMs = oldest === oldestOpen ? view.oldestOpenTime : (await frameOf(partition, oldest))?.header.timestamp
+  else if (open !== undefined) view.oldestOpenTime = BigInt(timestampAt(open, oldestOpen))
+  const older = oldest === oldestOpen ? undefined : await frameOf(partition, oldest)
+  const timeMs = oldest === oldestOpen ? view.oldestOpenTime : older && timestampAt(older, oldest)
   if (timeMs !== undefined) view.oldestTime = BigInt(timeMs)
 }
 

@@ -2,7 +2,7 @@
  * The frames that were read last for consumer groups. Members get a few records of the same frame each, so without it every
  * frame is looked up, read and opened once per member. One for the whole process.
  */
-import { type Frame, FrameCodec, framePayload, nextOffsetAfter, RecordSetReader } from '@millrace/record'
+import { type Frame, FrameCodec, FrameRecords, nextOffsetAfter } from '@millrace/record'
 import type { Partition } from '@millrace/topics'
 
 /** A few kilobytes may unpack to megabytes, so what is unpacked has a limit of its own. */
@@ -15,16 +15,16 @@ export class OpenedFrame {
   readonly frame: Frame
   /** The first offset after it. */
   readonly end: number
-  #records: RecordSetReader | undefined
+  #records: FrameRecords | undefined
 
   constructor(frame: Frame) {
     this.frame = frame
     this.end = nextOffsetAfter(frame.header)
   }
 
-  get records(): RecordSetReader {
+  get records(): FrameRecords {
     if (this.#records !== undefined) return this.#records
-    const records = new RecordSetReader(framePayload(this.frame))
+    const records = new FrameRecords(this.frame)
     this.#records = records
     if (this.unpackedBytes > 0) OpenedFrame.#keep(this)
     return records
@@ -32,7 +32,7 @@ export class OpenedFrame {
 
   /** What its records take in addition to the frame, once they are opened. */
   get unpackedBytes(): number {
-    return this.frame.header.codec === FrameCodec.none ? 0 : (this.#records?.index.blockLength ?? 0)
+    return this.frame.header.codec === FrameCodec.none ? 0 : (this.#records?.set.index.blockLength ?? 0)
   }
 
   static #keep(opened: OpenedFrame): void {
@@ -50,6 +50,8 @@ export class OpenedFrame {
 /** Frames that were read together, which follow each other without a gap. */
 interface Run {
   readonly partition: Partition
+  /** A later fold may have removed records of the run. */
+  readonly compactedBelow: number
   readonly frames: readonly Frame[]
   /** Those of them that were needed. */
   readonly opened: (OpenedFrame | undefined)[]
@@ -68,7 +70,13 @@ export class RecentFrames {
 
   /** The frame with the record at `offset`, if it is here. */
   find(partition: Partition, offset: number): OpenedFrame | undefined {
-    const at = this.#runs.findLastIndex(run => run.partition === partition && offset >= run.start && offset < run.end)
+    const at = this.#runs.findLastIndex(
+      run =>
+        run.partition === partition &&
+        offset >= run.start &&
+        offset < run.end &&
+        run.compactedBelow === partition.compactedBelow,
+    )
     const run = this.#runs[at]
     if (run === undefined) return undefined
     if (at < this.#runs.length - 1) this.#runs.push(...this.#runs.splice(at, 1))
@@ -84,7 +92,15 @@ export class RecentFrames {
     if (first === undefined) return
     const bytes = frames.reduce((sum, frame) => sum + frame.bytes.length, 0)
     const end = nextOffsetAfter(frames.at(-1)!.header)
-    this.#runs.push({ partition, frames, opened: [], start: first.header.baseOffset, end, bytes })
+    this.#runs.push({
+      partition,
+      compactedBelow: partition.compactedBelow,
+      frames,
+      opened: [],
+      start: first.header.baseOffset,
+      end,
+      bytes,
+    })
     this.#bytes += bytes
     while (this.#runs.length > RUNS_MAX || (this.#bytes > BYTES_MAX && this.#runs.length > 1))
       this.#bytes -= this.#runs.shift()!.bytes

@@ -11,7 +11,7 @@ import {
   StreamCreationSchema,
   type StreamService,
 } from '@millrace/proto'
-import { type Frame, framePayload, MillraceError, recordSetIndex } from '@millrace/record'
+import { type Frame, framePayload, isSparse, MillraceError, recordSetIndex, timestampAt } from '@millrace/record'
 import { decodeStreamState, type Partition, type ReadResult } from '@millrace/topics'
 import { giveWay } from '../../base/support/give-way.ts'
 import { mapSomeAtOnce } from '../../base/support/some-at-once.ts'
@@ -83,7 +83,7 @@ export async function creationsBelow(
       continue
     }
     const { frames, nextOffset } = read
-    const { baseOffset, timestamp } = frames[0]!.header
+    const { baseOffset } = frames[0]!.header
     const frameBytes = frames.reduce((sum, frame) => sum + frame.bytes.length, 0)
     bytes += frameBytes
     length = Math.ceil((WINDOW_SHARE * readBytes * (nextOffset - baseOffset)) / frameBytes)
@@ -92,14 +92,15 @@ export async function creationsBelow(
       continue
     }
     for (const frame of frames.toReversed()) {
-      if (frame.header.baseOffset >= end) continue
+      // Compaction keeps the frames of streams whole.
+      if (frame.header.baseOffset >= end || isSparse(frame)) continue
       await giveWay()
       creations.push(...creationsIn(frame, first(), end, prefixBytes))
       if (creations.length >= creationsMax) break
     }
     const last = creations[creationsMax - 1]
     end = Number(last?.offset ?? baseOffset)
-    endTime = Number(last?.timestamp ?? timestamp)
+    endTime = Number(last?.timestamp ?? timestampAt(frames[0]!, baseOffset))
   }
   return create(PartitionCreationsSchema, {
     partition: partition.partition,

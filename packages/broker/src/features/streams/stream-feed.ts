@@ -113,10 +113,17 @@ export class StreamFeed {
     const { signal } = this.#reading
     const options = { from, live: true, anyReplica, batchBytesMax: BATCH_BYTES_MAX, idleMs: CHECK_MS, signal }
     const read = await openRead(this.#context, this.#topic, this.#partition, options)
-    for (const listeners of this.#listeners.values()) for (const listener of listeners) listener.missed()
+    this.#missed()
     started()
-    for await (const event of read.events)
+    for await (const event of read.events) {
+      // Compaction has overtaken the feed.
+      if (event.type === 'records') this.#missed()
       if (event.type === 'frames' && !this.isUnused) for (const frame of event.frames) this.#handOut(frame)
+    }
+  }
+
+  #missed(): void {
+    for (const listeners of this.#listeners.values()) for (const listener of listeners) listener.missed()
   }
 
   async #checkReplica(): Promise<void> {

@@ -33,6 +33,7 @@ import {
   groupFiles,
   MANIFEST_FILE,
   manifestBytes,
+  partsOf,
   positionOf,
   SUMS_FILE,
   sumsText,
@@ -209,8 +210,8 @@ class BackupRun {
 
   /** The topic was deleted after the partition had been copied. */
   async #dropCopy(group: number): Promise<void> {
+    for (const part of partsOf(this.#groups.get(group)!)) await this.#folder.delete(groupFiles(group)[part])
     this.#groups.delete(group)
-    for (const file of Object.values(groupFiles(group))) await this.#folder.delete(file)
   }
 
   async #copyFrom(url: string, plan: GroupPlan): Promise<BackupGroup> {
@@ -224,13 +225,14 @@ class BackupRun {
       }
       this.#version = copy.version
       const state = await this.#folder.write(files.state, this.#counted(copy.state))
+      const kept = copy.kept && (await this.#folder.write(files.kept, this.#counted(copy.kept)))
       const frames = await this.#folder.write(files.frames, this.#counted(copy.frames))
       const { base, point, stateHash } = copy
-      const scan = await scanGroup(this.#folder.path, { group, base, point, stateHash })
-      const written = { state: state.sha256, frames: frames.sha256 }
-      const read = { state: scan.state.sha256, frames: scan.frames.sha256 }
-      for (const part of ['state', 'frames'] as const) {
-        if (read[part] === written[part]) continue
+      const scan = await scanGroup(this.#folder.path, { group, base, point, stateHash, hasKept: kept !== undefined })
+      const written = { state, frames, kept }
+      for (const part of partsOf(scan)) {
+        // The scan of a damaged archive ends early.
+        if (scan[part]!.sha256 === written[part]!.sha256 || (part === 'kept' && scan.damage.length > 0)) continue
         const path = join(this.#folder.path, files[part])
         throw new BackupError('DAMAGED', `${path} differs from what was written: the disk is faulty`)
       }
@@ -246,6 +248,7 @@ class BackupRun {
         configuration,
         frames: framesFile,
         state: stateFile,
+        ...(scan.kept && { kept: scan.kept }),
       }
     })
   }

@@ -1,5 +1,5 @@
 /**
- * Reads the two files of a group completely, and checks checksums, chain, order, counts, and that replaying the frames
+ * Reads the files of a group completely, and checks checksums, chain, order, counts, and that replaying the frames
  * results in the stored state. The manifest is made of the results, and verification compares them with it. Holds one
  * chunk and the state of the group in memory.
  */
@@ -20,6 +20,7 @@ import {
   lostForksIn,
   type MovedRecord,
   movedIn,
+  readArchive,
   readState,
   type TopicEnds,
 } from '@millrace/topics/offline'
@@ -35,6 +36,7 @@ export interface GroupExtent {
   readonly base: BaseRecord
   readonly point: LogPosition
   readonly stateHash: number
+  readonly hasKept?: boolean
   /** Flows that were forgotten from this time on are listed. Default: none. */
   readonly forgottenSinceMs?: number
   /** Forks that inherit records beyond these ends are listed. Default: none. */
@@ -48,7 +50,7 @@ export interface BackupDamage {
   readonly what: string
 }
 
-export interface GroupScan extends Pick<BackupGroup, 'frames' | 'state' | 'configuration'> {
+export interface GroupScan extends Pick<BackupGroup, 'frames' | 'state' | 'kept' | 'configuration'> {
   readonly damage: readonly BackupDamage[]
   /** Records that have waited in another partition before. */
   readonly moved: readonly MovedRecord[]
@@ -77,6 +79,7 @@ export async function scanGroup(
   const { bytes, count, records, configuration, moved, forgotten, lostForks } = scan
   return {
     state,
+    ...(extent.hasKept === true && { kept: await scanKept(dir, extent, damage, onBytes) }),
     frames: { bytes, sha256: hash.digest('hex'), count, records },
     configuration,
     damage,
@@ -98,6 +101,28 @@ export async function* chunksOf(
     onBytes(chunk.length)
     yield chunk
   }
+}
+
+async function scanKept(
+  dir: string,
+  { group }: GroupExtent,
+  damage: BackupDamage[],
+  onBytes: (bytes: number) => void,
+): Promise<NonNullable<GroupScan['kept']>> {
+  const file = groupFiles(group).kept
+  const hash = createHash('sha256')
+  const found = { bytes: 0, records: 0, start: 0, end: 0 }
+  const counted = (length: number): void => {
+    found.bytes += length
+    onBytes(length)
+  }
+  try {
+    const { start, end, files } = await readArchive(chunksOf(join(dir, file), hash, counted))
+    Object.assign(found, { start, end, records: files.reduce((sum, { records }) => sum + records, 0) })
+  } catch (error) {
+    damage.push({ file, what: unreadable(error) })
+  }
+  return { ...found, sha256: hash.digest('hex') }
 }
 
 async function scanState(

@@ -25,8 +25,10 @@ export interface GroupCopy {
   readonly base: BaseRecord
   readonly point: LogPosition
   readonly stateHash: number
-  /** Must be read to its end before `frames`. */
+  /** The three parts must be read in this order, each to its end. */
   readonly state: AsyncIterable<Uint8Array>
+  /** Only for a compacted partition. */
+  readonly kept: AsyncIterable<Uint8Array> | undefined
   readonly frames: AsyncIterable<Uint8Array>
 }
 
@@ -93,7 +95,7 @@ export async function withGroupCopy<T>(
 ): Promise<T> {
   const silence = new SilenceTimer()
   const over = new AbortController()
-  const request = create(BackUpGroupRequestSchema, { group: BigInt(group) })
+  const request = create(BackUpGroupRequestSchema, { group: BigInt(group), withKept: true })
   const options = { signal: AbortSignal.any([signal, silence.signal, over.signal]) }
   const responses = clusterClient(url, credentials).backUpGroup(request, options)[Symbol.asyncIterator]()
   const parts = new Parts(responses, silence, url)
@@ -116,6 +118,7 @@ async function openCopy(parts: Parts, url: string): Promise<GroupCopy> {
     point: positionOf(head.point),
     stateHash: head.stateHash,
     state: parts.while('state'),
+    kept: head.hasKept ? parts.while('kept') : undefined,
     frames: parts.while('frames'),
   }
 }
@@ -153,7 +156,7 @@ class Parts {
     }
   }
 
-  async *while(kind: 'state' | 'frames'): AsyncGenerator<Uint8Array> {
+  async *while(kind: 'state' | 'kept' | 'frames'): AsyncGenerator<Uint8Array> {
     for (;;) {
       const part = await this.take()
       if (part === undefined) return

@@ -4,7 +4,7 @@
  *
  * Layout of a backup:
  *
- *     manifest.json  SHA256SUMS  groups/<group>.state  groups/<group>.frames
+ *     manifest.json  SHA256SUMS  groups/<group>.state  groups/<group>.frames  groups/<group>.kept
  */
 import { createHash } from 'node:crypto'
 import type { BaseRecord, LogPosition } from '@millrace/log-store'
@@ -29,6 +29,8 @@ export interface BackupGroup {
   readonly configuration: { readonly index: number; readonly bytes: string }
   readonly frames: { readonly bytes: number; readonly sha256: string; readonly count: number; readonly records: number }
   readonly state: { readonly bytes: number; readonly sha256: string; readonly entries: number; readonly hash: number }
+  /** The kept files of a compacted partition, which cover the offsets [start, end). */
+  readonly kept?: Readonly<Record<'bytes' | 'records' | 'start' | 'end', number>> & { readonly sha256: string }
 }
 
 export interface BackupManifest {
@@ -58,6 +60,7 @@ const GroupSchema: v.GenericSchema<BackupGroup> = v.strictObject({
   configuration: v.strictObject({ index: count, bytes: base64 }),
   frames: v.strictObject({ bytes: count, sha256, count, records: count }),
   state: v.strictObject({ bytes: count, sha256, entries: count, hash: count }),
+  kept: v.exactOptional(v.strictObject({ bytes: count, sha256, records: count, start: count, end: count })),
 })
 
 const ManifestSchema: v.GenericSchema<BackupManifest> = v.strictObject({
@@ -71,8 +74,20 @@ const ManifestSchema: v.GenericSchema<BackupManifest> = v.strictObject({
 })
 
 /** Paths relative to the backup, with `/`. */
-export function groupFiles(group: number): { readonly state: string; readonly frames: string } {
-  return { state: `${GROUPS_FOLDER}/${group}.state`, frames: `${GROUPS_FOLDER}/${group}.frames` }
+export function groupFiles(group: number): Readonly<Record<GroupPart, string>> {
+  const path = `${GROUPS_FOLDER}/${group}`
+  return { state: `${path}.state`, frames: `${path}.frames`, kept: `${path}.kept` }
+}
+
+type GroupPart = 'state' | 'frames' | 'kept'
+
+/** The files that a group has. */
+export function partsOf({ kept }: Pick<BackupGroup, 'kept'>): readonly GroupPart[] {
+  return kept === undefined ? ['state', 'frames'] : ['state', 'frames', 'kept']
+}
+
+export function bytesOf(groups: readonly BackupGroup[]): number {
+  return groups.reduce((sum, { state, frames, kept }) => sum + state.bytes + frames.bytes + (kept?.bytes ?? 0), 0)
 }
 
 export function manifestBytes(manifest: Omit<BackupManifest, 'format'>): Buffer {
@@ -97,10 +112,8 @@ export function readManifest(bytes: Uint8Array): BackupManifest {
 /** The text of `SHA256SUMS` for a manifest with these bytes. */
 export function sumsText(manifest: Pick<BackupManifest, 'groups'>, bytes: Uint8Array): string {
   const lines = [`${sha256Of(bytes)}  ${MANIFEST_FILE}`]
-  for (const { group, state, frames } of manifest.groups) {
-    const files = groupFiles(group)
-    lines.push(`${state.sha256}  ${files.state}`, `${frames.sha256}  ${files.frames}`)
-  }
+  for (const group of manifest.groups)
+    for (const part of partsOf(group)) lines.push(`${group[part]!.sha256}  ${groupFiles(group.group)[part]}`)
   return `${lines.join('\n')}\n`
 }
 

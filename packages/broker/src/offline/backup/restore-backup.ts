@@ -14,7 +14,7 @@ import { createReadStream } from 'node:fs'
 import { join } from 'node:path'
 import type { GroupLog } from '@millrace/log-store'
 import { checkOptions } from '@millrace/record'
-import { type LostFork, type ResultMismatch, readState } from '@millrace/topics/offline'
+import { type LostFork, type ResultMismatch, readArchive, readState } from '@millrace/topics/offline'
 import pino from 'pino'
 import type { NodeConfig } from '../../base/config/node-config.ts'
 import { StartError } from '../../base/support/start-error.ts'
@@ -27,7 +27,7 @@ import { writeRestored } from '../../core/storage/restored.ts'
 import { beginWork, endWork } from '../../core/storage/unfinished.ts'
 import { BackupError } from './backup-error.ts'
 import { FrameScanner } from './frame-scanner.ts'
-import { type BackupGroup, type BackupManifest, baseOf, groupFiles } from './manifest.ts'
+import { type BackupGroup, type BackupManifest, baseOf, bytesOf, groupFiles } from './manifest.ts'
 import { RestorePlan } from './restore-plan.ts'
 import { catalogueIn, readBackup, type VerifyBackupOptions } from './verify-backup.ts'
 
@@ -64,8 +64,7 @@ export async function restoreBackup(dir: string, config: NodeConfig, options: Re
   checkOther(manifest, clusterId)
   const plan = new RestorePlan(manifest, await catalogueIn(dir), { clusterId, nodes }, others)
   const groups = manifest.groups.filter(group => plan.replicaOn(node, group) !== undefined)
-  const bytes = groups.reduce((sum, { frames, state }) => sum + frames.bytes + state.bytes, 0)
-  await checkFreeSpace(dataDir, bytes + storage.diskReserveBytes)
+  await checkFreeSpace(dataDir, bytesOf(groups) + storage.diskReserveBytes)
   const disk = new OfflineLogWriter()
   const identity = { clusterId, nodeId: node }
   const { onFatal } = disk
@@ -114,6 +113,8 @@ class GroupRestore {
     const { group, point } = this.#group
     const base = baseOf(this.#group)
     const log = await logStore.create(group, { replicaId: this.#plan.replicaOn(node, this.#group)!, base })
+    if (this.#group.kept !== undefined)
+      await readArchive(streamOf(this.#dir, groupFiles(group).kept), { store: this.#storage.kept, group })
     const { stored } = await readState(streamOf(this.#dir, groupFiles(group).state))
     await stateStore.commit(group, { applied: stored.applied, full: true, puts: stored.entries, deletes: [] })
     const { term, frames } = this.#plan.continuationOf(this.#group, stored.entries)

@@ -21,9 +21,11 @@ import {
   type BackupGroup,
   type BackupManifest,
   baseOf,
+  bytesOf,
   GROUPS_FOLDER,
   groupFiles,
   MANIFEST_FILE,
+  partsOf,
   readManifest,
   SUMS_FILE,
   sha256Of,
@@ -93,7 +95,7 @@ export async function readBackup(dir: string, options: VerifyBackupOptions): Pro
   if (damage.length === 0 && sums !== sumsText(manifest, bytes))
     damage.push({ file: SUMS_FILE, what: `does not list what ${MANIFEST_FILE} says` })
   let bytesRead = 0
-  const bytesTotal = manifest.groups.reduce((sum, { state, frames }) => sum + state.bytes + frames.bytes, 0)
+  const bytesTotal = bytesOf(manifest.groups)
   const onBytes = (read: number): void => {
     bytesRead += read
     options.onProgress?.(Math.min(bytesRead, bytesTotal), bytesTotal)
@@ -105,7 +107,13 @@ export async function readBackup(dir: string, options: VerifyBackupOptions): Pro
   const tookMs = Date.parse(manifest.finishedAt) - Date.parse(manifest.startedAt)
   for (const group of manifest.groups) {
     const { timestamp: timeMs, nextOffset } = group.point
-    const extent = { group: group.group, base: baseOf(group), point: group.point, stateHash: group.state.hash }
+    const extent = {
+      group: group.group,
+      base: baseOf(group),
+      point: group.point,
+      stateHash: group.state.hash,
+      hasKept: group.kept !== undefined,
+    }
     const topicEnds = { topic: group.topic, ends: ends.get(group.topic)! }
     const scan = await scanGroup(dir, { ...extent, topicEnds, forgottenSinceMs: timeMs - tookMs - CLOCKS_MS }, onBytes)
     damage.push(...scan.damage, ...differences(group, scan))
@@ -142,12 +150,12 @@ async function manifestOf(dir: string): Promise<Buffer> {
 function differences(group: BackupGroup, scan: GroupScan): BackupDamage[] {
   const files = groupFiles(group.group)
   const found: BackupDamage[] = []
-  for (const part of ['state', 'frames'] as const) {
+  for (const part of partsOf(group)) {
     if (scan.damage.some(({ file }) => file === files[part])) continue
-    const differs = Object.entries(group[part]).find(([name, value]) => Reflect.get(scan[part], name) !== value)
+    const differs = Object.entries(group[part]!).find(([name, value]) => Reflect.get(scan[part]!, name) !== value)
     if (differs === undefined) continue
     const [name, value] = differs
-    const what = `${name} is ${String(Reflect.get(scan[part], name))}, in the manifest ${String(value)}`
+    const what = `${name} is ${String(Reflect.get(scan[part]!, name))}, in the manifest ${String(value)}`
     found.push({ file: files[part], what })
   }
   const { index, bytes } = scan.configuration
@@ -162,7 +170,7 @@ function differences(group: BackupGroup, scan: GroupScan): BackupDamage[] {
 
 async function othersIn(dir: string, { groups }: BackupManifest): Promise<string[]> {
   const known = new Set([MANIFEST_FILE, SUMS_FILE, GROUPS_FOLDER])
-  const files = new Set(groups.flatMap(({ group }) => Object.values(groupFiles(group))))
+  const files = new Set(groups.flatMap(group => partsOf(group).map(part => groupFiles(group.group)[part])))
   const others = (await readdir(dir)).filter(name => !known.has(name))
   const inGroups = (await readdir(join(dir, GROUPS_FOLDER)).catch(() => [])).map(name => `${GROUPS_FOLDER}/${name}`)
   return [...others, ...inGroups.filter(name => !files.has(name))].sort()

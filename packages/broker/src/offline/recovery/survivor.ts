@@ -21,7 +21,7 @@ interface SurvivingLog {
   readonly lastTerm: number
   /** Time of the newest entry, milliseconds since 1970. */
   readonly lastTimestamp: number
-  /** First offset in the log. */
+  /** First offset in the kept files or the log. */
   readonly firstOffset: number
   /** Records below this offset were committed, and may have been acknowledged. */
   readonly committedOffset: number
@@ -99,6 +99,7 @@ export async function catalogueOf(log: GroupLog, storage: Storage): Promise<Cata
 }
 
 const AHEAD = 'its checkpoint is ahead of its log, which has lost entries and no longer reaches back to the beginning'
+const KEPT_AHEAD = 'its kept files are ahead of its log, which was still catching up'
 const WAITED_FOR_SNAPSHOT = 'it was waiting for its first snapshot, which a lost node would have sent'
 
 /** Whether a replica joined its group and never received its state, so that it has no history to continue. */
@@ -141,6 +142,8 @@ async function survivingLog(log: GroupLog, storage: Storage): Promise<SurvivingL
   const { uncertainUntil } = recovered
   const { applied, ahead } = await checkpointOf(log, storage)
   if (ahead && !isReplayable(base)) return { state: 'refused', reason: AHEAD }
+  const kept = storage.kept.manifest(log.group)
+  if (kept.end > end.nextOffset) return { state: 'refused', reason: KEPT_AHEAD }
   // A checkpoint includes committed entries only, and may be newer than the commit index in the log.
   const committed = Math.max(recovered.commit, applied)
   return {
@@ -149,7 +152,7 @@ async function survivingLog(log: GroupLog, storage: Storage): Promise<SurvivingL
     lastIndex: end.index,
     lastTerm: end.term,
     lastTimestamp: end.timestamp,
-    firstOffset: base.nextOffset,
+    firstOffset: kept.end > 0 && kept.end >= base.nextOffset ? kept.start : base.nextOffset,
     committedOffset: await offsetAfter(log, committed),
     nextOffset: end.nextOffset,
     ...(uncertainUntil !== undefined && { goneUpTo: uncertainUntil.index }),

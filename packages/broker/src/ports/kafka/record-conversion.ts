@@ -14,12 +14,11 @@ import {
 import {
   crc32,
   type Frame,
-  framePayload,
+  FrameRecords,
   LIMITS,
   MillraceError,
   type RecordHeader,
   RecordSetBuilder,
-  RecordSetReader,
   withKafkaCompression,
   zstdSupported,
 } from '@millrace/record'
@@ -133,22 +132,23 @@ export interface SentBatch {
 
 /**
  * The records of a frame from an offset on, as batches that are made one by one: the caller may pause in between. Control
- * records of streams that follow each other become one marker.
+ * records of streams that follow each other become one marker, and so does a gap at the end of the frame.
  *
  * @throws MillraceError CORRUPT_BATCH
  */
 export function* kafkaBatchesOf(frame: Frame, from: number): Generator<SentBatch, void> {
-  const { baseOffset } = frame.header
-  const set = new RecordSetReader(framePayload(frame))
-  let first = Math.max(0, from - baseOffset)
+  const stored = new FrameRecords(frame)
+  let first = stored.indexFrom(from)
   let records: KafkaRecord[] = []
   let bytes = 0
-  for (let i = first; i < set.count; i++) {
+  for (let i = first; i < stored.count; i++) {
+    const { set } = stored
+    const offset = stored.offset(i)
     const isLastOfKind = i + 1 === set.count || set.isControl(i + 1) !== set.isControl(i)
     if (set.isControl(i)) {
       bytes += RECORD_COST_BYTES
       if (!isLastOfKind) continue
-      yield { bytes: encodeMarker(baseOffset + i, set.createTime(i)), nextOffset: baseOffset + i + 1, costBytes: bytes }
+      yield { bytes: encodeMarker(offset, set.createTime(i)), nextOffset: offset + 1, costBytes: bytes }
       first = i + 1
       bytes = 0
       continue
@@ -156,19 +156,22 @@ export function* kafkaBatchesOf(frame: Frame, from: number): Generator<SentBatch
     const key = set.key(i)
     const value = set.value(i)
     const headers = set.headers(i).map(sentHeader)
-    records.push({ timestamp: set.createTime(i), key, value, headers })
+    records.push({ offsetDelta: offset - stored.offset(first), timestamp: set.createTime(i), key, value, headers })
     bytes += RECORD_COST_BYTES + (key?.length ?? 0) + (value?.length ?? 0)
     for (const header of headers) bytes += HEADER_COST_BYTES + (header.value?.length ?? 0)
     if (bytes < PIECE_BYTES && !isLastOfKind) continue
     yield {
-      bytes: encodeBatch(baseOffset + first, records),
-      nextOffset: baseOffset + i + 1,
+      bytes: encodeBatch(stored.offset(first), records),
+      nextOffset: offset + 1,
       costBytes: bytes,
     }
     first = i + 1
     records = []
     bytes = 0
   }
+  const { end } = stored
+  if (stored.indexOf(end - 1) < 0)
+    yield { bytes: encodeMarker(end - 1, frame.header.timestamp), nextOffset: end, costBytes: RECORD_COST_BYTES }
 }
 
 function sentHeader({ name, value, isNull }: RecordHeader): KafkaHeader {

@@ -33,6 +33,7 @@ async function page(oldNames: boolean): Promise<string> {
       schedules: { progress: () => [], released: new Map([['mails', 4]]) },
       results: { progress: () => [], dropped: new Map() },
       memory: { bytesMax: 100, measure: () => new Map([['groups', 10]]) },
+      compaction: { counters: { folds: 0, bytesWritten: 0 }, statuses: () => [] },
       contradictions: new Map([['schedules', 1]]),
       list: () => [{ name: 'mails', partitions: [], config: {} }],
       replicas: () => [],

@@ -9,6 +9,8 @@ import { damageTables } from './table-faults.ts'
 
 /** Right clocks differ by so much from the real time. */
 export const SKEW_MS = 1_000
+/** Only this node loses kept files, so a majority always has its own. */
+export const FAULTY_DISK_NODE = 3
 
 export type FaultName =
   | 'deposed leader'
@@ -27,6 +29,10 @@ export type FaultName =
   | 'damaged tables'
   | 'crash that damages tables'
   | 'no room for tables'
+  | 'prepared snapshot'
+  | 'no room for folds'
+  | 'damaged kept file'
+  | 'lost kept files'
 
 export const FAULTS: Readonly<Record<FaultName, (cluster: SimCluster, partition: SimPartition) => unknown>> = {
   'deposed leader': (cluster, partition) => partition.elect(otherThan(cluster, partition, partition.leader.process.id)),
@@ -59,6 +65,16 @@ export const FAULTS: Readonly<Record<FaultName, (cluster: SimCluster, partition:
   },
   'no room for tables': ({ world, nodes }) => {
     world.random.pick(nodes).process.disk.fullUntilMs = world.nowMs + world.random.int(300)
+  },
+  'prepared snapshot': sendPreparedSnapshot,
+  'no room for folds': ({ world, nodes }) => {
+    world.random.pick(nodes).process.disk.withoutReserveUntilMs = world.nowMs + world.random.int(4_000)
+  },
+  'damaged kept file': damageKeptFile,
+  'lost kept files': async (cluster, { group }) => {
+    const node = cluster.nodes[FAULTY_DISK_NODE - 1]!
+    void node.keptStore.drop(group)
+    await crash(cluster, node)
   },
 }
 
@@ -109,6 +125,32 @@ async function sendSnapshot(cluster: SimCluster, partition: SimPartition): Promi
   const { leader } = partition
   const replica = otherThan(cluster, partition, leader.process.id)
   if (leader.leading && replica.isFollower) await replica.restoreFrom(leader)
+}
+
+/** As in raft-node, the follower prepares for the snapshot first, and may refuse it. */
+async function sendPreparedSnapshot(cluster: SimCluster, partition: SimPartition): Promise<void> {
+  const { leader } = partition
+  const replica = otherThan(cluster, partition, leader.process.id)
+  const { base } = leader.log
+  if (!leader.leading) return
+  const info = { ...base, contentBytes: 1, contentChecksum: 0 }
+  const [prepared] = await Promise.allSettled([
+    replica.machine.snapshots!.prepare!(info, leader.machine.snapshots!.view().content()),
+  ])
+  const isCurrent = leader === partition.leader && leader.leading && leader.log.base.index === base.index
+  if (prepared.status === 'rejected') cluster.world.count('refused snapshots')
+  else if (isCurrent && replica.isFollower && replica.process.isUp) await replica.restoreFrom(leader)
+}
+
+function damageKeptFile({ world, nodes }: SimCluster, { group }: SimPartition): void {
+  const files = nodes[FAULTY_DISK_NODE - 1]!.keptStore.filesOf(group)
+  if (files.size === 0) return
+  const [name, stored] = world.random.pick([...files])
+  const bytes = Uint8Array.from(stored)
+  bytes[world.random.int(bytes.length)]! ^= 1 << world.random.int(8)
+  if (world.random.chance(0.8)) files.set(name, bytes)
+  else files.delete(name)
+  world.count('damaged kept files')
 }
 
 /** Entries pile up, and are damaged on all replicas before any has applied them. Often the log is trimmed right after that. */

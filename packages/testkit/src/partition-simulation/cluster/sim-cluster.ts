@@ -30,6 +30,8 @@ export interface ClusterSettings extends RaftTiming {
   readonly diskMs: number
   /** The setting `keys` of the topic at the start. */
   readonly hasKeys: boolean
+  /** Absent: the topic keeps all records. */
+  readonly compaction?: { readonly tombstoneRetentionMs: number }
 }
 
 export class SimCluster implements Peers {
@@ -70,6 +72,7 @@ export class SimCluster implements Peers {
       retentionMs: 0,
       retentionBytes,
       ...(hasKeys && { keys: true }),
+      ...(settings.compaction && { keep: 'latest' as const, ...settings.compaction }),
     }
     this.#found({ type: 'createTopic', name: TOPIC, config, ifNotExists: false, nodes: NODES })
     if (settings.otherPartitions > 0) this.#found(this.#otherTopicCreation)
@@ -164,6 +167,11 @@ export class SimCluster implements Peers {
   /** A call of another node. @throws as {@link call} */
   callLeader<T>(partition: number, run: (leader: SimReplica) => Promise<T>): Promise<T> {
     return this.network.call(() => this.partitions[partition]?.leader, run)
+  }
+
+  /** A call to the replica on one node. @throws as {@link call} */
+  callReplica<T>(group: number, node: number, run: (replica: SimReplica) => Promise<T>): Promise<T> {
+    return this.network.call(() => this.allPartitions.find(each => each.group === group)?.replicas.get(node), run)
   }
 
   /** The replica that a client takes for the leader. */

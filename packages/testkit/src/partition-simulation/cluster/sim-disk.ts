@@ -1,6 +1,6 @@
 /** The files of a node as one process sees them: calls take time, so that other things happen meanwhile, and end with its crash. */
 import type { GroupLog } from '@millrace/log-store'
-import type { KeyStore } from '@millrace/topics/partitions'
+import type { KeptStore, KeyStore } from '@millrace/topics/partitions'
 import type { World } from './world.ts'
 
 /** The methods of a log that read from the disk. */
@@ -9,6 +9,8 @@ const LOG_READS: ReadonlySet<string | symbol> = new Set(['read', 'indexOfOffset'
 export class SimDisk {
   /** Until then no table of keys can be written. */
   fullUntilMs = 0
+  /** Until then the disk takes no kept files. */
+  withoutReserveUntilMs = 0
   readonly #world: World
   readonly #delayMs: number
   readonly #isUp: () => boolean
@@ -46,6 +48,17 @@ export class SimDisk {
       remove: (...args) => this.#slowly(readMs, () => store.remove(...args)),
       drop: group => this.#slowly(readMs, () => store.drop(group)),
       close: () => store.close(),
+    }
+  }
+
+  kept(store: KeptStore): KeptStore {
+    const readMs = this.#delayMs
+    return {
+      manifest: group => store.manifest(group),
+      read: (...args) => this.#slowly(readMs, () => store.read(...args)),
+      write: (...args) => this.#slowly(10 * readMs, () => store.write(...args)),
+      install: (...args) => this.#slowly(10 * readMs, () => store.install(...args)),
+      drop: group => this.#slowly(readMs, () => store.drop(group)),
     }
   }
 

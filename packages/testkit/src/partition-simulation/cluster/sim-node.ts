@@ -1,6 +1,6 @@
 /** What a node keeps over restarts: its clock, which may be wrong, its catalogue and its files. */
 import { MemoryLogStore } from '@millrace/log-store/memory'
-import { CatalogueState, MemoryKeyStore, MemoryStateStore } from '@millrace/topics/partitions'
+import { CatalogueState, MemoryKeptStore, MemoryKeyStore, MemoryStateStore } from '@millrace/topics/partitions'
 import { BIRTH } from './frames.ts'
 import type { SimPartition } from './sim-partition.ts'
 import { type Peers, SimProcess } from './sim-process.ts'
@@ -14,6 +14,7 @@ export class SimNode {
   readonly id: number
   readonly catalogue: CatalogueState = new CatalogueState(undefined, () => undefined)
   readonly keyStore: MemoryKeyStore
+  readonly keptStore: MemoryKeptStore = new MemoryKeptStore()
   readonly diskMs: number
   /** How far its clock is ahead of the real time. */
   aheadMs: number
@@ -47,7 +48,8 @@ export class SimNode {
     const { random } = this.#world
     this.process = new SimProcess(this.#world, this, this.#peers)
     for (const partition of partitions) {
-      const isLost = random.chance(0.3)
+      // The snapshot below is installed at once, and could not wait for kept files.
+      const isLost = random.chance(0.3) && partition.state.fold.end === 0
       if (isLost) await this.#stateStore.drop(partition.group)
       const replica = this.#open(partition)
       if (replica.machine.isStateMissing) await replica.restoreFrom(partition.leader)

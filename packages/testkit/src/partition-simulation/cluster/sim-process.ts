@@ -9,6 +9,7 @@ import {
   ClusterLevel,
   ClusterTime,
   type HostedReplica,
+  type KeptStore,
   type KeyStore,
   NodeFeatures,
   type PartitionMachine,
@@ -34,12 +35,14 @@ interface Host {
   readonly aheadMs: number
   readonly catalogue: CatalogueState
   readonly keyStore: KeyStore
+  readonly keptStore: KeptStore
   /** How long a read of its disk takes, at most. */
   readonly diskMs: number
 }
 
 /** What a process needs of the other nodes. */
 export interface Peers {
+  callReplica<T>(group: number, node: number, run: (replica: SimReplica) => Promise<T>): Promise<T>
   callLeader<T>(partition: number, run: (leader: SimReplica) => Promise<T>): Promise<T>
   callUnreliably<T>(topic: string, partition: number, run: (replica: SimReplica) => Promise<T>): Promise<T>
   /** How far the clocks of those that answer are ahead of this node's. */
@@ -112,6 +115,11 @@ export class SimProcess {
       proposals: undefined as never,
       level: this.level,
       keys: this.disk.keys(host.keyStore),
+      compaction: {
+        nodeId: host.id,
+        store: this.disk.kept(host.keptStore),
+        hasReserve: () => world.nowMs >= this.disk.withoutReserveUntilMs,
+      },
       peers: this.#partitionPeers(),
       replicas: () => this.#replicas,
       hasSpace: () => this.hasSpace,
@@ -122,7 +130,7 @@ export class SimProcess {
       },
       log,
     })
-    this.features.retention.start()
+    this.features.start()
   }
 
   /** The setting of a topic, as far as this node knows. */
@@ -188,6 +196,11 @@ export class SimProcess {
         })),
       closeJobs: request =>
         peers.callUnreliably(request.topic, request.partition, to => to.results.closeJobs(request.closed!)),
+      readKept: (node, request) => {
+        if (!this.isUp) return new Promise(() => undefined)
+        world.count('reads of kept files by peers')
+        return peers.callReplica(request.group, node, to => to.process.features.compaction.readKept(request))
+      },
     }
   }
 

@@ -14,6 +14,7 @@ import type {
   ResultsHost,
   ScheduleHost,
 } from '@millrace/topics/partitions'
+import { isFoldEntry } from '@millrace/topics/partitions'
 import { BIRTH, positionAfter, type Stamp, sealAfter } from './frames.ts'
 import type { SimPartition } from './sim-partition.ts'
 import type { SimProcess } from './sim-process.ts'
@@ -46,7 +47,7 @@ export class SimReplica implements GroupHandle {
   /** `starting`: it has won an election, and has not applied the first entry of its term. */
   #role: 'follower' | 'starting' | 'leader' = 'follower'
   #commit: number
-
+  #hasStoredFold = false
   constructor(world: World, partition: SimPartition, process: SimProcess, { log, stateStore }: ReplicaFiles) {
     const { group, base } = log
     this.#world = world
@@ -67,6 +68,12 @@ export class SimReplica implements GroupHandle {
 
   get isFollower(): boolean {
     return this.#role === 'follower'
+  }
+
+  /** Whether its checkpoint has the rule of a fold. */
+  get hasStoredFold(): boolean {
+    this.#hasStoredFold ||= this.#stateStore.load(this.group)?.entries.some(({ key }) => isFoldEntry(key)) === true
+    return this.#hasStoredFold
   }
 
   get consumers(): ConsumerHost {
@@ -167,7 +174,9 @@ export class SimReplica implements GroupHandle {
   async trimLog(index: number): Promise<number> {
     const { log } = this
     if (index <= log.base.index) return log.base.index
-    await this.checkpoint().catch(error => this.#world.fail(error))
+    // Compaction must not rely on a checkpoint that raft-node would skip.
+    const isCovered = this.replica.kept.isActive && index <= (this.#stateStore.load(this.group)?.applied.index ?? 0)
+    if (!isCovered) await this.checkpoint().catch(error => this.#world.fail(error))
     const [frame] = log.readCached(index, index + 1, 1) ?? []
     if (frame !== undefined) await log.trimPrefix({ ...BIRTH, ...positionAfter(frame) })
     this.#world.count('trims')

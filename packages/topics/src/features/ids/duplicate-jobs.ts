@@ -9,7 +9,7 @@ import {
   type ErrorCode,
   type FlowName,
   type Frame,
-  framePayload,
+  FrameRecords,
   MillraceError,
   recordSetFlows,
 } from '@millrace/record'
@@ -97,18 +97,17 @@ export class DuplicateJobs {
 
   /** Reads each frame once. */
   async #addFromLog(offsets: readonly number[], flows: FlowsByOffset): Promise<void> {
-    let start = 0
-    let inFrame: readonly string[] = []
+    let records: FrameRecords | undefined
+    let names: ReturnType<typeof recordSetFlows>
     for (const offset of offsets.toSorted((a, b) => a - b)) {
-      const frame = offset < start + inFrame.length ? undefined : await this.#readableFrameAt(offset)
+      const frame = offset < (records?.end ?? 0) ? undefined : await this.#readableFrameAt(offset)
       if (frame !== undefined) {
-        start = frame.header.baseOffset
-        const names = recordSetFlows(framePayload(frame))?.map(name =>
-          name && this.#options.isOrphan(start, name) ? undefined : name,
-        )
-        inFrame = Array.from({ length: frame.header.recordCount }, (_, i) => flowText(names?.[i]))
+        records = new FrameRecords(frame)
+        names = recordSetFlows(records.setBytes)
       }
-      flows.set(offset, inFrame[offset - start])
+      const i = records?.indexOf(offset) ?? -1
+      const name = names?.[i]
+      flows.set(offset, i < 0 ? undefined : flowText(name && this.#options.isOrphan(offset, name) ? undefined : name))
     }
   }
 

@@ -62,7 +62,8 @@ export class ConditionBases {
     for (const condition of conditions) {
       const { key, after, timestamp } = condition
       const set = timestamp === undefined ? undefined : await this.#keys.storedAt(after)
-      if (set !== undefined && set.timestamp !== timestamp) condition.basis = 'lost'
+      const at = set?.records.indexOf(after) ?? -1
+      if (at >= 0 && set!.records.timestamp(at) !== timestamp) condition.basis = 'lost'
       else if (this.#siblings?.exist() && !(await this.#keys.latest(key, { withControl: false })))
         absent.push(condition)
       else condition.basis = 'sound'

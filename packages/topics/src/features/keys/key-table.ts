@@ -24,7 +24,7 @@ export class DamagedTable extends Error {}
 const PASSING_ERRORS: ReadonlySet<unknown> = new Set(['EMFILE', 'ENFILE', 'ENOMEM', 'EAGAIN'])
 
 export interface TableFile extends TableRange {
-  readonly store: KeyStore
+  readonly store: Pick<KeyStore, 'seed' | 'read'>
   readonly group: number
 }
 

@@ -2,15 +2,13 @@
  * The record sets that reads by key have used last, on the whole node. A batch may have one record for each of thousands of live
  * readers, and is read and decompressed once for all of them.
  */
-import { type Frame, framePayload, RecordSetReader } from '@millrace/record'
+import { type Frame, FrameRecords, nextOffsetAfter } from '@millrace/record'
 
 const SETS_MAX = 64
 const BYTES_MAX = 32 * 1_048_576
 
 export interface OpenedSet {
-  readonly baseOffset: number
-  readonly timestamp: number
-  readonly reader: RecordSetReader
+  readonly records: FrameRecords
   /** Memory that it holds once its values are decompressed. */
   readonly bytes: number
 }
@@ -22,7 +20,7 @@ export class OpenedSets {
   /** The set with the record at an offset, if it is here. */
   find(group: number, offset: number): OpenedSet | undefined {
     const at = this.#sets.findLastIndex(
-      set => set.group === group && set.baseOffset <= offset && offset < set.baseOffset + set.reader.count,
+      set => set.group === group && set.records.first <= offset && offset < set.records.end,
     )
     if (at < 0) return undefined
     if (at < this.#sets.length - 1) this.#sets.push(...this.#sets.splice(at, 1))
@@ -31,11 +29,16 @@ export class OpenedSets {
 
   /** @param frame with records, and committed. @throws MillraceError CORRUPT_BATCH */
   open(frame: Frame): OpenedSet {
-    const { group, baseOffset, timestamp } = frame.header
+    const { group, baseOffset } = frame.header
     const known = this.find(group, baseOffset)
-    if (known !== undefined) return known
-    const reader = new RecordSetReader(framePayload(frame))
-    const set = { group, baseOffset, timestamp, reader, bytes: frame.bytes.length + reader.index.blockLength }
+    // Each fold divides the same offsets into other frames.
+    if (known?.records.end === nextOffsetAfter(frame.header)) return known
+    const records = new FrameRecords(frame)
+    const set = {
+      group,
+      records,
+      bytes: frame.bytes.length + (records.count === 0 ? 0 : records.set.index.blockLength),
+    }
     this.#sets.push(set)
     let bytes = this.#sets.reduce((sum, each) => sum + each.bytes, 0)
     while (this.#sets.length > SETS_MAX || bytes > BYTES_MAX) bytes -= this.#sets.shift()!.bytes

@@ -10,14 +10,14 @@ import { type ReadRecord, type TakenRecord, TakenRecordSchema } from '@millrace/
 import { MillraceError } from '@millrace/record'
 import { nextTurn, performance, sleep } from '@millrace/record/real-timers'
 import type { ConsumerHost, MemberChannel, Partition } from '@millrace/topics'
-import type { Credit, HandOut, MemberInfo } from '@millrace/topics/consumers'
+import type { ConsumerGroupInfo, Credit, HandOut, MemberInfo } from '@millrace/topics/consumers'
 import type { Allowance } from '../../../access/allowance.ts'
 import { messageBytes } from '../../../base/support/message-bytes.ts'
 import { topicReplaced } from '../../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../../core/cluster/broker-context.ts'
 import { isLeaderMoved } from '../../../core/cluster/not-leader.ts'
 import type { GroupInTopic } from '../group-admin.ts'
-import { handedOutRecords } from '../handed-out.ts'
+import { cancelCompacted, handedOutRecords } from '../handed-out.ts'
 import { formatReceipt } from '../receipts.ts'
 import { returnRecords } from './return-taken.ts'
 
@@ -211,7 +211,7 @@ class LocalTake {
     for (const place of this.#places) {
       const records: TakenRecord[] = []
       try {
-        for await (const record of recordsOf(place)) {
+        for await (const record of recordsOf(place, this.#place.group)) {
           if (room.bytes <= 0) break
           room.bytes -= toBinary(TakenRecordSchema, record).length
           records.push(record)
@@ -246,10 +246,12 @@ class LocalTake {
   }
 }
 
-async function* recordsOf(place: Place): AsyncGenerator<TakenRecord> {
+async function* recordsOf(place: Place, group: ConsumerGroupInfo): AsyncGenerator<TakenRecord> {
   const { partition, handOuts } = place
+  const compacted = (offsets: readonly number[]): Promise<void> => cancelCompacted(partition, group, offsets)
   for (const handOut of handOuts) {
-    for await (const record of handedOutRecords(partition, handOut)) yield takenRecord(place, handOut, record)
+    for await (const record of handedOutRecords(partition, handOut, compacted))
+      yield takenRecord(place, handOut, record)
   }
 }
 

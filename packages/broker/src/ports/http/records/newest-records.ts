@@ -8,6 +8,7 @@ import { wallMs } from '@millrace/record/real-timers'
 import type { TopicInfo } from '@millrace/topics'
 import type { BrokerContext } from '../../../core/cluster/broker-context.ts'
 import type { OpenRead, ReadEvent } from '../../../core/read/read-event.ts'
+import { cutAt } from '../../../core/read/read-event.ts'
 import type { ReadQuery } from '../read-request.ts'
 
 interface Target {
@@ -36,13 +37,14 @@ export async function fromNewest<Q extends ReadQuery>({ context, topic, signal }
     partition,
     first: Number(logStartOffset),
     end: Number(highWatermark),
-    mayHaveControl: mayHaveControl && !withControl,
+    mayHaveControl,
   }))
   const offsetsAt = async (timeMs: number) => (await ask(timeMs)).map(({ timeOffset }) => Number(timeOffset))
   const controlIn = async (partition: number, from: number, end: number): Promise<ControlPage> => {
     const request = { topic: topic.name, partitions: [partition], controlFrom: BigInt(from), controlEnd: BigInt(end) }
     const { partitions } = await context.call(LogService.method.listOffsets, request, { signal })
-    return controlPage(partitions[0]!, end)
+    const page = controlPage(partitions[0]!, end)
+    return withControl ? { ...page, offsets: [] } : page
   }
   const starts = await newestData(ranges, last, { offsetsAt, controlIn }, wallMs())
   const startOf = new Map(ranges.map(({ partition }, i) => [partition, starts[i]!]))
@@ -58,12 +60,12 @@ export function endingAt(read: OpenRead, end: number): OpenRead {
 /** `end` was a high watermark, so it is also the end of a batch. */
 async function* until(events: AsyncGenerator<ReadEvent>, end: number): AsyncGenerator<ReadEvent> {
   for await (const event of events) {
-    if (event.type !== 'frames') {
+    if (event.type === 'idle') {
       yield event
       continue
     }
-    const frames = event.frames.filter(frame => frame.header.baseOffset < end)
-    if (frames.length > 0) yield { ...event, frames }
+    const wanted = cutAt(event, end)
+    if (wanted.type === 'records' || wanted.frames.length > 0) yield wanted
     if (event.nextOffset >= end) return
   }
 }

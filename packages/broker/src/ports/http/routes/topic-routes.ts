@@ -82,6 +82,9 @@ function configOf(body: TopicSettings): TopicConfig {
 /** The JSON form of a topic. */
 function topicJson({ name, id, config, partitions }: Topic): object {
   // The Raft group of a partition is for the tools of nodes.
-  const shown = partitions.map(({ group: _, ...partition }) => plainFields(partition))
+  const shown = partitions.map(({ group: _, ...partition }) => ({
+    ...plainFields(partition),
+    ...(partition.compaction && { compaction: plainFields(partition.compaction) }),
+  }))
   return { name, id: Number(id), config: topicSettings(config!), partitions: shown }
 }

@@ -8,8 +8,8 @@ import { errorAnswer, KafkaRefusal } from '../kafka-error.ts'
 import type { SettingChanges } from '../settings/known-settings.ts'
 import {
   afterOperation,
+  changesAtLevel,
   changesOf,
-  checkLevel,
   describedSettings,
   knownSetting,
   type NamedSetting,
@@ -75,9 +75,8 @@ async function alterTopics<E extends Entry>(
       checkTopic(resourceType)
       const topic = await managed.get(name)
       checkEntries(name, configs)
-      const config = changesFor(topic, configs)
       const { access, node } = call
-      checkLevel(name, config, node.context.topics.level)
+      const config = changesAtLevel(name, changesFor(topic, configs), node.context.topics.level)
       if (!validateOnly && Object.keys(config).length > 0)
         await node.context.call(TopicService.method.alterTopic, { name, config }, { access })
       return { ...subject, errorCode: KafkaError.NONE }

@@ -9,7 +9,7 @@ import type { BrokerContext } from '../../../core/cluster/broker-context.ts'
 import type { HandlerOf, KafkaCall } from '../kafka-call.ts'
 import { type ErrorAnswer, errorAnswer, KafkaRefusal } from '../kafka-error.ts'
 import type { SettingChanges } from '../settings/known-settings.ts'
-import { changesOf, checkLevel, describedSettings } from '../settings/topic-settings.ts'
+import { changesAtLevel, changesOf, describedSettings } from '../settings/topic-settings.ts'
 import { mapInPieces, onceForEach } from './in-pieces.ts'
 import { ManagedTopics } from './managed-topics.ts'
 import { topicUuid, topicWithUuid } from './topic-ids.ts'
@@ -66,8 +66,8 @@ function checkedConfig(
   const nodes = memberCount(node.context)
   const resolve = (config: typeof counts & SettingChanges): TopicConfig =>
     resolveConfig({ name, config: namedSettings(create(TopicConfigSchema, config)), ifNotExists: false }, nodes)
-  const config = { ...counts, ...changesOf(name, resolve(counts), configs) }
-  checkLevel(name, config, node.context.topics.level)
+  const changes = changesAtLevel(name, changesOf(name, resolve(counts), configs), node.context.topics.level)
+  const config = { ...counts, ...changes }
   return { config, resolved: resolve(config) }
 }
 

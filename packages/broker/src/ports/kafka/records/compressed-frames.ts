@@ -3,7 +3,7 @@
  * the results that were used last are kept, and readers that come at the same time wait for the same one.
  */
 import { COMPRESSIONS, type Compression, compressBatch } from '@millrace/kafka'
-import { type Frame, framePayload, kafkaCompressionOf, zstdSupported } from '@millrace/record'
+import { type Frame, FrameRecords, kafkaCompressionOf, zstdSupported } from '@millrace/record'
 import { giveWay } from '../../../base/support/give-way.ts'
 import { kafkaBatchesOf, type SentBatch } from '../record-conversion.ts'
 
@@ -17,7 +17,7 @@ const ZSTD_VERSION = 10
 
 /** How the records of a frame are sent in the answer to a Fetch of this version. @throws MillraceError CORRUPT_BATCH */
 export function sentCompression(frame: Frame, version: number): Compression {
-  const noted = COMPRESSIONS[kafkaCompressionOf(framePayload(frame))] ?? 'none'
+  const noted = COMPRESSIONS[kafkaCompressionOf(new FrameRecords(frame).setBytes)] ?? 'none'
   return noted === 'zstd' && (version < ZSTD_VERSION || !zstdSupported) ? 'none' : noted
 }
 
@@ -44,7 +44,9 @@ export class CompressedFrames {
    * @throws MillraceError CORRUPT_BATCH
    */
   async batchesOf(frame: Frame, compression: Compression): Promise<readonly SentBatch[]> {
-    const key = `${frame.header.group}/${frame.header.index}`
+    // Sparse frames have no index, and each fold makes other ones.
+    const { group, index, baseOffset, headerCrc } = frame.header
+    const key = `${group}/${index}/${baseOffset}/${headerCrc}`
     const kept = this.#kept.get(key)
     if (kept !== undefined) {
       this.#kept.delete(key)

@@ -3,7 +3,7 @@
  * leaders, and producers' clocks may be ahead of those. So a short log is searched from its beginning. In a long one, samples
  * show how far producers were ahead, and the search begins that much earlier.
  */
-import { type Frame, framePayload, MillraceError, recordSetIndex } from '@millrace/record'
+import { FrameRecords, MillraceError } from '@millrace/record'
 import type { Partition } from '@millrace/topics'
 import { type Effort, ITEM_COST_BYTES } from '../effort.ts'
 
@@ -48,14 +48,14 @@ async function searchFrom(log: Log, from: number, timeMs: number, effort: Effort
     offset = Math.max(offset, log.logStartOffset)
     const { frames, nextOffset } = await log.read(offset, SEARCH_PIECE_BYTES)
     for (const frame of frames) {
-      const { baseOffset } = frame.header
-      const set = recordSetIndex(framePayload(frame))
-      for (let i = Math.max(0, offset - baseOffset); i < set.count; i++) {
-        const createTime = set.createTime(i)
-        if (createTime >= timeMs || bytes >= SEARCH_BYTES_MAX) return { offset: baseOffset + i, timestamp: createTime }
+      const records = new FrameRecords(frame)
+      for (let i = records.indexFrom(offset); i < records.count; i++) {
+        const createTime = records.set.createTime(i)
+        if (createTime >= timeMs || bytes >= SEARCH_BYTES_MAX)
+          return { offset: records.offset(i), timestamp: createTime }
       }
       bytes += frame.bytes.length
-      await effort.spend(ITEM_COST_BYTES + RECORD_COST_BYTES * set.count)
+      await effort.spend(ITEM_COST_BYTES + RECORD_COST_BYTES * records.count)
     }
     offset = nextOffset
   }
@@ -71,19 +71,19 @@ async function sampledLeadMs(log: Log, timeMs: number, effort: Effort): Promise<
     if (offset >= sampled || offset < log.logStartOffset) continue
     sampled = offset
     for (const frame of (await log.read(offset, SAMPLE_BYTES)).frames) {
+      const records = new FrameRecords(frame)
       const distanceMs = Math.max(backMs, timeMs - frame.header.timestamp)
-      const aheadMs = latestTimeIn(frame) - frame.header.timestamp
+      const aheadMs = largestLeadIn(records)
       // A sample speaks only for its neighbourhood: from half its distance to twice its distance.
       if (aheadMs >= distanceMs / 2) leadMs = Math.max(leadMs, Math.min(aheadMs, 2 * distanceMs))
-      await effort.spend(ITEM_COST_BYTES + RECORD_COST_BYTES * frame.header.recordCount)
+      await effort.spend(ITEM_COST_BYTES + RECORD_COST_BYTES * records.count)
     }
   }
   return leadMs
 }
 
-function latestTimeIn(frame: Frame): number {
-  const set = recordSetIndex(framePayload(frame))
-  let latestMs = 0
-  for (let i = 0; i < set.count; i++) latestMs = Math.max(latestMs, set.createTime(i))
-  return latestMs
+function largestLeadIn(records: FrameRecords): number {
+  let leadMs = 0
+  for (let i = 0; i < records.count; i++) leadMs = Math.max(leadMs, records.set.createTime(i) - records.timestamp(i))
+  return leadMs
 }

@@ -1,5 +1,5 @@
 /**
- * Kafka's settings of topics. Three of them change a topic. Of the others, a value that holds anyway is accepted, and any other
+ * Kafka's settings of topics. Five of them change a topic. Of the others, a value that holds anyway is accepted, and any other
  * one is refused. Those that only tune Kafka's files are accepted with every value. docs/concepts/from-kafka.md lists them all.
  */
 import { LIMITS, TOPIC_FIELDS } from '@millrace/record'
@@ -11,11 +11,19 @@ export interface SettingChanges {
   readonly retentionMs?: bigint
   readonly retentionBytes?: bigint
   readonly cleanupPolicy?: NonNullable<TopicChanges['cleanupPolicy']>
+  readonly keep?: 'latest'
+  readonly tombstoneRetentionMs?: bigint
+  readonly compactionLagMs?: bigint
 }
 
 /** What decides whether a value holds for a topic. */
 export type Judged = Pick<TopicConfig, 'replication' | 'untilConsumed'> & Pick<TopicChanges, 'cleanupPolicy'>
-export type Described = Pick<TopicConfig, 'replication' | 'retentionMs' | 'retentionBytes' | 'cleanupPolicy'>
+export type Described = Pick<
+  TopicConfig,
+  'replication' | 'retentionMs' | 'retentionBytes' | 'cleanupPolicy' | CompactionTime
+>
+
+type CompactionTime = 'tombstoneRetentionMs' | 'compactionLagMs'
 
 /** What is to be changed of the topic, or why the value is refused. */
 type Verdict = SettingChanges | string
@@ -62,6 +70,13 @@ function retention(field: 'retentionMs' | 'retentionBytes'): KnownSetting {
   return { ...setting(LONG, judge), show: topic => String(topic[field] || -1), initial: String(fallback || -1) }
 }
 
+function compactionTime(field: CompactionTime): KnownSetting {
+  const { fallback, max } = TOPIC_FIELDS[field]
+  const judge = (ms: bigint): Verdict =>
+    ms < 0n ? 'it has to be 0 at least' : { [field]: ms > max ? BigInt(max) : ms }
+  return { ...setting(LONG, judge), show: topic => String(topic[field] ?? fallback), initial: String(fallback) }
+}
+
 export const CLEANUP_POLICY = 'cleanup.policy'
 
 function judgePolicy(items: readonly string[]): Verdict {
@@ -72,7 +87,7 @@ function judgePolicy(items: readonly string[]): Verdict {
 /** People set it to be sure that replaced and deleted values are gone in time. */
 function judgeCompactionDeadline(ms: bigint, { cleanupPolicy = 'delete' }: Judged): Verdict {
   if (ms === LONG_MAX || cleanupPolicy === 'delete') return NO_CHANGE
-  return 'a compacted topic keeps the older records of a key'
+  return 'compaction has no deadline'
 }
 
 function majorityOf({ replication }: Judged): number {
@@ -106,6 +121,8 @@ const SETTINGS: Readonly<Record<string, KnownSetting>> = {
     show: topic => topic.cleanupPolicy ?? 'delete',
     initial: 'delete',
   },
+  'delete.retention.ms': compactionTime('tombstoneRetentionMs'),
+  'min.compaction.lag.ms': compactionTime('compactionLagMs'),
   'max.compaction.lag.ms': setting(LONG, judgeCompactionDeadline),
   'min.insync.replicas': { ...setting(INT, judgeReplicasInSync), show: topic => String(majorityOf(topic)) },
   'compression.type': fixed(
@@ -138,9 +155,7 @@ const SETTINGS: Readonly<Record<string, KnownSetting>> = {
   ...withoutEffect(LONG, ['segment.ms', 'segment.jitter.ms', 'file.delete.delay.ms', 'flush.messages', 'flush.ms']),
   ...withoutEffect(BOOLEAN, ['preallocate', 'message.downconversion.enable']),
   ...withoutEffect(TEXT, ['message.format.version']),
-  // These say how long compaction has to leave records alone, and it removes none.
   ...withoutEffect(FRACTION, ['min.cleanable.dirty.ratio']),
-  ...withoutEffect(LONG, ['delete.retention.ms', 'min.compaction.lag.ms']),
   // In Kafka the rest counts only with remote storage or a codec of the topic, which are refused above.
   ...withoutEffect(LONG, ['local.retention.ms', 'local.retention.bytes']),
   ...withoutEffect(BOOLEAN, ['remote.log.copy.disable', 'remote.log.delete.on.disable']),

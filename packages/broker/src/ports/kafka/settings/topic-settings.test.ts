@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { ClusterLevel } from '@millrace/topics/partitions'
 import { expect, test } from 'vitest'
 import { KNOWN_SETTINGS } from './known-settings.ts'
-import { changesOf, describedSettings } from './topic-settings.ts'
+import { changesAtLevel, changesOf, describedSettings } from './topic-settings.ts'
 
 const TOPIC = { replication: 3, retentionMs: 0, retentionBytes: 500 }
 
@@ -87,7 +88,18 @@ test('a deadline for compaction is refused where the topic is compacted afterwar
 })
 
 test('what is shown can be set again', () => {
-  expect(changesOf('copy', TOPIC, describedSettings(TOPIC, []))).toEqual({ retentionMs: 0n, retentionBytes: 500n })
+  expect(changesOf('copy', TOPIC, describedSettings(TOPIC, []))).toEqual({
+    retentionMs: 0n,
+    retentionBytes: 500n,
+    tombstoneRetentionMs: 86_400_000n,
+    compactionLagMs: 0n,
+  })
+})
+
+test('compact starts compaction from its feature level on, and is accepted without it before', () => {
+  const changes = { cleanupPolicy: 'compact', compactionLagMs: 5n } as const
+  expect(changesAtLevel('a', changes, new ClusterLevel(() => 18))).toEqual({ cleanupPolicy: 'compact' })
+  expect(changesAtLevel('a', changes, new ClusterLevel(() => 19))).toEqual({ ...changes, keep: 'latest' })
 })
 
 test('the manual names every setting', () => {

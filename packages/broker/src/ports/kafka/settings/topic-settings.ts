@@ -1,6 +1,7 @@
 /** Turns the settings that a Kafka client names into changes of a topic, and shows a topic's settings by Kafka's names. */
 import { KafkaError } from '@millrace/kafka'
 import { TopicConfigSchema } from '@millrace/proto'
+import { definedOnly } from '@millrace/record'
 import type { TopicConfig, Topics } from '@millrace/topics'
 import { KafkaRefusal } from '../kafka-error.ts'
 import {
@@ -38,21 +39,27 @@ export function changesOf(topic: string, config: Judged, settings: readonly Name
   const { cleanupPolicy = 'delete', ...limits } = changes
   // A policy that stays is not named: an older node may lead the catalogue.
   if (cleanupPolicy === (config.cleanupPolicy ?? 'delete')) return limits
-  if (config.untilConsumed !== true || Object.keys(limits).length > 0) return changes
+  if (config.untilConsumed !== true || (limits.retentionMs ?? limits.retentionBytes) !== undefined) return changes
   const reason = 'the topic keeps records until they are consumed; name retention.ms as well to end that'
   throw invalid(topic, `${CLEANUP_POLICY}=${cleanupPolicy} is refused: ${reason}`)
 }
 
 /**
+ * The changes that the cluster stores. A new policy with `compact` starts compaction. Below its feature level, the topic keeps every
+ * record and ignores the times of compaction, as in earlier versions.
+ *
  * Also for a trial. Clients show the message of INVALID_CONFIG, while some take other codes for a reason to try again.
  *
  * @throws KafkaRefusal INVALID_CONFIG until the cluster is upgraded; MillraceError CHANGE_IN_PROGRESS
  */
-export function checkLevel(topic: string, { cleanupPolicy }: SettingChanges, level: Topics['level']): void {
+export function changesAtLevel(topic: string, changes: SettingChanges, level: Topics['level']): SettingChanges {
+  const { cleanupPolicy, retentionMs, retentionBytes } = changes
   const refusal = cleanupPolicy === undefined ? undefined : level.refusal(TopicConfigSchema.field.cleanupPolicy)
-  if (refusal === undefined) return
-  if (refusal.code !== 'UNSUPPORTED') throw refusal
-  throw invalid(topic, `${CLEANUP_POLICY}=${cleanupPolicy} is refused: ${refusal.message}`)
+  if (refusal?.code === 'UNSUPPORTED')
+    throw invalid(topic, `${CLEANUP_POLICY}=${cleanupPolicy} is refused: ${refusal.message}`)
+  if (refusal !== undefined) throw refusal
+  if (!level.allows(TopicConfigSchema.field.keep)) return definedOnly({ cleanupPolicy, retentionMs, retentionBytes })
+  return cleanupPolicy === undefined || cleanupPolicy === 'delete' ? changes : { ...changes, keep: 'latest' }
 }
 
 /**

@@ -11,7 +11,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/topics.proto.
  */
 export const file_millrace_v1alpha1_topics: GenFile = /*@__PURE__*/
-  fileDesc("Ch5taWxscmFjZS92MWFscGhhMS90b3BpY3MucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIrICCgtUb3BpY0NvbmZpZxISCgpwYXJ0aXRpb25zGAEgASgNEhMKC3JlcGxpY2F0aW9uGAIgASgNEhkKDHJldGVudGlvbl9tcxgDIAEoA0gAiAEBEhwKD3JldGVudGlvbl9ieXRlcxgEIAEoA0gBiAEBEhYKDnVudGlsX2NvbnN1bWVkGAUgASgIEjgKDnJlcGxpY2F0aW9uX2J5GAYgASgOMiAubWlsbHJhY2UudjFhbHBoYTEuUmVwbGljYXRpb25CeRIRCgRrZXlzGAcgASgISAKIAQESGwoOY2xlYW51cF9wb2xpY3kYCCABKAlIA4gBAUIPCg1fcmV0ZW50aW9uX21zQhIKEF9yZXRlbnRpb25fYnl0ZXNCBwoFX2tleXNCEQoPX2NsZWFudXBfcG9saWN5ImkKEkNyZWF0ZVRvcGljUmVxdWVzdBIMCgRuYW1lGAEgASgJEi4KBmNvbmZpZxgCIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLlRvcGljQ29uZmlnEhUKDWlmX25vdF9leGlzdHMYAyABKAgiTwoTQ3JlYXRlVG9waWNSZXNwb25zZRInCgV0b3BpYxgBIAEoCzIYLm1pbGxyYWNlLnYxYWxwaGExLlRvcGljEg8KB2NyZWF0ZWQYAiABKAgioAEKBVRvcGljEgwKBG5hbWUYASABKAkSCgoCaWQYAiABKAQSLgoGY29uZmlnGAMgASgLMh4ubWlsbHJhY2UudjFhbHBoYTEuVG9waWNDb25maWcSMAoKcGFydGl0aW9ucxgEIAMoCzIcLm1pbGxyYWNlLnYxYWxwaGExLlBhcnRpdGlvbhIbChNzY2hlZHVsZV9wYXJ0aXRpb25zGAUgASgNIs4BCglQYXJ0aXRpb24SEQoJcGFydGl0aW9uGAEgASgNEg0KBWdyb3VwGAIgASgEEg0KBW5vZGVzGAMgAygNEhMKC2xlYWRlcl9ub2RlGAQgASgNEgwKBHRlcm0YBSABKAQSGAoQbG9nX3N0YXJ0X29mZnNldBgGIAEoBBIWCg5oaWdoX3dhdGVybWFyaxgHIAEoBBIRCglzY2hlZHVsZWQYCCABKAQSGAoLaGFsdF9yZWFzb24YCSABKAlIAIgBAUIOCgxfaGFsdF9yZWFzb24iEwoRTGlzdFRvcGljc1JlcXVlc3QiPgoSTGlzdFRvcGljc1Jlc3BvbnNlEigKBnRvcGljcxgBIAMoCzIYLm1pbGxyYWNlLnYxYWxwaGExLlRvcGljIjUKFERlc2NyaWJlVG9waWNSZXF1ZXN0EgwKBG5hbWUYASABKAkSDwoHbWF5X2xhZxgCIAEoCCJuChVEZXNjcmliZVRvcGljUmVzcG9uc2USJwoFdG9waWMYASABKAsyGC5taWxscmFjZS52MWFscGhhMS5Ub3BpYxIVCg1mZWF0dXJlX2xldmVsGAIgASgNEhUKDW1heV9iZV9iZWhpbmQYAyABKAgiUQoRQWx0ZXJUb3BpY1JlcXVlc3QSDAoEbmFtZRgBIAEoCRIuCgZjb25maWcYAiABKAsyHi5taWxscmFjZS52MWFscGhhMS5Ub3BpY0NvbmZpZyI9ChJBbHRlclRvcGljUmVzcG9uc2USJwoFdG9waWMYASABKAsyGC5taWxscmFjZS52MWFscGhhMS5Ub3BpYyIiChJEZWxldGVUb3BpY1JlcXVlc3QSDAoEbmFtZRgBIAEoCSIVChNEZWxldGVUb3BpY1Jlc3BvbnNlInAKFFRyaW1QYXJ0aXRpb25SZXF1ZXN0Eg0KBXRvcGljGAEgASgJEhEKCXBhcnRpdGlvbhgCIAEoDRIVCg1iZWZvcmVfb2Zmc2V0GAMgASgEEhAKCHRvcGljX2lkGAQgASgEEg0KBWZvcmNlGAUgASgIIjEKFVRyaW1QYXJ0aXRpb25SZXNwb25zZRIYChBsb2dfc3RhcnRfb2Zmc2V0GAEgASgEKmYKDVJlcGxpY2F0aW9uQnkSHgoaUkVQTElDQVRJT05fQllfVU5TUEVDSUZJRUQQABIaChZSRVBMSUNBVElPTl9CWV9ERUZBVUxUEAESGQoVUkVQTElDQVRJT05fQllfQ0hPSUNFEAIy7AQKDFRvcGljU2VydmljZRJiCgtDcmVhdGVUb3BpYxIlLm1pbGxyYWNlLnYxYWxwaGExLkNyZWF0ZVRvcGljUmVxdWVzdBomLm1pbGxyYWNlLnYxYWxwaGExLkNyZWF0ZVRvcGljUmVzcG9uc2UiBODgGAQSXwoKTGlzdFRvcGljcxIkLm1pbGxyYWNlLnYxYWxwaGExLkxpc3RUb3BpY3NSZXF1ZXN0GiUubWlsbHJhY2UudjFhbHBoYTEuTGlzdFRvcGljc1Jlc3BvbnNlIgTg4BhlEmgKDURlc2NyaWJlVG9waWMSJy5taWxscmFjZS52MWFscGhhMS5EZXNjcmliZVRvcGljUmVxdWVzdBooLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlVG9waWNSZXNwb25zZSIE4OAYZBJfCgpBbHRlclRvcGljEiQubWlsbHJhY2UudjFhbHBoYTEuQWx0ZXJUb3BpY1JlcXVlc3QaJS5taWxscmFjZS52MWFscGhhMS5BbHRlclRvcGljUmVzcG9uc2UiBODgGAQSYgoLRGVsZXRlVG9waWMSJS5taWxscmFjZS52MWFscGhhMS5EZWxldGVUb3BpY1JlcXVlc3QaJi5taWxscmFjZS52MWFscGhhMS5EZWxldGVUb3BpY1Jlc3BvbnNlIgTg4BgEEmgKDVRyaW1QYXJ0aXRpb24SJy5taWxscmFjZS52MWFscGhhMS5UcmltUGFydGl0aW9uUmVxdWVzdBooLm1pbGxyYWNlLnYxYWxwaGExLlRyaW1QYXJ0aXRpb25SZXNwb25zZSIE4OAYBGIGcHJvdG8z", [file_millrace_v1alpha1_permissions]);
+  fileDesc("Ch5taWxscmFjZS92MWFscGhhMS90b3BpY3MucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIsQDCgtUb3BpY0NvbmZpZxISCgpwYXJ0aXRpb25zGAEgASgNEhMKC3JlcGxpY2F0aW9uGAIgASgNEhkKDHJldGVudGlvbl9tcxgDIAEoA0gAiAEBEhwKD3JldGVudGlvbl9ieXRlcxgEIAEoA0gBiAEBEhYKDnVudGlsX2NvbnN1bWVkGAUgASgIEjgKDnJlcGxpY2F0aW9uX2J5GAYgASgOMiAubWlsbHJhY2UudjFhbHBoYTEuUmVwbGljYXRpb25CeRIRCgRrZXlzGAcgASgISAKIAQESGwoOY2xlYW51cF9wb2xpY3kYCCABKAlIA4gBARIRCgRrZWVwGAkgASgJSASIAQESIwoWdG9tYnN0b25lX3JldGVudGlvbl9tcxgKIAEoA0gFiAEBEh4KEWNvbXBhY3Rpb25fbGFnX21zGAsgASgDSAaIAQFCDwoNX3JldGVudGlvbl9tc0ISChBfcmV0ZW50aW9uX2J5dGVzQgcKBV9rZXlzQhEKD19jbGVhbnVwX3BvbGljeUIHCgVfa2VlcEIZChdfdG9tYnN0b25lX3JldGVudGlvbl9tc0IUChJfY29tcGFjdGlvbl9sYWdfbXMiaQoSQ3JlYXRlVG9waWNSZXF1ZXN0EgwKBG5hbWUYASABKAkSLgoGY29uZmlnGAIgASgLMh4ubWlsbHJhY2UudjFhbHBoYTEuVG9waWNDb25maWcSFQoNaWZfbm90X2V4aXN0cxgDIAEoCCJPChNDcmVhdGVUb3BpY1Jlc3BvbnNlEicKBXRvcGljGAEgASgLMhgubWlsbHJhY2UudjFhbHBoYTEuVG9waWMSDwoHY3JlYXRlZBgCIAEoCCKgAQoFVG9waWMSDAoEbmFtZRgBIAEoCRIKCgJpZBgCIAEoBBIuCgZjb25maWcYAyABKAsyHi5taWxscmFjZS52MWFscGhhMS5Ub3BpY0NvbmZpZxIwCgpwYXJ0aXRpb25zGAQgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuUGFydGl0aW9uEhsKE3NjaGVkdWxlX3BhcnRpdGlvbnMYBSABKA0igQIKCVBhcnRpdGlvbhIRCglwYXJ0aXRpb24YASABKA0SDQoFZ3JvdXAYAiABKAQSDQoFbm9kZXMYAyADKA0SEwoLbGVhZGVyX25vZGUYBCABKA0SDAoEdGVybRgFIAEoBBIYChBsb2dfc3RhcnRfb2Zmc2V0GAYgASgEEhYKDmhpZ2hfd2F0ZXJtYXJrGAcgASgEEhEKCXNjaGVkdWxlZBgIIAEoBBIYCgtoYWx0X3JlYXNvbhgJIAEoCUgAiAEBEjEKCmNvbXBhY3Rpb24YCiABKAsyHS5taWxscmFjZS52MWFscGhhMS5Db21wYWN0aW9uQg4KDF9oYWx0X3JlYXNvbiJ2CgpDb21wYWN0aW9uEhIKCmVuZF9vZmZzZXQYASABKAQSDwoHcmVjb3JkcxgCIAEoBBINCgVieXRlcxgDIAEoBBISCgppc19mb2xkaW5nGAQgASgIEhQKB3Byb2JsZW0YBSABKAlIAIgBAUIKCghfcHJvYmxlbSITChFMaXN0VG9waWNzUmVxdWVzdCI+ChJMaXN0VG9waWNzUmVzcG9uc2USKAoGdG9waWNzGAEgAygLMhgubWlsbHJhY2UudjFhbHBoYTEuVG9waWMiNQoURGVzY3JpYmVUb3BpY1JlcXVlc3QSDAoEbmFtZRgBIAEoCRIPCgdtYXlfbGFnGAIgASgIIm4KFURlc2NyaWJlVG9waWNSZXNwb25zZRInCgV0b3BpYxgBIAEoCzIYLm1pbGxyYWNlLnYxYWxwaGExLlRvcGljEhUKDWZlYXR1cmVfbGV2ZWwYAiABKA0SFQoNbWF5X2JlX2JlaGluZBgDIAEoCCJRChFBbHRlclRvcGljUmVxdWVzdBIMCgRuYW1lGAEgASgJEi4KBmNvbmZpZxgCIAEoCzIeLm1pbGxyYWNlLnYxYWxwaGExLlRvcGljQ29uZmlnIj0KEkFsdGVyVG9waWNSZXNwb25zZRInCgV0b3BpYxgBIAEoCzIYLm1pbGxyYWNlLnYxYWxwaGExLlRvcGljIiIKEkRlbGV0ZVRvcGljUmVxdWVzdBIMCgRuYW1lGAEgASgJIhUKE0RlbGV0ZVRvcGljUmVzcG9uc2UicAoUVHJpbVBhcnRpdGlvblJlcXVlc3QSDQoFdG9waWMYASABKAkSEQoJcGFydGl0aW9uGAIgASgNEhUKDWJlZm9yZV9vZmZzZXQYAyABKAQSEAoIdG9waWNfaWQYBCABKAQSDQoFZm9yY2UYBSABKAgiMQoVVHJpbVBhcnRpdGlvblJlc3BvbnNlEhgKEGxvZ19zdGFydF9vZmZzZXQYASABKAQqZgoNUmVwbGljYXRpb25CeRIeChpSRVBMSUNBVElPTl9CWV9VTlNQRUNJRklFRBAAEhoKFlJFUExJQ0FUSU9OX0JZX0RFRkFVTFQQARIZChVSRVBMSUNBVElPTl9CWV9DSE9JQ0UQAjLsBAoMVG9waWNTZXJ2aWNlEmIKC0NyZWF0ZVRvcGljEiUubWlsbHJhY2UudjFhbHBoYTEuQ3JlYXRlVG9waWNSZXF1ZXN0GiYubWlsbHJhY2UudjFhbHBoYTEuQ3JlYXRlVG9waWNSZXNwb25zZSIE4OAYBBJfCgpMaXN0VG9waWNzEiQubWlsbHJhY2UudjFhbHBoYTEuTGlzdFRvcGljc1JlcXVlc3QaJS5taWxscmFjZS52MWFscGhhMS5MaXN0VG9waWNzUmVzcG9uc2UiBODgGGUSaAoNRGVzY3JpYmVUb3BpYxInLm1pbGxyYWNlLnYxYWxwaGExLkRlc2NyaWJlVG9waWNSZXF1ZXN0GigubWlsbHJhY2UudjFhbHBoYTEuRGVzY3JpYmVUb3BpY1Jlc3BvbnNlIgTg4BhkEl8KCkFsdGVyVG9waWMSJC5taWxscmFjZS52MWFscGhhMS5BbHRlclRvcGljUmVxdWVzdBolLm1pbGxyYWNlLnYxYWxwaGExLkFsdGVyVG9waWNSZXNwb25zZSIE4OAYBBJiCgtEZWxldGVUb3BpYxIlLm1pbGxyYWNlLnYxYWxwaGExLkRlbGV0ZVRvcGljUmVxdWVzdBomLm1pbGxyYWNlLnYxYWxwaGExLkRlbGV0ZVRvcGljUmVzcG9uc2UiBODgGAQSaAoNVHJpbVBhcnRpdGlvbhInLm1pbGxyYWNlLnYxYWxwaGExLlRyaW1QYXJ0aXRpb25SZXF1ZXN0GigubWlsbHJhY2UudjFhbHBoYTEuVHJpbVBhcnRpdGlvblJlc3BvbnNlIgTg4BgEYgZwcm90bzM", [file_millrace_v1alpha1_permissions]);
 
 /**
  * @generated from message millrace.v1alpha1.TopicConfig
@@ -68,12 +68,33 @@ export type TopicConfig = Message<"millrace.v1alpha1.TopicConfig"> & {
   keys?: boolean | undefined;
 
   /**
-   * As Kafka's `cleanup.policy`. "compact": every record is kept, and neither age nor size counts. "compact,delete": both
+   * As Kafka's `cleanup.policy`. "compact": neither age nor size counts. "compact,delete": both
    * count. "delete" is the default, which answers leave out. Only "delete" goes with `until_consumed`.
    *
    * @generated from field: optional string cleanup_policy = 8;
    */
   cleanupPolicy?: string | undefined;
+
+  /**
+   * "latest": compaction removes a record when its key has a newer one. "all" is the default, which answers leave out.
+   *
+   * @generated from field: optional string keep = 9;
+   */
+  keep?: string | undefined;
+
+  /**
+   * How long compaction keeps a tombstone after it has removed the older records of the key. Absent: a day.
+   *
+   * @generated from field: optional int64 tombstone_retention_ms = 10;
+   */
+  tombstoneRetentionMs?: bigint | undefined;
+
+  /**
+   * Compaction leaves younger records alone. Absent: 0.
+   *
+   * @generated from field: optional int64 compaction_lag_ms = 11;
+   */
+  compactionLagMs?: bigint | undefined;
 };
 
 /**
@@ -236,6 +257,13 @@ export type Partition = Message<"millrace.v1alpha1.Partition"> & {
    * @generated from field: optional string halt_reason = 9;
    */
   haltReason?: string | undefined;
+
+  /**
+   * On the node that answers. Absent: the partition was never compacted.
+   *
+   * @generated from field: millrace.v1alpha1.Compaction compaction = 10;
+   */
+  compaction?: Compaction | undefined;
 };
 
 /**
@@ -244,6 +272,49 @@ export type Partition = Message<"millrace.v1alpha1.Partition"> & {
  */
 export const PartitionSchema: GenMessage<Partition> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_topics, 4);
+
+/**
+ * @generated from message millrace.v1alpha1.Compaction
+ */
+export type Compaction = Message<"millrace.v1alpha1.Compaction"> & {
+  /**
+   * The offsets below this one are compacted, and may have gaps.
+   *
+   * @generated from field: uint64 end_offset = 1;
+   */
+  endOffset: bigint;
+
+  /**
+   * The records that are left there, and the size of their files.
+   *
+   * @generated from field: uint64 records = 2;
+   */
+  records: bigint;
+
+  /**
+   * @generated from field: uint64 bytes = 3;
+   */
+  bytes: bigint;
+
+  /**
+   * @generated from field: bool is_folding = 4;
+   */
+  isFolding: boolean;
+
+  /**
+   * Why the last attempt has failed.
+   *
+   * @generated from field: optional string problem = 5;
+   */
+  problem?: string | undefined;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.Compaction.
+ * Use `create(CompactionSchema)` to create a new message.
+ */
+export const CompactionSchema: GenMessage<Compaction> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_topics, 5);
 
 /**
  * @generated from message millrace.v1alpha1.ListTopicsRequest
@@ -256,7 +327,7 @@ export type ListTopicsRequest = Message<"millrace.v1alpha1.ListTopicsRequest"> &
  * Use `create(ListTopicsRequestSchema)` to create a new message.
  */
 export const ListTopicsRequestSchema: GenMessage<ListTopicsRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_topics, 5);
+  messageDesc(file_millrace_v1alpha1_topics, 6);
 
 /**
  * @generated from message millrace.v1alpha1.ListTopicsResponse
@@ -273,7 +344,7 @@ export type ListTopicsResponse = Message<"millrace.v1alpha1.ListTopicsResponse">
  * Use `create(ListTopicsResponseSchema)` to create a new message.
  */
 export const ListTopicsResponseSchema: GenMessage<ListTopicsResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_topics, 6);
+  messageDesc(file_millrace_v1alpha1_topics, 7);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeTopicRequest
@@ -297,7 +368,7 @@ export type DescribeTopicRequest = Message<"millrace.v1alpha1.DescribeTopicReque
  * Use `create(DescribeTopicRequestSchema)` to create a new message.
  */
 export const DescribeTopicRequestSchema: GenMessage<DescribeTopicRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_topics, 7);
+  messageDesc(file_millrace_v1alpha1_topics, 8);
 
 /**
  * @generated from message millrace.v1alpha1.DescribeTopicResponse
@@ -328,7 +399,7 @@ export type DescribeTopicResponse = Message<"millrace.v1alpha1.DescribeTopicResp
  * Use `create(DescribeTopicResponseSchema)` to create a new message.
  */
 export const DescribeTopicResponseSchema: GenMessage<DescribeTopicResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_topics, 8);
+  messageDesc(file_millrace_v1alpha1_topics, 9);
 
 /**
  * Changes what `config` names: zeroes and absent fields stay as they are, except for a retention of 0 and for
@@ -354,7 +425,7 @@ export type AlterTopicRequest = Message<"millrace.v1alpha1.AlterTopicRequest"> &
  * Use `create(AlterTopicRequestSchema)` to create a new message.
  */
 export const AlterTopicRequestSchema: GenMessage<AlterTopicRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_topics, 9);
+  messageDesc(file_millrace_v1alpha1_topics, 10);
 
 /**
  * @generated from message millrace.v1alpha1.AlterTopicResponse
@@ -371,7 +442,7 @@ export type AlterTopicResponse = Message<"millrace.v1alpha1.AlterTopicResponse">
  * Use `create(AlterTopicResponseSchema)` to create a new message.
  */
 export const AlterTopicResponseSchema: GenMessage<AlterTopicResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_topics, 10);
+  messageDesc(file_millrace_v1alpha1_topics, 11);
 
 /**
  * @generated from message millrace.v1alpha1.DeleteTopicRequest
@@ -388,7 +459,7 @@ export type DeleteTopicRequest = Message<"millrace.v1alpha1.DeleteTopicRequest">
  * Use `create(DeleteTopicRequestSchema)` to create a new message.
  */
 export const DeleteTopicRequestSchema: GenMessage<DeleteTopicRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_topics, 11);
+  messageDesc(file_millrace_v1alpha1_topics, 12);
 
 /**
  * @generated from message millrace.v1alpha1.DeleteTopicResponse
@@ -401,7 +472,7 @@ export type DeleteTopicResponse = Message<"millrace.v1alpha1.DeleteTopicResponse
  * Use `create(DeleteTopicResponseSchema)` to create a new message.
  */
 export const DeleteTopicResponseSchema: GenMessage<DeleteTopicResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_topics, 12);
+  messageDesc(file_millrace_v1alpha1_topics, 13);
 
 /**
  * @generated from message millrace.v1alpha1.TrimPartitionRequest
@@ -444,7 +515,7 @@ export type TrimPartitionRequest = Message<"millrace.v1alpha1.TrimPartitionReque
  * Use `create(TrimPartitionRequestSchema)` to create a new message.
  */
 export const TrimPartitionRequestSchema: GenMessage<TrimPartitionRequest> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_topics, 13);
+  messageDesc(file_millrace_v1alpha1_topics, 14);
 
 /**
  * @generated from message millrace.v1alpha1.TrimPartitionResponse
@@ -463,7 +534,7 @@ export type TrimPartitionResponse = Message<"millrace.v1alpha1.TrimPartitionResp
  * Use `create(TrimPartitionResponseSchema)` to create a new message.
  */
 export const TrimPartitionResponseSchema: GenMessage<TrimPartitionResponse> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_topics, 14);
+  messageDesc(file_millrace_v1alpha1_topics, 15);
 
 /**
  * Who has chosen the number of replicas.

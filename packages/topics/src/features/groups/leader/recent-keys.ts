@@ -4,7 +4,7 @@
  *
  * Invariant: the batches in it follow each other without a gap.
  */
-import { Fifo, lastWhere, type RecordSetIndex, recordSetIndex } from '@millrace/record'
+import { Fifo, type Frame, FrameRecords, lastWhere, type RecordSetIndex, recordSetIndex } from '@millrace/record'
 
 /** Records that are kept at most, apart from the last batch. */
 const RECORDS_MAX = 65_536
@@ -23,11 +23,11 @@ function keyHashes(set: RecordSetIndex): Uint32Array {
 export interface KeyBatch {
   readonly baseOffset: number
   readonly hashes: Uint32Array
-  /** Offsets of those that are control records of streams. Undefined: there are none. */
+  /** Offsets of those that are control records of streams, or gaps. Undefined: there are none. */
   readonly control: ReadonlySet<number> | undefined
 }
 
-export function keyBatchOf(baseOffset: number, payload: Uint8Array): KeyBatch {
+function keyBatchOf(baseOffset: number, payload: Uint8Array): KeyBatch {
   const set = recordSetIndex(payload)
   let control: Set<number> | undefined
   for (let i = 0; set.hasStreams && i < set.count; i++) {
@@ -36,6 +36,24 @@ export function keyBatchOf(baseOffset: number, payload: Uint8Array): KeyBatch {
     control.add(baseOffset + i)
   }
   return { baseOffset, hashes: keyHashes(set), control }
+}
+
+/** The offsets [from, end) of frames that were read. A group ends the offsets in a gap as it ends control records. */
+export function keyBatchIn(frames: readonly Frame[], from: number, end: number): KeyBatch {
+  const hashes = new Uint32Array(end - from)
+  const control = new Set<number>()
+  for (const frame of frames) {
+    const records = new FrameRecords(frame)
+    if (records.first >= end) break
+    const own = records.count === 0 ? undefined : keyHashes(records.set.index)
+    let i = records.indexFrom(from)
+    for (let offset = Math.max(from, records.first); offset < Math.min(end, records.end); offset++) {
+      const isThere = i < records.count && records.offset(i) === offset
+      if (!isThere || records.set.isControl(i)) control.add(offset)
+      if (isThere) hashes[offset - from] = own![i++]!
+    }
+  }
+  return { baseOffset: from, hashes, control: control.size === 0 ? undefined : control }
 }
 
 /** @returns the batch if it has the record at `offset` */

@@ -1,0 +1,4 @@
+/** The worker thread in which a node compacts. */
+import { serveFold } from '@millrace/topics/fold-thread'
+
+serveFold()

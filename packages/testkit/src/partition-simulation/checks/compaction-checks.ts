@@ -1,0 +1,144 @@
+/** Compares what the replicas of a compacted partition store and serve with its committed history. An empty value is a tombstone. */
+
+import { FrameRecords } from '@millrace/record'
+import { invariant } from '../../simulation/invariants/violation.ts'
+import { FAULTY_DISK_NODE } from '../cluster/faults.ts'
+import { type StoredRecord, textOf } from '../cluster/frames.ts'
+import type { SimCluster } from '../cluster/sim-cluster.ts'
+import type { SimPartition } from '../cluster/sim-partition.ts'
+import type { SimReplica } from '../cluster/sim-replica.ts'
+
+const WATCH_MS = 20
+
+export class CompactionChecks {
+  readonly #cluster: SimCluster
+  readonly #partition: SimPartition
+  /** When a replica first had files up to each end. */
+  readonly #foldedAtMs = new Map<number, number>()
+  #tombstonesBelow = 0
+
+  constructor(cluster: SimCluster, partition: SimPartition) {
+    this.#cluster = cluster
+    this.#partition = partition
+    cluster.world.repeat(WATCH_MS, () => this.#watch())
+  }
+
+  /** Reads a whole replica. @returns the offsets of its records. @throws MillraceError */
+  async scan({ replica }: SimReplica): Promise<readonly number[]> {
+    const { records } = this.#partition
+    const { logStartOffset, highWatermark } = replica
+    const { manifest } = replica.kept
+    const served: StoredRecord[] = []
+    for (let offset = logStartOffset; offset < highWatermark; ) {
+      for (const frame of (await replica.read(offset, this.#cluster.world.random.pick([1, 2_000]))).frames) {
+        const stored = new FrameRecords(frame)
+        for (; offset < Math.min(stored.end, highWatermark); offset++)
+          if (this.#checkOffset(stored, records[offset]!)) served.push(records[offset]!)
+      }
+    }
+    if (manifest === replica.kept.manifest) {
+      const [found, expected] = [valuesOf(served), valuesOf(records.slice(logStartOffset, highWatermark))]
+      invariant(found === expected, 'a replica shows the newest value of each key', () => `${found} for ${expected}`)
+    }
+    return served.map(({ offset }) => offset)
+  }
+
+  /** @returns the offset of the key's newest record, or −1. @throws MillraceError */
+  async latest({ replica }: SimReplica, key: string): Promise<number> {
+    const { records } = this.#partition
+    const known = records.findLast(record => record.key === key && record.offset < replica.highWatermark)
+    const { offset = -1 } = (await replica.latest(Buffer.from(key))) ?? {}
+    const isRight =
+      offset < 0
+        ? known === undefined || this.#mayBeForgotten(known)
+        : records[offset]!.key === key && offset >= (known?.offset ?? 0)
+    invariant(isRight, 'a look-up finds the newest record', () => `${key}: ${offset} for ${known?.offset}`)
+    return offset
+  }
+
+  /** @throws MillraceError */
+  async readKey({ replica }: SimReplica, key: string): Promise<void> {
+    const from = replica.logStartOffset
+    const { records, nextOffset } = await replica.readKey(Buffer.from(key), from, 10_000)
+    const found = new Set(records.map(({ offset }) => offset))
+    for (const record of this.#partition.records.slice(from, nextOffset)) {
+      const isRight = found.has(record.offset) ? record.key === key : record.key !== key || this.#isRemovable(record)
+      invariant(isRight, 'a read of a key has its remaining records', () => `${key} at ${record.offset}`)
+    }
+  }
+
+  /** Must be called when a record is committed whose condition was `after`. */
+  checkCondition({ key, offset }: StoredRecord, after: number): void {
+    const between = this.#partition.records.slice(after + 1, offset).findLast(record => record.key === key)
+    invariant(between === undefined || this.#mayBeForgotten(between), 'a condition holds', () => `${key} at ${offset}`)
+  }
+
+  /** @param offsets of a replica that has finished the newest fold */
+  checkCompacted(offsets: readonly number[]): void {
+    const left = offsets.filter(offset => this.#isRemovable(this.#partition.records[offset]!))
+    invariant(left.length === 0, 'replicas with the same rule have the same records', () => `${left.join()} are left`)
+  }
+
+  /** @returns whether the frame has the record */
+  #checkOffset(stored: FrameRecords, expected: StoredRecord): boolean {
+    const i = stored.indexOf(expected.offset)
+    const describe = (): string => JSON.stringify(expected)
+    if (i < 0) {
+      invariant(this.#isRemovable(expected), 'only obsolete records are removed', describe)
+      return false
+    }
+    const { key, value } = stored.set.record(i)
+    const isSame =
+      (key === null ? undefined : textOf(key)) === expected.key &&
+      (value === null ? '' : textOf(value)) === expected.value
+    invariant(isSame && stored.timestamp(i) === expected.timestamp, 'a record keeps its offset and its time', describe)
+    return true
+  }
+
+  #isRemovable(record: StoredRecord): boolean {
+    const { records, state } = this.#partition
+    const isReplaced = records.slice(record.offset + 1, state.fold.end).some(({ key }) => key === record.key)
+    return this.#mayBeForgotten(record) || (record.key !== undefined && isReplaced)
+  }
+
+  /** Whether the record may be gone without a successor. */
+  #mayBeForgotten({ key, offset }: StoredRecord): boolean {
+    const { records, state } = this.#partition
+    if (offset < state.logStartOffset) return true
+    return (
+      key !== undefined &&
+      records.slice(offset, state.fold.tombstonesBelow).some(later => later.key === key && later.value === '')
+    )
+  }
+
+  #watch(): void {
+    const { world, settings } = this.#cluster
+    const { replicas, state } = this.#partition
+    for (const [node, { replica, log, hasStoredFold }] of replicas) {
+      const { end } = replica.kept.manifest
+      const start = log.base.nextOffset
+      if (!this.#foldedAtMs.has(end)) {
+        this.#foldedAtMs.set(end, world.nowMs - WATCH_MS)
+        if (end > 0) world.count('folds')
+      }
+      if (start <= state.logStartOffset) continue
+      invariant(
+        start <= end || node === FAULTY_DISK_NODE,
+        'a replica always has a complete copy',
+        () => `node ${node}: files to ${end}, log from ${start}`,
+      )
+      invariant(hasStoredFold, 'a fold is durable before it trims the log', () => `node ${node}`)
+    }
+    const { tombstonesBelow } = state.fold
+    if (tombstonesBelow === this.#tombstonesBelow) return
+    this.#tombstonesBelow = tombstonesBelow
+    const beforeMs = world.nowMs - settings.compaction!.tombstoneRetentionMs
+    const hasAged = [...this.#foldedAtMs].some(([end, atMs]) => end >= tombstonesBelow && atMs <= beforeMs)
+    invariant(hasAged, 'a tombstone outlives the older records of its key', () => `below ${tombstonesBelow}`)
+  }
+}
+
+function valuesOf(records: readonly StoredRecord[]): string {
+  const newest = new Map(records.map(({ key, value, offset }) => [key ?? offset, value]))
+  return [...newest.values()].filter(Boolean).sort().join()
+}

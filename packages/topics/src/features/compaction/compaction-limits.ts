@@ -1,0 +1,23 @@
+/** Sizes and intervals of compaction. Only simulations and tests change them. */
+export const COMPACTION_LIMITS = {
+  /** A sparse frame ends at this size before compression. A look-up reads one frame. */
+  frameBytes: 32_768,
+  /** A kept file ends at this size. A fold holds one file in memory. */
+  fileBytes: 16_777_216,
+  /** The offsets that one sparse frame covers. Kafka's batches and key tables store differences in 32 bits. */
+  frameOffsets: 1_073_741_824,
+  /** The memory for the keys of one pass of a fold. */
+  keyMapBytes: 67_108_864,
+  /** The frames that one step of a fold takes. */
+  stepBytes: 1_048_576,
+  /** The frames that one read takes. Readers decode them, so more would be read in vain. */
+  readBytes: 262_144,
+  /** One write, or one message of a transfer. */
+  chunkBytes: 1_048_576,
+  /** A replica keeps its files for this long after a peer or a backup has read them. It exceeds the timeout of one chunk. */
+  leaseMs: 12_000,
+  /** How long leases may postpone new files in total. */
+  leaseMsMax: 1_800_000,
+  /** The longest pause after failed work. */
+  retryMsMax: 60_000,
+} as const

@@ -1,0 +1,176 @@
+/** Compaction on one node: leaders propose folds, and every replica carries them out. See docs/internals/compaction.md. */
+
+import { encodeStoredCommand } from '@millrace/proto'
+import { FrameKind, MillraceError, Semaphore } from '@millrace/record'
+import type { KeptBackup } from '../../backup/group-backup.ts'
+import { submitEntry } from '../../base/leader-entries.ts'
+import type { TopicInfo } from '../../base/topic-config.ts'
+import type { ClusterTime } from '../../time/cluster-time.ts'
+import type { HostedReplica } from '../hosted-replica.ts'
+import type { HashSeed } from '../keys/key-hash.ts'
+import { satisfies } from './files/manifest.ts'
+import { LocalFoldEngine } from './fold/fold-engine.ts'
+import { ThreadFoldEngine } from './fold/fold-thread.ts'
+import { nextFold } from './fold-decision.ts'
+import { type FoldRule, foldMessage } from './fold-state.ts'
+import { Compactor, type CompactorOptions } from './replica/compactor.ts'
+import type { KeptRequest } from './replica/file-source.ts'
+import { Scrubber } from './scrubber.ts'
+
+/** What the owner of a node provides for compaction. */
+export interface CompactionResources extends Pick<CompactorOptions, 'store' | 'hasReserve'> {
+  readonly nodeId: number
+  /** A module that calls `serveFold`. Without it, folds run in short steps on the node's thread. */
+  readonly foldThread?: URL | undefined
+  /** The rate of the background check of kept files. Default 0: no check. */
+  readonly checkBytesPerSecondMax?: number | undefined
+}
+
+export interface CompactionOptions
+  extends CompactionResources,
+    Pick<CompactorOptions, 'clock' | 'peers' | 'hasSpace' | 'log'> {
+  readonly time: ClusterTime
+  readonly intervalMs: number
+  /** The first leader that folds a partition makes this the seed of its key tables. */
+  readonly seed: HashSeed
+  readonly topicOf: (replica: HostedReplica) => TopicInfo | undefined
+  /** As `CatalogueCatchUp.whenCurrent`. */
+  readonly whenCatalogueCurrent: (done: () => void) => void
+  readonly trimLog: (replica: HostedReplica) => void
+}
+
+/** The kept files of one replica. */
+export interface CompactionStatus {
+  /** The files cover the offsets below this one. */
+  readonly endOffset: number
+  readonly records: number
+  readonly bytes: number
+  readonly isFolding: boolean
+  readonly problem: string | undefined
+}
+
+const FETCHES_MAX = 2
+
+export class Compaction {
+  readonly counters: CompactorOptions['counters'] = { folds: 0, bytesWritten: 0 }
+  readonly #options: CompactionOptions
+  /** By Raft group. */
+  readonly #replicas = new Map<number, { readonly replica: HostedReplica; readonly compactor: Compactor }>()
+  readonly #proposing = new WeakSet<HostedReplica>()
+  readonly #folds = new Semaphore(1)
+  readonly #fetches = new Semaphore(FETCHES_MAX)
+  readonly #scrubber: Scrubber
+  #timer: { cancel(): void } | undefined
+
+  constructor(options: CompactionOptions) {
+    this.#options = options
+    this.#scrubber = new Scrubber(options.clock, options.checkBytesPerSecondMax ?? 0, options.log)
+  }
+
+  start(): void {
+    this.#timer = this.#options.clock.setTimer(this.#options.intervalMs, () => {
+      this.start()
+      for (const { replica, compactor } of this.#replicas.values()) {
+        compactor.poll()
+        this.#scrubber.offer(replica, compactor)
+        this.#proposeIfDue(replica)
+      }
+    })
+  }
+
+  /** Resolves when nothing is written any more. */
+  async stop(): Promise<void> {
+    this.#timer?.cancel()
+    await Promise.all(Array.from(this.#replicas.values(), ({ compactor }) => compactor.close()))
+  }
+
+  open(replica: HostedReplica): void {
+    const { foldThread, trimLog } = this.#options
+    const compactor = new Compactor(replica, {
+      ...this.#options,
+      nodes: () => this.#otherNodes(replica),
+      newEngine: plan =>
+        foldThread === undefined ? new LocalFoldEngine(plan) : new ThreadFoldEngine(foldThread, plan),
+      folds: this.#folds,
+      fetches: this.#fetches,
+      trimLog: () => trimLog(replica),
+      counters: this.counters,
+    })
+    this.#replicas.set(replica.group, { replica, compactor })
+  }
+
+  async drop(group: number): Promise<void> {
+    await this.#replicas.get(group)?.compactor.close()
+    this.#replicas.delete(group)
+    await this.#options.store.drop(group)
+  }
+
+  /** Answers another replica. @throws MillraceError */
+  async readKept(request: KeptRequest): Promise<Uint8Array> {
+    const source = this.#replicas.get(request.group)?.compactor.source
+    if (source !== undefined) return await source.answer(request)
+    throw new MillraceError('UNKNOWN_PARTITION', `group ${request.group} does not run on this node`)
+  }
+
+  /** @see FileSource.backup */
+  backup(group: number): KeptBackup | undefined {
+    return this.#replicas.get(group)?.compactor.source.backup()
+  }
+
+  /** Undefined unless the group runs here and has begun a fold. */
+  status(group: number): CompactionStatus | undefined {
+    const found = this.#replicas.get(group)
+    if (found?.replica.kept.isActive !== true) return undefined
+    const { manifest, bytes } = found.replica.kept
+    return {
+      endOffset: manifest.end,
+      records: manifest.files.reduce((sum, { records }) => sum + records, 0),
+      bytes,
+      isFolding: !satisfies(manifest, found.replica.machine.fold),
+      problem: found.compactor.problem,
+    }
+  }
+
+  statuses(): readonly CompactionStatus[] {
+    return [...this.#replicas.keys()].flatMap(group => this.status(group) ?? [])
+  }
+
+  /** The leader catches up with the catalogue and decides again, since compaction may have been turned off. */
+  #proposeIfDue(replica: HostedReplica): void {
+    if (this.#proposing.has(replica) || this.#decide(replica) === undefined) return
+    this.#proposing.add(replica)
+    this.#options.whenCatalogueCurrent(() => {
+      const ended = (): void => void this.#proposing.delete(replica)
+      const rule = this.#decide(replica)
+      if (rule === undefined) return ended()
+      try {
+        const command = { case: 'fold', value: foldMessage(rule) } as const
+        const payload = replica.level.encode(level => encodeStoredCommand(command, level))
+        submitEntry(replica.handle, replica.name, { kind: FrameKind.command, payload, effect: 'fold' }, ended)
+      } catch (error) {
+        // Raft has not accepted the entry. The next interval decides again.
+        ended()
+        if (!(error instanceof MillraceError)) throw error
+      }
+    })
+  }
+
+  #decide(replica: HostedReplica): FoldRule | undefined {
+    const { topicOf, time, seed } = this.#options
+    const config = replica.leading ? topicOf(replica)?.config : undefined
+    if (config?.keep !== 'latest' || !replica.usable) return undefined
+    const { machine, kept, handle, highWatermark } = replica
+    // The manifest of one replica must never make the others remove records.
+    const logStartOffset = kept.isActive ? Math.max(machine.logStartOffset, machine.fold.start) : replica.logStartOffset
+    const rule = machine.fold.end === 0 ? { ...machine.fold, seed } : machine.fold
+    const partition = { rule, manifest: kept.manifest, segments: handle.log.segments(), logStartOffset, highWatermark }
+    return nextFold(partition, config, time.isKnown ? time.wallMs() : undefined)
+  }
+
+  /** A new replica has no configuration yet, and the catalogue no longer names a replica that is leaving. */
+  #otherNodes(replica: HostedReplica): readonly number[] {
+    const desired = this.#options.topicOf(replica)?.partitions[replica.partition]?.replicas ?? []
+    const placed = [...replica.handle.status().configuration.places, ...desired].map(({ node }) => node)
+    return [...new Set([replica.leaderNode, ...placed])].filter(node => node !== 0 && node !== this.#options.nodeId)
+  }
+}

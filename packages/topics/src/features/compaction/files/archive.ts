@@ -1,0 +1,60 @@
+/** The kept files of a replica as one stream, for backups: the length of the manifest as u32, the manifest, then each file. */
+
+import { chunksOf, type KeptStore } from './kept-store.ts'
+import {
+  decodeManifest,
+  encodeManifest,
+  fileName,
+  KeptDamage,
+  type KeptFile,
+  type Manifest,
+  verified,
+  verify,
+} from './manifest.ts'
+
+const LENGTH_BYTES = 4
+/** Enough for a terabyte of files. A damaged length must not make the reader buffer the whole archive. */
+const MANIFEST_BYTES_MAX = 64 * 1_048_576
+
+export async function* writeArchive(
+  manifest: Manifest,
+  contentOf: (file: KeptFile) => AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
+  const head = Buffer.concat([Buffer.alloc(LENGTH_BYTES), encodeManifest(manifest)])
+  head.writeUInt32LE(head.length - LENGTH_BYTES)
+  yield head
+  for (const file of manifest.files) yield* contentOf(file)
+}
+
+/** Verifies an archive, and installs its files if there is a `target`. @throws KeptDamage */
+export async function readArchive(
+  archive: AsyncIterable<Uint8Array>,
+  target?: { readonly store: KeptStore; readonly group: number },
+): Promise<Manifest> {
+  const chunks = archive[Symbol.asyncIterator]()
+  let buffered: Buffer = Buffer.alloc(0)
+  const take = async (length: number): Promise<Buffer> => {
+    while (buffered.length < length) {
+      const next = await chunks.next()
+      if (next.done === true) throw new KeptDamage('the file is truncated')
+      buffered = Buffer.concat([buffered, next.value])
+    }
+    const taken = buffered.subarray(0, length)
+    buffered = buffered.subarray(length)
+    return taken
+  }
+  try {
+    const manifestBytes = Math.min((await take(LENGTH_BYTES)).readUInt32LE(), MANIFEST_BYTES_MAX)
+    const manifest = decodeManifest(await take(manifestBytes))
+    for (const file of manifest.files) {
+      const content = chunksOf(file, (_, length) => take(length))
+      if (target === undefined) await verify(file, content)
+      else await target.store.write(target.group, fileName(file), verified(file, content))
+    }
+    if (buffered.length > 0 || (await chunks.next()).done !== true) throw new KeptDamage('bytes follow the last file')
+    await target?.store.install(target.group, manifest)
+    return manifest
+  } finally {
+    await chunks.return?.()
+  }
+}

@@ -1,0 +1,126 @@
+/** Builds one kept file in memory: frames, a key table, and a directory of blocks. Layout: docs/internals/compaction.md. */
+
+import { createHash } from 'node:crypto'
+import { crc32, type Frame, FrameRecords } from '@millrace/record'
+import { type HashSeed, keyHashOf } from '../../keys/key-hash.ts'
+import { encodeTable, tableTag } from '../../keys/table-format.ts'
+import { YoungKeys } from '../../keys/young-keys.ts'
+import { COMPACTION_LIMITS } from '../compaction-limits.ts'
+import type { KeptFile } from './manifest.ts'
+import { readableIndex } from './readable-index.ts'
+
+export interface BuiltFile {
+  readonly file: KeptFile
+  readonly bytes: Uint8Array
+}
+
+/** A directory entry has three doubles: the block's end offset, its end position, and its newest timestamp. */
+export const DIRECTORY_ENTRY_BYTES = 24
+/** Retention divides the time that a file spans into this many steps. */
+const AGE_STEPS = 16
+/** The memory that a record takes in the builder, beside its frame. */
+const RECORD_BYTES = 32
+
+export class FileBuilder {
+  tombstones = 0
+  readonly #group: number
+  readonly #seed: HashSeed
+  readonly #first: number
+  readonly #parts: Uint8Array[] = []
+  readonly #keys: YoungKeys
+  readonly #directory: number[] = []
+  readonly #offsets: number[] = []
+  readonly #timestamps: number[] = []
+  #end: number
+  #position = 0
+  #newestInBlock = 0
+  /** Dates a file without records. Retention takes all earlier records to be at least as old. */
+  #lastTimestamp = 0
+  constructor(group: number, seed: HashSeed, first: number) {
+    this.#group = group
+    this.#seed = seed
+    this.#first = first
+    this.#end = first
+    this.#keys = new YoungKeys(first)
+  }
+
+  get isFull(): boolean {
+    const { fileBytes, frameOffsets } = COMPACTION_LIMITS
+    return this.#position + RECORD_BYTES * this.#offsets.length >= fileBytes || this.#end - this.#first >= frameOffsets
+  }
+
+  /** The frame must begin where the previous one ends. */
+  add(frame: Frame): void {
+    const records = new FrameRecords(frame)
+    const index = readableIndex(records)
+    index?.eachKey((i, from, to) => this.#keys.add(keyHashOf(index.keys, from, to, this.#seed), records.offset(i)))
+    for (let i = 0; i < records.count; i++) {
+      this.#offsets.push(records.offset(i))
+      this.#timestamps.push(records.timestamp(i))
+      this.#newestInBlock = Math.max(this.#newestInBlock, records.timestamp(i))
+    }
+    this.#end = records.end
+    this.#lastTimestamp = frame.header.timestamp
+    this.#append(frame.bytes)
+    if (this.#blockBytes >= COMPACTION_LIMITS.frameBytes / 2) this.#endBlock()
+  }
+
+  async finish(): Promise<BuiltFile> {
+    if (this.#blockBytes > 0) this.#endBlock()
+    const range = { first: this.#first, end: this.#end }
+    const tablePosition = this.#position
+    const { count } = this.#keys
+    const table = { ...range, chain: 0, level: 0, hashesMax: count }
+    const tag = tableTag(this.#seed, this.#group, range)
+    for await (const part of encodeTable(table, tag, [{ ...this.#keys.sorted(), count }])) this.#append(part)
+    const directoryPosition = this.#position
+    const directory = Buffer.alloc(8 * this.#directory.length)
+    for (const [i, value] of this.#directory.entries()) directory.writeDoubleLE(value, 8 * i)
+    const bytes = Buffer.concat([...this.#parts, directory])
+    const file: KeptFile = {
+      ...range,
+      records: this.#offsets.length,
+      tombstones: this.tombstones,
+      ages: this.#ages(),
+      seed: this.#seed,
+      tablePosition,
+      directoryPosition,
+      directoryCrc: crc32(directory),
+      bytes: bytes.length,
+      sha256: createHash('sha256').update(bytes).digest('hex'),
+    }
+    return { file, bytes }
+  }
+
+  get #blockBytes(): number {
+    return this.#position - (this.#directory.at(-2) ?? 0)
+  }
+
+  /** Copies the bytes, because a view would keep its whole buffer in memory. */
+  #append(bytes: Uint8Array): void {
+    this.#parts.push(Buffer.from(bytes))
+    this.#position += bytes.length
+  }
+
+  #endBlock(): void {
+    this.#directory.push(this.#end, this.#position, this.#newestInBlock)
+    this.#newestInBlock = 0
+  }
+
+  /** Each fold adds new records to the last file, so the age of a whole file would never expire its old ones. */
+  #ages(): KeptFile['ages'] {
+    const timestamps = this.#timestamps
+    let stepStart = timestamps[0] ?? this.#lastTimestamp
+    let newest = stepStart
+    const stepMs = (timestamps.reduce((a, b) => Math.max(a, b), 0) - stepStart) / AGE_STEPS
+    const ages: (readonly [number, number])[] = []
+    for (const [i, timestamp] of timestamps.entries()) {
+      if (timestamp > stepStart + stepMs) {
+        ages.push([this.#offsets[i]!, newest])
+        stepStart = timestamp
+      }
+      newest = Math.max(newest, timestamp)
+    }
+    return [...ages, [this.#end, newest]]
+  }
+}

@@ -1,0 +1,25 @@
+/** Stores the kept files of all replicas on a node. Calls that change one Raft group must not overlap. */
+
+import { COMPACTION_LIMITS } from '../compaction-limits.ts'
+import type { KeptFile, Manifest } from './manifest.ts'
+
+export interface KeptStore {
+  /** The same object until the next `install`. `NO_FILES` if the group has no readable manifest. */
+  manifest(group: number): Manifest
+  /** @throws KeptDamage if the bytes are missing or unreadable */
+  read(group: number, name: string, position: number, length: number): Promise<Uint8Array>
+  /** Creates or replaces a file, atomically and durably. */
+  write(group: number, name: string, chunks: AsyncIterable<Uint8Array>): Promise<void>
+  /** Replaces the manifest, atomically and durably. Then it deletes the files that neither it nor `spared` names. */
+  install(group: number, manifest: Manifest, spared?: readonly KeptFile[]): Promise<void>
+  drop(group: number): Promise<void>
+}
+
+/** Reads a whole file in chunks. */
+export async function* chunksOf(
+  { bytes }: KeptFile,
+  read: (position: number, length: number) => Promise<Uint8Array> | Uint8Array,
+): AsyncGenerator<Uint8Array> {
+  const { chunkBytes } = COMPACTION_LIMITS
+  for (let at = 0; at < bytes; at += chunkBytes) yield await read(at, Math.min(chunkBytes, bytes - at))
+}

@@ -1,0 +1,118 @@
+import { LogDamaged, positionAfter } from '@millrace/log-store'
+import {
+  encodeRecordSet,
+  type Frame,
+  FrameCodec,
+  FrameRecords,
+  kafkaCompressionOf,
+  RecordSetBuilder,
+  recordInputs,
+  withKafkaCompression,
+} from '@millrace/record'
+import { expect, test } from 'vitest'
+import { foldFrames, framesOf } from '../../../testing/folds.ts'
+import { DamagedRange, FileReader } from '../files/file-reader.ts'
+import { fileName } from '../files/manifest.ts'
+
+const bytes = (text: string) => new TextEncoder().encode(text)
+
+function offsetsIn({ frames }: { frames: readonly Frame[] }) {
+  return frames
+    .map(frame => new FrameRecords(frame))
+    .flatMap(records => Array.from({ length: records.count }, (_, i) => records.offset(i)))
+}
+
+test('a kept record has all its parts, and stays compressed', async () => {
+  const record = {
+    key: bytes(''),
+    value: bytes('x'.repeat(500)),
+    headers: [
+      { name: 'a', value: bytes('1') },
+      { name: 'a', value: bytes(''), isNull: true as const },
+    ],
+    contentType: 'text/plain',
+    createTime: 1_700_000_000_000,
+    scheduledFor: 7,
+    partOf: { topic: 'last', id: 'flow' },
+  }
+  const set = encodeRecordSet([record, record], { codec: 'zstd' })
+  const { frames } = await foldFrames(framesOf([['old=1'], { ...set, bytes: withKafkaCompression(set.bytes, 3) }]))
+  const kept = new FrameRecords(frames[0]!)
+  expect([kept.count, kept.offset(1), kept.timestamp(0), kept.timestamp(1)]).toEqual([2, 2, 1_000, 2_000])
+  expect(encodeRecordSet(recordInputs(kept.setBytes).slice(1))).toEqual(encodeRecordSet([record]))
+  expect([kept.set.codec, kafkaCompressionOf(kept.setBytes)]).toEqual([FrameCodec.zstd, 3])
+})
+
+test('the files do not depend on how many folds have led to them', async () => {
+  const log = framesOf([['a=1', 'b=1', 'c=1'], ['a=2', 'b'], ['c=2']])
+  const first = await foldFrames(log.slice(0, 2))
+  const second = await foldFrames([...first.frames, log[2]!], { logFrom: 5, tombstonesBelow: 5 })
+  expect([offsetsIn(first), offsetsIn(second)]).toEqual([
+    [2, 3, 4],
+    [3, 5],
+  ])
+  expect(second.manifest).toEqual((await foldFrames(log, { tombstonesBelow: 5 })).manifest)
+})
+
+test('records of streams stay, and so does a tombstone that hides them', async () => {
+  const stream = new RecordSetBuilder()
+  for (const value of ['one', 'two']) stream.addToStream({ key: bytes('chat'), value, createTime: 1 }, bytes('state'))
+  const log = framesOf([stream.build(), ['chat', 'other']])
+  const folded = await foldFrames(log, { tombstonesBelow: 4 })
+  expect(offsetsIn(folded)).toEqual([0, 1, 2])
+  expect(Buffer.from(folded.frames[0]!.bytes)).toEqual(Buffer.from(log[0]!.bytes))
+})
+
+test('a set that cannot be encoded again never brings a deleted key back', async () => {
+  const odd = encodeRecordSet([
+    { key: bytes('a'), value: '1', createTime: 1 },
+    { key: bytes('b'), value: '1', createTime: 1, contentType: '~~~~' },
+  ])
+  odd.bytes[Buffer.from(odd.bytes).indexOf('~~~~')] = 9
+  const log = framesOf([odd, ['a'], ['b=2']])
+  const first = await foldFrames(log.slice(0, 2))
+  const second = await foldFrames([...first.frames, log[2]!], { logFrom: 3, tombstonesBelow: 3 })
+  expect(offsetsIn(second)).toEqual([0, 1, 2, 3])
+})
+
+test('a damaged range of the log becomes a gap only after it was given up', async () => {
+  const log = framesOf([['a=1'], ['b=1'], ['c=1']])
+  const read = async (offset: number) => {
+    if (offset === 1) throw new LogDamaged(5, { before: positionAfter(log[0]!), last: positionAfter(log[1]!) })
+    return [log[offset]!]
+  }
+  await expect(foldFrames(log, {}, { read })).rejects.toThrow(LogDamaged)
+  expect(offsetsIn(await foldFrames(log, {}, { read, isGivenUp: async () => true }))).toEqual([0, 2])
+})
+
+test('retention can remove the old records of a file that also has new ones', async () => {
+  const { manifest } = await foldFrames(framesOf([['old=1'], ['a=1'], ['a=2', 'b=1']]))
+  expect(manifest.files.map(({ ages }) => ages)).toEqual([
+    [
+      [2, 1_000],
+      [4, 3_000],
+    ],
+  ])
+})
+
+test('a file without records is as young as the records that it has lost', async () => {
+  const { manifest } = await foldFrames(framesOf([['a=1'], ['a']]), { tombstonesBelow: 2 })
+  expect(manifest.files).toMatchObject([{ records: 0, ages: [[2, 2_000]] }])
+})
+
+test('a flipped bit in any byte of a file is noticed by the read that meets it', async () => {
+  const { store, manifest } = await foldFrames(framesOf([['a=1', 'b=1', 'a=2']]))
+  const file = manifest.files[0]!
+  const stored = store.filesOf(5).get(fileName(file))!
+  const readAll = async () => {
+    const reader = new FileReader(store, 5, file)
+    await reader.frames(0, 1)
+    return await reader.search(bytes('a'), (table, hash) => table.newest(hash, 0, 3))
+  }
+  expect(await readAll()).toBe(2)
+  for (let at = 0; at < stored.length; at++) {
+    stored[at]! ^= 1 << (at % 8)
+    await expect(readAll()).rejects.toThrow(DamagedRange)
+    stored[at]! ^= 1 << (at % 8)
+  }
+})

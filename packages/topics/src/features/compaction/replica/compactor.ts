@@ -1,0 +1,278 @@
+/**
+ * Brings the kept files of one replica in line with the replicated rule: folds, fetches, repairs, and applies retention.
+ *
+ * Invariant: the replica always has a complete copy, which is its files and the log after them. So the log is trimmed only below
+ * installed files, and a snapshot replaces the log only after the files that precede it have arrived.
+ */
+
+import { type Hole, LogDamaged, type SnapshotInfo } from '@millrace/log-store'
+import { type Clock, isGivenUp, type NodeEvent } from '@millrace/raft-node'
+import type { Semaphore } from '@millrace/record'
+import type { StoredState } from '../../../checkpoints/state-store.ts'
+import { decodePartition } from '../../../partition/partition-checkpoint.ts'
+import type { PartitionPeers } from '../../partition-peers.ts'
+import type { PartitionReplica } from '../../partition-replica.ts'
+import { COMPACTION_LIMITS } from '../compaction-limits.ts'
+import { DamagedRange } from '../files/file-reader.ts'
+import { chunksOf, type KeptStore } from '../files/kept-store.ts'
+import { fileName, KeptDamage, type KeptFile, type Manifest, satisfies, verify } from '../files/manifest.ts'
+import type { FoldEngine, FoldPlan } from '../fold/fold-engine.ts'
+import { foldPass } from '../fold/fold-pass.ts'
+import { FoldState } from '../fold-state.ts'
+import { abortable, sleep } from './abortable.ts'
+import { type FetchIo, fetchFile, fetchFiles, NotFetched } from './file-fetch.ts'
+import { FileSource } from './file-source.ts'
+
+export interface CompactorOptions {
+  readonly clock: Pick<Clock, 'setTimer' | 'monotonicMs'>
+  readonly store: KeptStore
+  readonly peers: Pick<PartitionPeers, 'readKept'>
+  /** The other nodes that may have a replica. */
+  readonly nodes: () => readonly number[]
+  readonly newEngine: (plan: FoldPlan) => FoldEngine
+  /** Limit the folds and the transfers of the whole node. */
+  readonly folds: Semaphore
+  readonly fetches: Semaphore
+  /** False at the disk's reserve, where transfers stop. */
+  readonly hasSpace: () => boolean
+  /** False when the disk's reserve is nearly used up. Folds may use the reserve, because they free space. */
+  readonly hasReserve: () => boolean
+  readonly trimLog: () => void
+  readonly counters: { folds: number; bytesWritten: number }
+  readonly log: (event: NodeEvent) => void
+}
+
+const RETRY_MS = 500
+/** A fold works and pauses in turns of this length. */
+const TURN_MS = 5
+/** How long a snapshot waits for its files. After that the leader offers it again. */
+const SNAPSHOT_WAIT_MS = 5_000
+const SNAPSHOT_POLL_MS = 50
+
+export class Compactor {
+  readonly source: FileSource
+  /** Why the last attempt has failed; undefined after a success. */
+  problem: string | undefined
+  readonly #replica: PartitionReplica
+  readonly #options: CompactorOptions
+  readonly #closing = new AbortController()
+  #running: Promise<void> | undefined
+  /** The files must reach this offset, because a snapshot begins there or the log is damaged below it. */
+  #neededEnd = 0
+  #failures = 0
+  #retryAtMs = 0
+
+  constructor(replica: PartitionReplica, options: CompactorOptions) {
+    this.#replica = replica
+    this.#options = options
+    this.source = new FileSource(replica.kept, options.store, replica.group, options.clock)
+    replica.machine.beforeSnapshot = (snapshot, stored) => this.#beforeSnapshot(snapshot, stored)
+  }
+
+  /** Starts the work that is due. */
+  poll(): void {
+    if (this.#running !== undefined || this.#options.clock.monotonicMs() < this.#retryAtMs) return
+    if (this.#nextTask() === undefined) this.problem = undefined
+    else
+      this.#running = this.#work().finally(() => {
+        this.#running = undefined
+      })
+  }
+
+  /** Resolves when nothing is written any more. */
+  async close(): Promise<void> {
+    this.#closing.abort(new Error('the replica is closed'))
+    await this.#running
+  }
+
+  /** Reads a whole file. */
+  async isIntact(file: KeptFile): Promise<boolean> {
+    const read = (at: number, length: number): Promise<Uint8Array> =>
+      abortable(this.#options.store.read(this.#replica.group, fileName(file), at, length), this.#closing.signal)
+    try {
+      await verify(file, chunksOf(file, read))
+      return true
+    } catch (error) {
+      if (error instanceof KeptDamage) return false
+      throw error
+    }
+  }
+
+  async #work(): Promise<void> {
+    try {
+      for (let task = this.#nextTask(); task !== undefined; task = this.#nextTask()) await task()
+      this.problem = undefined
+      this.#failures = 0
+    } catch (error) {
+      if (!this.#closing.signal.aborted) this.#failed(error instanceof Error ? error : new Error(String(error)))
+    }
+  }
+
+  #nextTask(): (() => Promise<void>) | undefined {
+    const { kept, machine, handle } = this.#replica
+    if (!(kept.isActive || this.#neededEnd > 0) || !this.#replica.usable) return undefined
+    const { manifest } = kept
+    const neededEnd = Math.max(this.#neededEnd, handle.log.base.nextOffset)
+    if (kept.coveredBelow < neededEnd) return () => this.#fetch(neededEnd)
+    if (manifest.files.some(({ end }) => end <= kept.removedBelow)) return () => this.#applyRetention()
+    if (machine.fold.end > 0 && kept.trimOffset < manifest.end) return () => this.#allowTrim()
+    if (kept.damagedFiles.length > 0) return () => this.#repair(kept.damagedFiles[0]!)
+    if (satisfies(manifest, machine.fold) || handle.status().commit < machine.restoredIndex) return undefined
+    return () => this.#fold()
+  }
+
+  /** Only the rule tells the receiver of a snapshot that files precede the log. So it must be durable before the first trim. */
+  async #allowTrim(): Promise<void> {
+    const { kept, machine } = this.#replica
+    if (kept.trimOffset === 0) await machine.checkpoint()
+    kept.trimOffset = kept.manifest.end
+    this.#options.trimLog()
+  }
+
+  #applyRetention(): Promise<void> {
+    const { manifest, removedBelow: start, coveredBelow: end } = this.#replica.kept
+    return this.#install({ ...manifest, start, end, files: manifest.files.filter(file => file.end > start) })
+  }
+
+  async #fold(): Promise<void> {
+    const { kept, group } = this.#replica
+    const { folds, store, counters } = this.#options
+    try {
+      await this.#install(await this.#inSlot(folds, () => this.#pass()))
+      counters.folds++
+    } catch (error) {
+      // Deletes the unfinished output.
+      await store.install(group, kept.manifest)
+      if (error instanceof DamagedRange) kept.damaged.add(error.file)
+      if (error instanceof LogDamaged) await this.#fetchPast(error.hole)
+      else throw error
+    }
+  }
+
+  /** The other replicas may have trimmed the entries that a repair of the log would need. */
+  async #fetchPast({ before, last }: Hole): Promise<void> {
+    try {
+      await this.#fetch(Math.max(this.#replica.kept.coveredBelow + 1, last.nextOffset))
+    } catch (cause) {
+      if (!(cause instanceof NotFetched)) throw cause
+      const range = `from offset ${before.nextOffset} to before ${last.nextOffset}`
+      throw new Error(`the log is damaged ${range}, and ${cause.message}`, { cause })
+    }
+  }
+
+  async #pass(): Promise<Manifest> {
+    const { kept, machine, handle, group } = this.#replica
+    const { clock, newEngine, hasReserve } = this.#options
+    const { signal } = this.#closing
+    const { seed, end, tombstonesBelow } = machine.fold
+    const plan = { group, seed, start: kept.removedBelow, logFrom: kept.coveredBelow, tombstonesBelow }
+    const engine = newEngine(plan)
+    let turnStartMs = clock.monotonicMs()
+    try {
+      return await foldPass(plan, end, engine, {
+        read: (offset, bytes) =>
+          abortable(
+            offset < plan.logFrom ? kept.frames(offset, bytes) : this.#replica.framesFrom(offset, bytes),
+            signal,
+          ),
+        isGivenUp: hole => isGivenUp(handle.log, hole, machine.forgottenAt),
+        write: ({ file, bytes }) =>
+          this.#write(
+            file,
+            chunksOf(file, (at, length) => bytes.subarray(at, at + length)),
+            hasReserve(),
+          ),
+        pause: async () => {
+          if (clock.monotonicMs() - turnStartMs < TURN_MS) return
+          await sleep(clock, TURN_MS, signal)
+          turnStartMs = clock.monotonicMs()
+        },
+      })
+    } finally {
+      await engine.close()
+    }
+  }
+
+  async #repair(file: KeptFile): Promise<void> {
+    try {
+      await this.#inSlot(this.#options.fetches, () => fetchFile(this.#fetchIo(), file))
+      this.#replica.kept.damaged.delete(file)
+    } catch (error) {
+      if (!(error instanceof NotFetched)) throw error
+      // The other replicas may have the same records in other files.
+      await this.#fetch(0)
+    }
+    this.#log('warn', `the kept file ${fileName(file)} was damaged, and is repaired`)
+  }
+
+  async #fetch(neededEnd: number): Promise<void> {
+    const { end, tombstonesBelow } = this.#replica.kept.manifest
+    const wanted = { end: Math.max(end, neededEnd), tombstonesBelow }
+    // If this attempt fails, the replica may go on without the snapshot. The next offer asks again.
+    this.#neededEnd = 0
+    const manifest = await this.#inSlot(this.#options.fetches, () => fetchFiles(this.#fetchIo(), wanted))
+    await this.#install(manifest)
+    this.#log('info', `copied the kept files below offset ${manifest.end} from another replica`)
+  }
+
+  #fetchIo(): FetchIo {
+    const { nodes, peers, store, hasSpace } = this.#options
+    const { group, kept } = this.#replica
+    return {
+      group,
+      prune: wanted => store.install(group, kept.manifest, wanted),
+      nodes: nodes(),
+      ask: (node, request) => abortable(peers.readKept(node, request), this.#closing.signal),
+      hasIntact: file => this.isIntact(file),
+      write: (file, chunks) => this.#write(file, chunks, hasSpace()),
+    }
+  }
+
+  /** @throws Error to refuse the snapshot for now */
+  async #beforeSnapshot({ nextOffset }: SnapshotInfo, { entries }: StoredState): Promise<void> {
+    const { rule } = new FoldState(entries)
+    if (rule.end === 0 || nextOffset <= Math.max(rule.start, decodePartition(entries).position.logStartOffset)) return
+    for (let waitedMs = 0; this.#replica.kept.coveredBelow < nextOffset; waitedMs += SNAPSHOT_POLL_MS) {
+      if (waitedMs >= SNAPSHOT_WAIT_MS) throw new Error('the replica is still copying the kept files that precede it')
+      this.#neededEnd = nextOffset
+      this.poll()
+      await sleep(this.#options.clock, SNAPSHOT_POLL_MS, this.#closing.signal)
+    }
+  }
+
+  async #write(file: KeptFile, chunks: AsyncIterable<Uint8Array>, hasSpace: boolean): Promise<void> {
+    const { store, counters } = this.#options
+    if (!hasSpace) throw new Error('the disk has no space for new kept files')
+    await store.write(this.#replica.group, fileName(file), chunks)
+    counters.bytesWritten += file.bytes
+  }
+
+  async #install(manifest: Manifest): Promise<void> {
+    const { clock, store } = this.#options
+    const deadlineMs = clock.monotonicMs() + COMPACTION_LIMITS.leaseMsMax
+    while (this.source.leaseLeftMs > 0 && clock.monotonicMs() < deadlineMs)
+      await sleep(clock, this.source.leaseLeftMs, this.#closing.signal)
+    await store.install(this.#replica.group, manifest)
+  }
+
+  async #inSlot<T>(slots: Semaphore, work: () => Promise<T>): Promise<T> {
+    const taken = slots.take()
+    try {
+      await abortable(taken, this.#closing.signal)
+      return await work()
+    } finally {
+      void taken.then(() => slots.release())
+    }
+  }
+
+  #failed(error: Error): void {
+    const waitMs = Math.min(RETRY_MS * 2 ** this.#failures++, COMPACTION_LIMITS.retryMsMax)
+    this.#retryAtMs = this.#options.clock.monotonicMs() + waitMs
+    if (error.message !== this.problem) this.#log('warn', `compaction has failed, and is retried: ${String(error)}`)
+    this.problem = error.message
+  }
+
+  #log(level: 'info' | 'warn', message: string): void {
+    this.#options.log({ level, group: this.#replica.group, message: `partition ${this.#replica.name}: ${message}` })
+  }
+}

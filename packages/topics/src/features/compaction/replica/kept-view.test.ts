@@ -1,0 +1,22 @@
+import { MemoryLogStore, MemorySnapshotStore } from '@millrace/log-store/memory'
+import { testBase } from '@millrace/log-store/testing'
+import { expect, test } from 'vitest'
+import { MemoryStateStore } from '../../../checkpoints/memory-state-store.ts'
+import { foldFrames, framesOf } from '../../../testing/folds.ts'
+import { PartitionMachine } from '../../partition-machine.ts'
+import { KeptView } from './kept-view.ts'
+
+test('a replica that has lost its checkpoint does not take its kept records for removed', async () => {
+  const { store, manifest } = await foldFrames(framesOf([['a=1', 'b=1']]))
+  await store.install(5, manifest)
+  const base = { ...testBase(), index: 9, nextOffset: manifest.end }
+  const log = await new MemoryLogStore().create(5, { replicaId: 1, base })
+  const machine = new PartitionMachine({
+    group: 5,
+    base,
+    stateStore: new MemoryStateStore(),
+    snapshotStore: new MemorySnapshotStore(),
+  })
+  expect(machine.isStateMissing).toBe(true)
+  expect(new KeptView(store, { topic: 'state', partition: 0, machine, log }).removedBelow).toBe(0)
+})

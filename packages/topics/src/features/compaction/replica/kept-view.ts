@@ -1,0 +1,191 @@
+/**
+ * Reads the kept files of one replica. A replica that has not built the newest fold serves its older files and its longer log.
+ * A read begins again if a fold replaces the files meanwhile.
+ */
+
+import type { GroupLog, SegmentExtent } from '@millrace/log-store'
+import { type Frame, firstWhere, MillraceError } from '@millrace/record'
+import type { KeptRecords } from '../../../partition/kept-records.ts'
+import type { PartitionMachine } from '../../partition-machine.ts'
+import { COMPACTION_LIMITS } from '../compaction-limits.ts'
+import { DamagedRange, FileReader } from '../files/file-reader.ts'
+import type { KeptStore } from '../files/kept-store.ts'
+import { fileName, type KeptFile, keptBytes, type Manifest } from '../files/manifest.ts'
+
+export interface KeptPartition {
+  readonly topic: string
+  readonly partition: number
+  readonly machine: PartitionMachine
+  readonly log: GroupLog
+}
+
+export class KeptView implements KeptRecords {
+  trimOffset = 0
+  /** The files that wait for a repair. */
+  readonly damaged: WeakSet<KeptFile> = new WeakSet()
+  readonly #store: KeptStore
+  readonly #partition: KeptPartition
+  readonly #readers = new WeakMap<KeptFile, FileReader>()
+
+  constructor(store: KeptStore, partition: KeptPartition) {
+    this.#store = store
+    this.#partition = partition
+  }
+
+  get manifest(): Manifest {
+    return this.#store.manifest(this.#partition.log.group)
+  }
+
+  /** Whether the partition has ever begun a fold. */
+  get isActive(): boolean {
+    return this.#partition.machine.fold.end > 0 || this.manifest.end > 0
+  }
+
+  /** Retention has removed the records below this offset. During a replay, the files may know that before the state. */
+  get removedBelow(): number {
+    const { logStartOffset, fold, isStateMissing } = this.#partition.machine
+    // Without its state, the machine takes the base of the log for the log start.
+    return Math.max(isStateMissing ? 0 : logStartOffset, fold.start, this.manifest.start)
+  }
+
+  /** Files or retention account for every offset below this one. */
+  get coveredBelow(): number {
+    return Math.max(this.manifest.end, this.removedBelow)
+  }
+
+  get startOffset(): number | undefined {
+    return this.isActive ? Math.min(this.removedBelow, this.#partition.machine.nextOffset) : undefined
+  }
+
+  /** The log must not serve values whose tombstones other replicas may have removed. */
+  get endOffset(): number {
+    const { machine, log } = this.#partition
+    return this.isActive ? Math.max(this.manifest.end, log.base.nextOffset, machine.fold.tombstonesBelow) : 0
+  }
+
+  get bytes(): number {
+    return keptBytes(this.manifest)
+  }
+
+  get memoryBytes(): number {
+    return this.manifest.files.reduce((sum, file) => sum + (this.#readers.get(file)?.memoryBytes ?? 0), 0)
+  }
+
+  get damagedFiles(): readonly KeptFile[] {
+    return this.manifest.files.filter(file => this.damaged.has(file))
+  }
+
+  /** The first step of a file carries all of its bytes, so that a limit of size removes whole files only. */
+  extents(): readonly SegmentExtent[] {
+    return this.manifest.files.flatMap(({ ages, bytes }) =>
+      ages.map(([nextOffset, newestTimestamp], step) => ({
+        firstIndex: 0,
+        lastIndex: 0,
+        nextOffset,
+        newestTimestamp,
+        bytes: step === 0 ? bytes : 0,
+      })),
+    )
+  }
+
+  read(offset: number, bytesMax: number): Promise<readonly Frame[]> {
+    return this.#serve(() => this.frames(offset, Math.min(bytesMax, COMPACTION_LIMITS.readBytes)))
+  }
+
+  offsetAtTime(timeMs: number): Promise<number> {
+    return this.#serve(async () => {
+      const file = this.manifest.files.find(({ ages }) => ages.at(-1)![1] >= timeMs)
+      return file === undefined ? this.endOffset : await this.#reader(file).offsetAtTime(timeMs)
+    })
+  }
+
+  /** As `KeyIndex.newest`. @throws as {@link read} */
+  newest(key: Uint8Array, from: number, below: number): Promise<number> {
+    return this.#serve(async () => {
+      for (const reader of this.#readersIn(from, below).toReversed()) {
+        const offset = (await reader.search(key, (table, hash) => table.newest(hash, from, below))) ?? -1
+        if (offset >= 0) return offset
+      }
+      return -1
+    })
+  }
+
+  /** As `KeyIndex.oldest`. @throws as {@link read} */
+  oldest(key: Uint8Array, from: number, below: number, max: number): Promise<readonly number[]> {
+    return this.#serve(async () => {
+      const found: number[] = []
+      for (const reader of this.#readersIn(from, below)) {
+        const left = max - found.length
+        if (left === 0) break
+        found.push(...((await reader.search(key, (table, hash) => table.oldest(hash, from, below, left))) ?? []))
+      }
+      return found
+    })
+  }
+
+  /** Repeats `read` until it has seen one set of files from its start to its end. */
+  async consistently<T>(read: () => Promise<T>): Promise<T> {
+    for (;;) {
+      const { manifest } = this
+      try {
+        const result = await read()
+        if (manifest === this.manifest) return result
+      } catch (error) {
+        if (manifest === this.manifest) throw error
+      }
+    }
+  }
+
+  /** As {@link read}, but also while the files are too old for readers. @throws DamagedRange */
+  async frames(offset: number, bytesMax: number): Promise<readonly Frame[]> {
+    const { files } = this.manifest
+    const file = files[firstWhere(0, files.length, at => files[at]!.end > offset)]
+    if (file === undefined || offset < file.first) throw this.#behind(`has no kept file with offset ${offset}`)
+    return await this.#reader(file).frames(offset, bytesMax)
+  }
+
+  /** @throws MillraceError REPLICA_BEHIND unless the files and the log together hold the applied records */
+  assertComplete(): void {
+    if (this.coveredBelow < this.endOffset) throw this.#behind(`lacks its kept files below offset ${this.endOffset}`)
+    if (this.manifest.end > this.#partition.machine.nextOffset) throw this.#behind('is behind its kept files')
+  }
+
+  /** Notes damage, and converts an error of a read for clients. */
+  readError(cause: unknown): MillraceError {
+    if (cause instanceof MillraceError) return cause
+    if (!(cause instanceof DamagedRange)) return this.#behind(`cannot read a kept file (${String(cause)})`)
+    const { topic, partition } = this.#partition
+    const { file, first, end } = cause
+    this.damaged.add(file)
+    const message = `${topic}/${partition}: the kept file ${fileName(file)} is damaged, and the node is asking other replicas for it; the offsets from ${first} to before ${end} are affected`
+    const details = { topic, partition, firstOffset: first, nextOffset: end }
+    return new MillraceError('RANGE_DAMAGED', message, { cause, details })
+  }
+
+  async #serve<T>(read: () => Promise<T>): Promise<T> {
+    try {
+      return await this.consistently(() => {
+        this.assertComplete()
+        return read()
+      })
+    } catch (error) {
+      throw this.readError(error)
+    }
+  }
+
+  #readersIn(from: number, below: number): readonly FileReader[] {
+    return this.manifest.files.filter(({ first, end }) => end > from && first < below).map(file => this.#reader(file))
+  }
+
+  #reader(file: KeptFile): FileReader {
+    const reader = this.#readers.get(file) ?? new FileReader(this.#store, this.#partition.log.group, file)
+    this.#readers.set(file, reader)
+    return reader
+  }
+
+  #behind(reason: string): MillraceError {
+    const { topic, partition } = this.#partition
+    const message = `this replica of ${topic}/${partition} ${reason}; read from another one, or try again`
+    return new MillraceError('REPLICA_BEHIND', message)
+  }
+}

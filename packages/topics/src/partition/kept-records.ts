@@ -1,0 +1,20 @@
+/** The records that a replica stores outside of its log. They precede the log, and their offsets may have gaps. */
+
+import type { SegmentExtent } from '@millrace/log-store'
+import type { Frame } from '@millrace/record'
+
+export interface KeptRecords {
+  /** The first readable offset. Undefined while no record has left the log. */
+  readonly startOffset: number | undefined
+  /** Reads below this offset must not use the log. */
+  readonly endOffset: number
+  /** The log may be trimmed up to this offset. */
+  readonly trimOffset: number
+  readonly bytes: number
+  /** The units in which retention removes the records, oldest first. */
+  extents(): readonly SegmentExtent[]
+  /** At least one frame, which covers `offset`. @throws MillraceError REPLICA_BEHIND, RANGE_DAMAGED */
+  read(offset: number, bytesMax: number): Promise<readonly Frame[]>
+  /** The first record that was appended at or after `timeMs`, or `endOffset`. @throws as {@link read} */
+  offsetAtTime(timeMs: number): Promise<number>
+}
