@@ -1,6 +1,7 @@
 /** `pnpm bench NAME`: runs one benchmark and prints its figures. They are ratios of this machine on this day. */
 import { setFlagsFromString } from 'node:v8'
 import { benchCatchUp } from './catch-up.ts'
+import { benchCompaction } from './compaction.ts'
 import { benchCounts } from './counts.ts'
 import { benchFailover } from './failover.ts'
 import { benchKeys } from './keys.ts'
@@ -57,6 +58,11 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
     what: 'full load for minutes: throughput, memory, answers to status, leaders (7 min; --minutes, --quick, --dir FOLDER)',
     run: benchSoak,
     instead: {
+      '--compact': {
+        what: 'disk space and latency of a million changing keys, with and without compaction (70 min; --changes N, --quick)',
+        options: ['--changes', '--quick'],
+        run: benchCompaction,
+      },
       '--resources': {
         what: 'time to the first append, processor and memory when idle (5 min; --quick)',
         options: ['--quick'],
