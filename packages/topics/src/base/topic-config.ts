@@ -62,7 +62,7 @@ export interface CreateTopic {
   readonly ifNotExists: boolean
 }
 
-/** What is to be changed of a topic. Absent: it stays. The values of `OMITTED_SETTINGS` end those settings. */
+/** An update of topic settings. An absent field keeps its value; a value from `OMITTED_SETTINGS` clears the setting. */
 export interface TopicChanges extends Partial<Omit<TopicConfig, 'cleanupPolicy' | 'keep'>> {
   readonly keep?: 'all' | 'latest'
   readonly cleanupPolicy?: NonNullable<TopicConfig['cleanupPolicy']> | 'delete'

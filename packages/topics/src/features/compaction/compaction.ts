@@ -17,7 +17,7 @@ import { Compactor, type CompactorOptions } from './replica/compactor.ts'
 import type { KeptRequest } from './replica/file-source.ts'
 import { Scrubber } from './scrubber.ts'
 
-/** What the owner of a node provides for compaction. */
+/** The node-wide dependencies of compaction. */
 export interface CompactionResources extends Pick<CompactorOptions, 'store' | 'hasReserve'> {
   readonly nodeId: number
   /** A module that calls `serveFold`. Without it, folds run in short steps on the node's thread. */
