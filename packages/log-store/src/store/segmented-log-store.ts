@@ -7,6 +7,7 @@
  * journal is removed. Only then can the groups be used.
  */
 
+import { Semaphore } from '@millrace/record'
 import { asError, LogError } from '../contract/log-error.ts'
 import type { GroupLog, LogStore, LogStoreStats, NewReplica } from '../contract/log-store.ts'
 import { errnoOf } from '../disk/disk.ts'
@@ -31,6 +32,8 @@ export type { SegmentedLogStoreOptions }
 
 /** When the store closes, how long a last write may wait for a file descriptor. */
 const CLOSING_WAIT_MS = 5_000
+/** Groups are recovered concurrently, so that their syncs overlap. */
+const RECOVERIES_AT_ONCE = 8
 
 /**
  * Opens the store in a folder that this process owns, and recovers its groups. A group that cannot run is listed in
@@ -86,11 +89,11 @@ class SegmentedLogStore implements LogStore {
   }
 
   groups(): readonly GroupLog[] {
-    return [...this.#groups.values()]
+    return [...this.#groups.values()].sort((a, b) => a.group - b.group)
   }
 
   refused(): readonly { readonly group: number; readonly reason: LogError }[] {
-    return [...this.#refused].map(([group, reason]) => ({ group, reason }))
+    return [...this.#refused].map(([group, reason]) => ({ group, reason })).sort((a, b) => a.group - b.group)
   }
 
   get acceptsAppends(): boolean {
@@ -214,7 +217,7 @@ class SegmentedLogStore implements LogStore {
     const journal = await StoredJournal.read(disk, this.#dir, found)
     const groups = new Set(await listGroups(disk, this.#dir))
     for (const slot of votes.slots()) groups.add(slot.group)
-    for (const group of [...groups].sort((a, b) => a - b)) {
+    await recoverAll(groups, async group => {
       const recovery = await recoverGroup(this.#context, this.#dir, group, {
         mark: found?.entries.get(group),
         cleanStop,
@@ -222,7 +225,7 @@ class SegmentedLogStore implements LogStore {
       })
       if (recovery.kind === 'log' && !cleanStop) await disk.syncFolder(groupFolder(this.#dir, group))
       await this.#addRecovered(group, recovery)
-    }
+    })
     await this.#takeOverJournal(journal)
     if (cleanStop) return
     await disk.syncFolder(`${this.#dir}/groups`)
@@ -330,4 +333,15 @@ class SegmentedLogStore implements LogStore {
   #assertOpen(): void {
     if (this.#closed) throw new LogError('CLOSED', 'the log store is closed')
   }
+}
+
+/** @throws the first error, once no recovery uses the store's files any more */
+async function recoverAll(groups: ReadonlySet<number>, recover: (group: number) => Promise<void>): Promise<void> {
+  const slots = new Semaphore(RECOVERIES_AT_ONCE)
+  const errors: unknown[] = []
+  const attempt = async (group: number): Promise<void> => {
+    if (errors.length === 0) await recover(group).catch((error: unknown) => errors.push(error))
+  }
+  await Promise.all([...groups].sort((a, b) => a - b).map(group => slots.run(() => attempt(group))))
+  if (errors.length > 0) throw errors[0]
 }
