@@ -175,9 +175,12 @@ describe('one replica', () => {
     for (let i = 0; i < 4; i++) leader.tick()
     leader.hear(answer(2), SESSION)
     expect(leader.resting).toBe(false)
-    for (let i = 0; i < 8; i++) leader.tick()
-    leader.hear(answer(2), SESSION)
+    for (let check = 0; check < 2; check++) {
+      for (let i = 0; i < 9; i++) leader.tick()
+      leader.hear(answer(2), SESSION)
+    }
     expect(leader.resting).toBe(true)
+    expect(leader.core.status().peers.map(peer => peer.reachable)).toEqual([true, true, false])
     expect([leader.quietness.concerns(2), leader.quietness.concerns(3)]).toEqual([true, false])
   })
 

@@ -128,8 +128,8 @@ export class Quietness {
     const others = peers.filter(peer => peer.id !== id)
     const connected = others.filter(peer => this.#subject.isConnected(this.#subject.nodeOf(peer.id)))
     const upToDate = connected.every(peer => peer.match === lastIndex && peer.state === 'replicate')
-    // Of the others, check-quorum has to have noticed that they are away.
-    const ready = upToDate && others.every(peer => connected.includes(peer) || !peer.recentActive)
+    // A quiet group runs no check-quorum, so an absent peer would count as reachable indefinitely.
+    const ready = upToDate && others.every(peer => connected.includes(peer) || !(peer.reachable ?? peer.recentActive))
     if (!ready) return
     this.#state = 'offering'
     this.#agreed.clear()
