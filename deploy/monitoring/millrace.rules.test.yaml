@@ -436,3 +436,15 @@ tests:
               summary: Flow import-7 of reports has made no progress for 1h 6m 0s
               description: millrace flows describe says what it waits for. millrace flows list reports --state waiting shows the others.
       - { alertname: MillraceFlowStalled, eval_time: 10m, exp_alerts: [] }
+  - interval: 1m
+    name: a fold that keeps failing delays a purge, and one that fails briefly does not alert
+    input_series:
+      - { series: 'millrace_compaction_failing{job="millrace",instance="a"}', values: '1x20' }
+      - { series: 'millrace_purges_overdue{job="millrace",instance="a"}', values: '1x20' }
+      - { series: 'millrace_compaction_failing{job="millrace",instance="b"}', values: '0x9 1x10' }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 18m
+        exp_samples:
+          - { labels: '{alertname="MillraceCompactionFailing",instance="a"}', value: 1 }
+          - { labels: '{alertname="MillraceErasureOverdue",instance="a"}', value: 1 }

@@ -89,6 +89,18 @@ groups:
         labels: { severity: page }
         annotations:
           summary: '{{ $value }} damaged ranges in the logs of {{ $labels.instance }} are not repaired'
+      - alert: MillraceCompactionFailing
+        expr: millrace_compaction_failing > 0
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: '{{ $value }} replicas on {{ $labels.instance }} cannot fold: millrace topics describe says why'
+      - alert: MillraceErasureOverdue
+        expr: millrace_purges_overdue > 0
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: '{{ $value }} replicas on {{ $labels.instance }} have missed eraseWithinMs: millrace erase --status says why'
       - alert: MillraceDiskFailing
         expr: increase(millrace_repaired_entries_total[1d]) > 0
         labels: { severity: ticket }

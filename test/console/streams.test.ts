@@ -103,6 +103,24 @@ describe.runIf(hasChromium)('streams in the console (needs Chromium)', () => {
     expect(seen.complaints).toEqual([])
   })
 
+  test('a key is erased after a confirmation', async () => {
+    await client.topics.create('people', { keys: true })
+    const people = client.topic('people', { value: text })
+    await people.append({ key: 'ann', value: 'secret' })
+    await using seen = await visit(browser, cluster, VIEWS.light)
+    const { page } = seen
+    await seen.open('#/topics/people?key=ann')
+    await page.getByRole('button', { name: 'Erase…' }).click()
+    await page.getByLabel('Type people to go on').fill('people')
+    await look(page, 'erase-light')
+    await page.getByRole('button', { name: 'Erase the key' }).click()
+    await page.getByRole('dialog').waitFor({ state: 'detached' })
+    expect((await people.latest('ann'))?.isTombstone).toBe(true)
+    await seen.open('#/topics/people/partitions')
+    await page.getByText('folded below offset 2').waitFor()
+    expect(seen.complaints).toEqual([])
+  })
+
   test('searches show control records when asked, a record links to its stream, and text stays text', async () => {
     const name = `${HOSTILE[0]} ?#&%`
     const stream = client.topic('chats', { value: text }).stream(name)

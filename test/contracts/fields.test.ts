@@ -67,7 +67,7 @@ function expectInReference(name: string, field: Field, meaning: string): void {
 describe('settings of a topic', () => {
   const limits = { partitions: 5, replication: 1, retentionMs: 7_200_000, retentionBytes: 3_145_728 }
   const keyed = { keys: true, cleanupPolicy: 'compact,delete', keep: 'latest' } as const
-  const times = { tombstoneRetentionMs: 10_800_000, compactionLagMs: 300_000 }
+  const times = { tombstoneRetentionMs: 10_800_000, compactionLagMs: 300_000, eraseWithinMs: 600_000 }
   const samples: Required<TopicSettings> = { ...limits, ...keyed, ...times, retention: 'consumed' }
   beforeAll(() => client.topics.create('limited', { ...limits, ...keyed, ...times }))
 

@@ -262,8 +262,17 @@ test('a backup and a recovered node have the compacted records', LONG, async () 
     await using broker = await startBroker({ port: 0, dataDir: dir })
     await using other = connect(broker)
     expect(quiet(await readAll(undefined, state(other)))).toEqual(expected)
+    // The topic still asks for three replicas.
+    await other.topics.alter('state', { compactionLagMs: 1 })
   }
   const file = `groups/${groups.find(({ topic }) => topic === 'state')!.group}.kept`
   rmSync(join(out, file))
   expect((await verifyBackup(out)).damage).toEqual([{ file, what: 'the file is missing' }])
+})
+
+test('log verify notices that all kept files are lost', LONG, async () => {
+  const verify = () => runMillrace(['log', 'verify', dataDir(1)])
+  expect((await verify()).exitCode).toBe(0)
+  rmSync(join(dataDir(1), 'kept'), { recursive: true })
+  expect(await verify()).toMatchObject({ exitCode: 1, stdout: expect.stringContaining('no valid manifest') })
 })

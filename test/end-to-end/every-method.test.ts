@@ -62,6 +62,8 @@ function callsOf(own: string): Calls {
     ['LogService/ListOffsets', { topic: own }],
     // The topic has no index by key, since an old node may take part.
     ['LogService/Latest', { topic: own, key: 'YQ==' }, 'unimplemented'],
+    ['LogService/Erase', { topic: own, key: 'YQ==' }, 'unimplemented'],
+    ['LogService/DescribeErasure', { topic: own, key: 'YQ==' }],
     ['LogService/CancelScheduled', { topic: own, id: 'one' }],
     ['LogService/CancelScheduledByPrefix', { topic: own, partition: 2, prefix: 'o' }],
     ['LogService/FindUnfinished', { ...group, partition: 1, offsets: ['0'] }, forNodes],
@@ -170,6 +172,8 @@ const NEWER = [
   'LogService/FindIds',
   'ClusterService/ReadKept',
   'LogService/Latest',
+  'LogService/Erase',
+  'LogService/DescribeErasure',
   'AccessService/NoteUses',
   'AccessService/ReadmitAccount',
 ]

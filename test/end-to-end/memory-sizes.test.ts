@@ -66,6 +66,11 @@ const readers: Fill = (client, names) =>
     await read[Symbol.asyncIterator]().next()
   })
 
+const eraseKeys: Fill = async (client, names) => {
+  await client.topics.ensure('people', { keys: true })
+  await inPortions(names, name => client.topic('people', { value: text }).erase(name))
+}
+
 /** Streams leave memory after half a minute, so partition-streams.test.ts measures them with a stopped clock. */
 const KINDS: readonly (readonly [name: string, count: number, fill: Step])[] = [
   ['a scheduled record', 40_000, scheduleRecords],
@@ -77,6 +82,7 @@ const KINDS: readonly (readonly [name: string, count: number, fill: Step])[] = [
   ['a member in 16 partitions', 300, members(() => 'work')],
   ['a group with a member in 16 partitions', 100, members(name => name)],
   ['a reader', 500, readers],
+  ['an erased key', 10_000, eraseKeys],
 ]
 
 /** Puts a meter into the node that starts next. @returns a function that measures the node's live bytes */

@@ -75,7 +75,7 @@ export const SUITES: readonly Suite[] = [
   { name: 'simulation-long', run: 'night', command: simulation(`--seeds ${NIGHT_SEEDS}`) },
   { name: 'partitions-long', run: 'night', command: simulation('--only partitions --seeds 10000') },
   { name: 'keys-long', run: 'night', command: simulation('--only keys --seeds 10000') },
-  { name: 'compaction-long', run: 'night', command: simulation('--only compaction --seeds 10000') },
+  { name: 'compaction-long', run: 'night', command: simulation('--only compaction,erasure --seeds 10000') },
   { name: 'results-long', run: 'night', command: simulation('--only results,flows --seeds 10000') },
   { name: 'elections-long', run: 'night', command: simulation('--only elections --seeds 24') },
   { name: 'mutants-all', run: 'night', command: mutants() },

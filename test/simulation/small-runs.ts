@@ -17,6 +17,7 @@ const TITLES: Readonly<Record<SmallSimulation, string>> = {
   repeats: 'rules of scheduled records',
   keys: 'keys',
   compaction: 'compaction',
+  erasure: 'erasure',
   streams: 'streams',
   results: 'results',
   'result-copies': 'copies of results',

@@ -36,6 +36,7 @@ export const SMALL_SIMULATIONS = [
   'flow-ids',
   'mixed',
   'compaction',
+  'erasure',
   'changes',
   'elections',
 ] as const

@@ -25,6 +25,7 @@ const COMMANDS: Readonly<Record<string, MakeCommand>> = {
   tail: async terminal => (await import('./commands/tail.ts')).tailCommand(terminal),
   get: async terminal => (await import('./commands/get.ts')).getCommand(terminal),
   unset: async terminal => (await import('./commands/unset.ts')).unsetCommand(terminal),
+  erase: async terminal => (await import('./commands/erase.ts')).eraseCommand(terminal),
   streams: async terminal => (await import('./commands/streams.ts')).streamsCommand(terminal),
   consume: async terminal => (await import('./commands/consume.ts')).consumeCommand(terminal),
   topics: async terminal => (await import('./commands/topics.ts')).topicsCommand(terminal),

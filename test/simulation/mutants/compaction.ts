@@ -1,12 +1,17 @@
-/** Defects in compaction. */
+/** Defects in compaction and erasing. */
 import type { Mutant } from './mutant.ts'
 
 const FOLDER = 'topics/features/compaction'
 const COMPACTOR = `${FOLDER}/replica/compactor.ts`
 const ENGINE = `${FOLDER}/fold/fold-engine.ts`
 const VIEW = `${FOLDER}/replica/kept-view.ts`
+const PASS = `${FOLDER}/fold/fold-pass.ts`
 
 const simulation = 'compaction'
+
+function inErasure(name: string, description: string, file: `topics/${string}`, from: string, to: string): Mutant {
+  return { name, description, simulation: 'erasure', edits: [{ file, from, to }] }
+}
 
 export const COMPACTION: readonly Mutant[] = [
   {
@@ -49,13 +54,13 @@ export const COMPACTION: readonly Mutant[] = [
     name: 'snapshot-precedes-kept-files',
     description: 'a snapshot replaces the log of a replica that lacks the files before it',
     simulation,
-    edits: [{ file: COMPACTOR, from: 'if (rule.end === 0 ||', to: 'if (rule.end >= 0 ||' }],
+    edits: [{ file: COMPACTOR, from: '!needsKeptFiles(entries, nextOffset)', to: 'true' }],
   },
   {
     name: 'damaged-kept-file-stays',
     description: 'a replica never repairs a kept file',
     simulation,
-    edits: [{ file: COMPACTOR, from: 'if (kept.damagedFiles.length > 0)', to: 'if (false)' }],
+    edits: [{ file: COMPACTOR, from: 'if (repairsNow)', to: 'if (false)' }],
   },
   {
     name: 'short-pass-ends-the-fold',
@@ -63,9 +68,9 @@ export const COMPACTION: readonly Mutant[] = [
     simulation,
     edits: [
       {
-        file: `${FOLDER}/fold/fold-pass.ts`,
-        from: 'return { end: offset, holes }',
-        to: 'return { end: Math.max(end, offset), holes }',
+        file: PASS,
+        from: 'return { end: offset, holes,',
+        to: 'return { end: Math.max(end, offset), holes,',
       },
     ],
   },
@@ -73,7 +78,7 @@ export const COMPACTION: readonly Mutant[] = [
     name: 'tombstones-do-not-age',
     description: 'a tombstone is removed right after the older records of its key',
     simulation,
-    edits: [{ file: `${FOLDER}/fold-decision.ts`, from: 'nowMs - rule.agingSinceMs < retentionMs', to: 'false' }],
+    edits: [{ file: `${FOLDER}/fold-decision.ts`, from: 'nowMs - aging.sinceMs < tombstoneRetentionMs', to: 'false' }],
   },
   {
     name: 'missing-kept-files-are-empty',
@@ -89,4 +94,47 @@ export const COMPACTION: readonly Mutant[] = [
       { file: 'topics/features/keys/partition-keys.ts', from: 'from < this.#partition.kept.endOffset || ', to: '' },
     ],
   },
+  inErasure('erasure-skips-old-files', 'a fold erases only in the log', PASS, 'await io.mayHave(file, key)', 'false'),
+  inErasure(
+    'erasure-removes-later-records',
+    'a fold also erases the records after the tombstone',
+    ENGINE,
+    'from, to) > records.offset(i)',
+    'from, to) >= 0',
+  ),
+  inErasure(
+    'purge-keeps-trimmed-records',
+    'a file keeps the bytes below the log start',
+    PASS,
+    'file.first < plan.purgedBelow ||',
+    '',
+  ),
+  inErasure(
+    'erased-key-stays',
+    'a file keeps an expired tombstone',
+    PASS,
+    '< plan.erasuresBelow) return true',
+    '< 0) return true',
+  ),
+  inErasure(
+    'erased-key-is-read',
+    'a read of a key ignores its erasure until the fold',
+    'topics/features/keys/partition-keys.ts',
+    'Math.max(fromOffset, this.#partition.erasedBelow(key))',
+    'fromOffset',
+  ),
+  inErasure(
+    'slow-replica-forgets-erasure',
+    'a replica serves its log after the erasure has left its state',
+    VIEW,
+    'tombstonesBelow, erasuresBelow) : 0',
+    'tombstonesBelow) : 0',
+  ),
+  inErasure(
+    'purge-ends-before-its-fold',
+    'a replica reports a purge as finished at once',
+    'topics/features/erasure/purger.ts',
+    'this.#obstacle(replica, purge) === undefined',
+    'true',
+  ),
 ]

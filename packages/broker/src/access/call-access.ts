@@ -15,7 +15,7 @@ import { CallHolds } from './call-holds.ts'
 import type { CallRights } from './call-rights.ts'
 import { type Caller, hasExpired, isOfProvider, usernameOf } from './caller.ts'
 import type { IdentityUse } from './identity-use.ts'
-import { described, NO_TARGET, type Target } from './permissions.ts'
+import { described, isAct, NO_TARGET, type Target } from './permissions.ts'
 
 /** A stream does not wait for longer before it looks whether it is still allowed. */
 const PAUSE_MS_MAX = 1_000
@@ -38,6 +38,8 @@ export class CallAccess implements CallRights {
   #wasAllowed = false
   #isCounted = false
   #isAudited = false
+  /** A route begins the audit before its method has named the key. */
+  #keySha256: unknown
 
   constructor(control: AccessControl, caller: Caller, address: string, connection?: Connection) {
     this.#control = control
@@ -199,15 +201,15 @@ export class CallAccess implements CallRights {
     target: Readonly<Record<string, unknown>>,
     act: () => Promise<T>,
   ): Promise<T> {
-    const isAct = need === Permission.MANAGE || need === Permission.ADMINISTER
+    this.#keySha256 ??= target.keySha256
     // A node passes on what it has logged itself.
-    if (!isAct || this.#isAudited || this.caller.type === 'anyone' || this.caller.type === 'node') return act()
+    if (!isAct(need) || this.#isAudited || this.caller.type === 'anyone' || this.caller.type === 'node') return act()
     this.#isAudited = true
     const report = (outcome: string): void => {
       // The topic may have become known meanwhile.
       const named = withoutSecrets(this.topic === '' ? target : { ...target, topic: this.topic })
       this.#control.log.info(
-        { audit: 'act', ...this.#who(), what, ...named, from: this.address, outcome },
+        { audit: 'act', ...this.#who(), what, ...named, keySha256: this.#keySha256, from: this.address, outcome },
         'an administrative call',
       )
     }

@@ -1,6 +1,15 @@
 /** What the calls of the services need, as declared beside each of them in proto/. */
-import { type DescMethod, getOption, hasOption, type Message } from '@bufbuild/protobuf'
-import { ClusterService, ConsoleService, LogService, needs, Permission, StreamService } from '@millrace/proto'
+import { hash } from 'node:crypto'
+import { type DescMethod, getOption, hasOption, isMessage, type Message } from '@bufbuild/protobuf'
+import {
+  ClusterService,
+  ConsoleService,
+  EraseRequestSchema,
+  LogService,
+  needs,
+  Permission,
+  StreamService,
+} from '@millrace/proto'
 
 /** Reading an option decodes it, and every message of a stream is checked. */
 const knownNeeds = new Map<DescMethod, Permission>()
@@ -64,5 +73,9 @@ export function targetOf(request: Message): Readonly<Record<string, unknown>> {
   const fields = request as unknown as Readonly<Record<string, unknown>>
   const { identity } = fields as { identity?: { name: string } }
   const named = NAMED.flatMap(field => (fields[field] === undefined ? [] : [[field, fields[field]] as const]))
-  return { ...Object.fromEntries(named), ...(identity !== undefined && { name: identity.name }) }
+  return {
+    ...Object.fromEntries(named),
+    ...(identity !== undefined && { name: identity.name }),
+    ...(isMessage(request, EraseRequestSchema) && { keySha256: hash('sha256', request.key) }),
+  }
 }

@@ -1,6 +1,7 @@
 import {
   AccessService,
   ClusterService,
+  ErasureService,
   FlowService,
   GroupService,
   LogService,
@@ -23,6 +24,7 @@ const SERVICES = [
   StreamService,
   TopicService,
   ResultService,
+  ErasureService,
   FlowService,
 ]
 const METHODS = SERVICES.flatMap(({ methods }) => methods)

@@ -36,6 +36,7 @@ export function isGranted(grants: readonly GrantInfo[], need: Permission, target
       )
     case Permission.CONSUME:
     case Permission.MANAGE:
+    case Permission.ERASE:
       return grants.some(({ permission, topics }) => wirePermission(permission) === need && covers(topics, target))
     case Permission.KNOW_TOPIC:
       // A caller with a permission for one group may know the topic, and none of the other groups.
@@ -48,6 +49,11 @@ export function isGranted(grants: readonly GrantInfo[], need: Permission, target
     default:
       return false
   }
+}
+
+/** Whether the audit log records the changes that need this permission. */
+export function isAct(need: Permission): boolean {
+  return need === Permission.MANAGE || need === Permission.ERASE || need === Permission.ADMINISTER
 }
 
 /** Whether a signed token is for what a call needs. Its signer must have the permission, too. */
@@ -82,6 +88,7 @@ const WORDS: ReadonlyMap<Permission, string> = new Map<Permission, string>([
   [Permission.READ, 'read'],
   [Permission.CONSUME, 'consume'],
   [Permission.MANAGE, 'manage'],
+  [Permission.ERASE, 'erase keys of'],
   [Permission.MONITOR, 'see the state of the cluster'],
   [Permission.ADMINISTER, 'administer the cluster'],
   [Permission.KNOW_TOPIC, 'see'],

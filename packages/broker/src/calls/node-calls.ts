@@ -2,13 +2,15 @@
  * Calls unary methods: checks what the caller may do and uses, logs administrative acts, and runs the method where the
  * table of calls says. Clients, HTTP routes and handlers of this node all call this way.
  */
+
 import { create, type DescMethodUnary, isMessage, type Message } from '@bufbuild/protobuf'
-import { CancelScheduledByPrefixRequestSchema, Permission } from '@millrace/proto'
+import { CancelScheduledByPrefixRequestSchema, LogService, Permission } from '@millrace/proto'
 import { performance } from '@millrace/record/real-timers'
 import type { CallRights } from '../access/call-rights.ts'
 import { usernameOf } from '../access/caller.ts'
 import { countCarriedRecords } from '../access/named-topics.ts'
 import { needOf, targetOf } from '../access/needs.ts'
+import { isAct } from '../access/permissions.ts'
 import type { Row } from '../core/calls/row.ts'
 import { retryableIfBehind } from '../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../core/cluster/broker-context.ts'
@@ -27,7 +29,7 @@ const READS: ReadonlySet<Permission> = new Set([
 ])
 
 export function changesNothing(method: DescMethodUnary): boolean {
-  return READS.has(needOf(method))
+  return READS.has(needOf(method)) || method === LogService.method.describeErasure
 }
 
 /** @param context of the node; its `call` is the result */
@@ -50,7 +52,12 @@ export function nodeCalls(context: () => BrokerContext): NodeCall {
     const isWrite = !changesNothing(method) && !row.waits
     const { nextTopicId } = context().topics
     const answer = await access
-      .audited(needOf(method), what, targetOf(request), isWrite ? () => context().writes.run(run) : run)
+      .audited(
+        changesNothing(method) ? Permission.READ : needOf(method),
+        what,
+        targetOf(request),
+        isWrite ? () => context().writes.run(run) : run,
+      )
       .catch((error: unknown) => {
         throw forwarded ? error : retryableIfBehind(error, nextTopicId)
       })
@@ -65,8 +72,7 @@ export function nodeCalls(context: () => BrokerContext): NodeCall {
 
 /** For the list of what somebody has done. */
 function noteAct(context: BrokerContext, access: CallRights, method: DescMethodUnary, request: Message): void {
-  const need = needOf(method)
-  if (need !== Permission.MANAGE && need !== Permission.ADMINISTER) return
+  if (!isAct(needOf(method)) || changesNothing(method)) return
   const { dryRun, renews } = request as { readonly dryRun?: boolean; readonly renews?: boolean }
   if (dryRun === true || renews === true || method.name.startsWith('List')) return
   if (isLaterPortion(request)) return

@@ -1,9 +1,11 @@
 /** The one list of the broker's features. Calls, limits, metrics, node state, restore and recovery are assembled from it. */
+
 import type { RestoreRule } from '@millrace/topics/offline'
 import type { BrokerContext, FeatureStates } from '../core/cluster/broker-context.ts'
 import { COMPACTION } from './compaction/feature.ts'
 import { CONSOLE } from './console/feature.ts'
 import type { BrokerFeature } from './contract/broker-feature.ts'
+import { ERASURE } from './erasure/feature.ts'
 import { GROUPS } from './groups/feature.ts'
 import { KEYS } from './keys/feature.ts'
 import { RESULTS } from './results/feature.ts'
@@ -14,6 +16,7 @@ import { STREAMS } from './streams/feature.ts'
 export const FEATURES_BY_NAME: { readonly [Name in keyof FeatureStates]: BrokerFeature<Name> } = {
   keys: KEYS,
   compaction: COMPACTION,
+  erasure: ERASURE,
   schedules: SCHEDULES,
   results: RESULTS,
   streams: STREAMS,

@@ -16,6 +16,7 @@ import {
 import {
   AccessService,
   ClusterService,
+  ErasureService,
   FlowService,
   GroupService,
   LogService,
@@ -92,6 +93,7 @@ describe('in calls', () => {
     AccessService,
     StreamService,
     ResultService,
+    ErasureService,
     FlowService,
   ].flatMap(service =>
     service.methods.map((method): [string, DescMethod] => [`${service.name}/${method.name}`, method]),

@@ -1,5 +1,6 @@
 // @module-tag slow
 /** What identities may do on a running broker, while they are created, used and revoked. */
+import { hash } from 'node:crypto'
 import { once } from 'node:events'
 import { createClient, type Transport } from '@connectrpc/connect'
 import { createConnectTransport } from '@connectrpc/connect-node'
@@ -246,7 +247,8 @@ test.each([
 })
 
 test('the log has administrative calls and refusals, and never a token or a record', async () => {
-  await http('/v1/topics', admin, { method: 'POST', body: '{"name":"audited","partitions":1}' })
+  await http('/v1/topics', admin, { method: 'POST', body: '{"name":"audited","partitions":1,"keys":true}' })
+  await http('/v1/topics/audited/erase?key=secret-payload', admin, { method: 'POST' })
   await createClient(TopicService, transport(admin)).deleteTopic({ name: 'audited' })
   const wrong = newToken()
   await http('/v1/topics', wrong)
@@ -255,6 +257,7 @@ test('the log has administrative calls and refusals, and never a token or a reco
   const act = { audit: 'act', who: 'admin', from, outcome: 'done' }
   expect(audit).toContainEqual(expect.objectContaining({ ...act, what: 'POST /v1/topics', topic: 'audited' }))
   expect(audit).toContainEqual(expect.objectContaining({ ...act, what: 'TopicService/DeleteTopic', topic: 'audited' }))
+  expect(audit).toContainEqual(expect.objectContaining({ ...act, keySha256: hash('sha256', 'secret-payload') }))
   expect(audit).toContainEqual(expect.objectContaining({ audit: 'refusal', who: '', from, code: 'UNAUTHENTICATED' }))
   const all = lines.join('')
   expect(all).not.toContain('millrace_')

@@ -27,6 +27,7 @@ import {
   AccessService,
   ClusterService,
   ConsoleService,
+  ErasureService,
   ErrorDetailSchema,
   FlowService,
   GroupService,
@@ -392,6 +393,7 @@ const SERVICES = [
   AccessService,
   ConsoleService,
   ResultService,
+  ErasureService,
   FlowService,
 ]
 

@@ -14,6 +14,7 @@ import {
   AccessService,
   ClusterService,
   ConsoleService,
+  ErasureService,
   FlowService,
   GroupService,
   LogService,
@@ -33,6 +34,7 @@ export const METHODS: readonly DescMethod[] = [
   ConsoleService,
   StreamService,
   ResultService,
+  ErasureService,
   FlowService,
 ].flatMap(service => service.methods as DescMethod[])
 

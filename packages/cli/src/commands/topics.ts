@@ -5,6 +5,7 @@ import {
   LIMITS,
   otherTopicSettings,
   plainFields,
+  recordCount,
   retentionLimits,
   TOPIC_FIELDS,
   TOPIC_MEANINGS,
@@ -205,12 +206,7 @@ function compactionLines({ partition, compaction }: Partition): readonly string[
 }
 
 function recordsOf(topic: Topic): number {
-  return topic.partitions.reduce((sum, { highWatermark, logStartOffset, compaction }) => {
-    const isKept = compaction !== undefined && compaction.endOffset > logStartOffset
-    return (
-      sum + Number(isKept ? highWatermark - compaction.endOffset + compaction.records : highWatermark - logStartOffset)
-    )
-  }, 0)
+  return topic.partitions.reduce((sum, partition) => sum + recordCount(partition), 0)
 }
 
 /**

@@ -8,6 +8,7 @@ const FOR_TOPICS = {
   read: Permission.READ,
   consume: Permission.CONSUME,
   manage: Permission.MANAGE,
+  erase: Permission.ERASE,
   stream: Permission.STREAM,
 } as const
 const FOR_CLUSTER = { monitor: Permission.MONITOR, administer: Permission.ADMINISTER } as const

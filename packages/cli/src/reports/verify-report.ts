@@ -37,19 +37,23 @@ export async function verifyAndReport(terminal: Terminal, dir: string, json: boo
 async function verifyAll(dir: string, onProgress: (read: number, total: number) => void): Promise<FullReport> {
   // Loaded only here: the other commands start without them.
   const { verifyDataFolder } = await import('@millrace/log-store/offline')
-  const { KEPT_FOLDER, STATE_FOLDER, verifyKept, verifyState } = await import('@millrace/topics/offline')
+  const { ExpectedKept, KEPT_FOLDER, STATE_FOLDER, verifyKept, verifyState } = await import('@millrace/topics/offline')
   const state = { checkpoints: 0, values: 0, valueBytes: 0 }
+  const expected = new ExpectedKept()
   const checkpoints: BesideCheck = {
     name: STATE_FOLDER,
     check(dataFolder, extents) {
-      const found = verifyState(dataFolder, extents)
+      const found = verifyState(dataFolder, extents, (group, entry) => expected.note(group, entry))
       Object.assign(state, found.counts)
       return found
     },
   }
   const report = await verifyDataFolder(dir, {
     onProgress,
-    beside: [checkpoints, { name: KEPT_FOLDER, check: verifyKept }],
+    beside: [
+      checkpoints,
+      { name: KEPT_FOLDER, check: (folder, extents) => verifyKept(folder, expected.among(extents)) },
+    ],
   })
   const damage = report.damage.map(each => ({
     ...each,

@@ -1,5 +1,5 @@
 /** Waits that end when their caller gives up. */
-import { MillraceError, type Outcome } from '@millrace/record'
+import { abortable, MillraceError, type Outcome } from '@millrace/record'
 import { clearTimeout, setTimeout } from '@millrace/record/real-timers'
 
 /** The error of a call whose signal fired: the reason itself where it is one of ours. */
@@ -9,17 +9,8 @@ export function cancelled(signal: AbortSignal, outcome: Outcome = 'not_stored'):
 }
 
 /** The promise, or CANCELLED as soon as the signal fires. */
-export async function untilAborted<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-  if (signal === undefined) return await promise
-  const { promise: aborted, reject } = Promise.withResolvers<never>()
-  const abort = (): void => reject(cancelled(signal))
-  if (signal.aborted) abort()
-  else signal.addEventListener('abort', abort, { once: true })
-  try {
-    return await Promise.race([promise, aborted])
-  } finally {
-    signal.removeEventListener('abort', abort)
-  }
+export function untilAborted<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  return signal === undefined ? promise : abortable(promise, signal, cancelled)
 }
 
 /** Resolves after `ms`, or rejects with CANCELLED as soon as the signal fires. */

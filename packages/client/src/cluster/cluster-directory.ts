@@ -424,7 +424,7 @@ interface CallLimits {
  * Asks a node something harmless before a call that must not be made twice. A connection that has broken unnoticed, or a node
  * that is about to stop, would otherwise leave open whether the call has done its work.
  */
-async function checkAnswers({ cluster }: Connection, options: CallLimits): Promise<void> {
+export async function checkAnswers({ cluster }: Connection, options: CallLimits): Promise<void> {
   try {
     await cluster.describeCluster({}, options)
   } catch (reason) {

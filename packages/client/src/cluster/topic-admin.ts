@@ -45,10 +45,12 @@ export interface TopicConfig {
   readonly cleanupPolicy?: 'delete' | 'compact' | 'compact,delete' | undefined
   /** `latest` compacts the topic to the newest record of each key. It needs `keys`, and makes 0 the default of `retentionMs`. */
   readonly keep?: 'all' | 'latest' | undefined
-  /** How long compaction keeps a tombstone after it has removed the older records of its key. Default 1 day. */
+  /** How long a tombstone stays after compaction or erasing has removed the older records of its key. Default 1 day. */
   readonly tombstoneRetentionMs?: number | undefined
   /** Compaction leaves younger records alone. Default 0. */
   readonly compactionLagMs?: number | undefined
+  /** The bytes of an erased key leave the files within this time. Default 1 day. */
+  readonly eraseWithinMs?: number | undefined
 }
 
 export interface PartitionDescription {

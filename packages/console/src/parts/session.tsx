@@ -23,7 +23,7 @@ export async function describeCaller(topic = '', group = '', signal?: AbortSigna
   return caller
 }
 
-export type Permission = 'append' | 'read' | 'consume' | 'manage' | 'monitor' | 'administer'
+export type Permission = 'append' | 'read' | 'consume' | 'manage' | 'erase' | 'monitor' | 'administer'
 
 /** Says what is missing for something: `needs manage:orders`; undefined: nothing is. */
 export type Missing = (permission: Permission) => string | undefined

@@ -1,10 +1,12 @@
 /** The present value of a key, whatever times and filters the search for its history has. */
+
 import type { VNode } from 'preact'
 import { base64OfText } from '../base/bytes.ts'
 import { call } from '../base/call.ts'
 import { link } from '../base/link.ts'
 import type { Place } from '../base/place.ts'
 import { usePoll } from '../base/use-poll.ts'
+import { EraseButton } from './erase-button.tsx'
 import { type FoundRecord, nameOf, valueText } from './record-text.ts'
 
 const SHOWN_BYTES = 80
@@ -13,20 +15,23 @@ interface NewestValueProps {
   readonly topic: string
   readonly recordKey: string
   readonly place: Place
+  /** What the caller lacks to erase the key. */
+  readonly missing: string | undefined
 }
 
-export function NewestValue({ topic, recordKey, place }: NewestValueProps): VNode | null {
+export function NewestValue({ topic, recordKey, place, missing }: NewestValueProps): VNode | null {
   const { data, error } = usePoll(signal => findNewest(topic, recordKey, signal), `${topic} ${recordKey}`)
   if (error !== undefined) return <p class="head warn">The newest value is not known: {error.message}</p>
   if (data === undefined) return null
   const record = nameOf(data.partition, data.record!.offset)
   return (
-    <p class="head">
+    <div class="head">
       <span>
         <a href={link(place.path, { ...Object.fromEntries(place.query), record })}>Newest value</a>:{' '}
         <code>{valueText(data)}</code>
       </span>
-    </p>
+      <EraseButton topic={topic} recordKey={recordKey} missing={missing} />
+    </div>
   )
 }
 

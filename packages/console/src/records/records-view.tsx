@@ -70,7 +70,7 @@ export function RecordsView({ topic, partitions, hasIndex, place, missing }: Rec
           <IndexNote topic={topic} hasIndex={hasIndex} indexing={state.partitionsIndexing} />
         )}
         {parsed !== undefined && parsed.key !== '' && hasIndex && (
-          <NewestValue topic={topic} recordKey={parsed.key} place={place} />
+          <NewestValue topic={topic} recordKey={parsed.key} place={place} missing={missing('erase')} />
         )}
       </section>
       <div class={record === '' ? undefined : 'found'}>

@@ -26,6 +26,12 @@ interface Partition {
   readonly leaderNode: number
   readonly logStartOffset: number
   readonly highWatermark: number
+  readonly compaction?: {
+    readonly endOffset: number
+    readonly records: number
+    readonly isFolding: boolean
+    readonly problem?: string
+  }
 }
 
 interface PartitionsViewProps {
@@ -51,6 +57,7 @@ export function PartitionsView({ topic, missing }: PartitionsViewProps): VNode {
             <tbody>
               {polled.data.partitions.map(partition => {
                 const { partition: number, leaderNode, nodes, logStartOffset, highWatermark } = partition
+                const { endOffset = 0, records = 0 } = partition.compaction ?? {}
                 const lost = nodes.filter(node => silent.includes(node))
                 const isUnknown = leaderNode === 0 && highWatermark === 0
                 const known = (value: number): string => (isUnknown ? '–' : count(value))
@@ -63,8 +70,9 @@ export function PartitionsView({ topic, missing }: PartitionsViewProps): VNode {
                     <td>
                       {nodes.join(', ')}
                       {lost.length > 0 && <span class="bad"> · no answer from {named('node', lost)}</span>}
+                      <FoldNote {...partition} />
                     </td>
-                    <td class="n">{known(highWatermark - logStartOffset)}</td>
+                    <td class="n">{known(highWatermark - Math.max(logStartOffset, endOffset - records))}</td>
                     <td class="n minor">{known(logStartOffset)}</td>
                     <td class="n minor">{known(highWatermark)}</td>
                     <td class="n">
@@ -149,4 +157,11 @@ function TrimDialog({ topic, partition, onClose }: TrimDialogProps): VNode {
 
 function consequence(records: number): string {
   return `${counted(records, 'record')} ${records === 1 ? 'is' : 'are'} gone for good.`
+}
+
+function FoldNote({ compaction }: Partition): VNode | null {
+  if (compaction === undefined) return null
+  const { endOffset, isFolding, problem } = compaction
+  if (problem !== undefined) return <span class="bad"> · a fold fails: {problem}</span>
+  return <span>{` · folded below offset ${count(endOffset)}${isFolding ? ', and folding' : ''}`}</span>
 }

@@ -81,7 +81,7 @@ export interface RecoveredLog {
   readonly uncertainUntil?: { readonly index: number; readonly term: number }
 }
 
-/** One write. After a crash, either all of it is in the log or nothing. */
+/** One write. After a crash, the log has all of it, nothing, or the frames before one of the kind `purge`. */
 export interface LogWrite {
   /**
    * Frames with consecutive indexes and a continuous chain. The first may be at or below the end of the log; then it
@@ -127,6 +127,8 @@ export interface GroupLog {
   readonly recovered: RecoveredLog
   /** The current base. Trims move it. */
   readonly base: BaseRecord
+  /** Where the oldest segment file begins, which may be below the base. Undefined without files. */
+  readonly storedBase?: LogPosition | undefined
   /** The end of the log, including writes that are not durable yet. */
   readonly end: LogPosition
   /** The end of what is durable. While a replacement is queued, this is still the end of the old log. */
@@ -286,6 +288,13 @@ export interface LogStore {
    * opening the folder. Absent in stores without files.
    */
   allowJournal?(): void
+  /**
+   * Durably deletes what the trash and the journal still hold of a group's entries below `index`. The log must be trimmed up to
+   * that entry, which is of the kind `purge`. Absent in stores without files.
+   *
+   * @throws LogError `IO` if a file with such entries is left
+   */
+  purge?(group: number, index: number): Promise<void>
   stats(): LogStoreStats
   /** Finishes queued writes, writes the mark and closes all files. */
   close(): Promise<void>

@@ -32,6 +32,8 @@ export interface SnapshotStore {
    * disappear from the list.
    */
   openNewest(): Promise<SnapshotReader | null>
+  /** Durably deletes the snapshots below `index`, also damaged and unfinished ones. Absent in stores without files. */
+  purge?(index: number): Promise<void>
 }
 
 /**

@@ -54,18 +54,22 @@ interface OpenFile {
   readonly bytesMax: number
   readonly users: Set<JournalUser>
   readonly due: PromiseWithResolvers<void>
+  readonly removed: PromiseWithResolvers<void>
   memoryBytes: number
   /** The space that its frames may take in segments. */
   checkpointBytes: number
 }
 
 export class Journal {
+  /** Files of the previous process that stay until the next start. */
+  retainedPaths: readonly string[] = []
   readonly #parts: JournalParts
   readonly #limits: JournalLimits
   readonly #writer: JournalWriter
   readonly #files = new Set<JournalFile>()
   #state: 'forbidden' | 'allowed' | 'stopped' = 'forbidden'
   #current: OpenFile | undefined
+  #newestRemoved: Promise<void> = Promise.resolve()
   #running: Promise<void> | undefined
   #lastFile = 0
   #hasFolder = false
@@ -106,6 +110,7 @@ export class Journal {
     const needed = new Set(
       stored.unattributedLoss > 0 ? stored.paths : damagedGroups.flatMap(group => stored.pathsOf(group)),
     )
+    this.retainedPaths = [...needed]
     if (stored.paths.length > 0) await this.#remove(stored.paths.filter(path => !needed.has(path)))
     // After a power cut, a removed file could otherwise restore entries that this recovery has reported as lost.
     if (stored.hasFolder) await this.#parts.disk.syncFolder(`${this.#parts.storeFolder}/${JOURNAL_FOLDER}`)
@@ -145,6 +150,13 @@ export class Journal {
     if (this.#running !== undefined) await this.#parts.faults.orHalted(this.#running)
     // A write that has not returned must keep its descriptor.
     if (this.stuckMs === 0) for (const file of this.#files) await this.#closeFile(file)
+  }
+
+  /** Resolves when the files that exist now are durably removed. */
+  async drain(): Promise<void> {
+    this.#current?.due.resolve()
+    await this.#newestRemoved
+    if (this.#hasFolder) await this.#parts.disk.syncFolder(`${this.#parts.storeFolder}/${JOURNAL_FOLDER}`)
   }
 
   /** Ends the current file, which starts its checkpoints. */
@@ -221,7 +233,9 @@ export class Journal {
       const timer = clock.after(this.#limits.fileMs, due.resolve)
       void due.promise.then(() => timer.cancel())
       const bytesMax = Math.min(this.#limits.fileBytesMax, space.freeBytes * FREE_SPACE_SHARE)
-      return { file, bytesMax, users: new Set(), due, memoryBytes: 0, checkpointBytes: 0 }
+      const removed = Promise.withResolvers<void>()
+      this.#newestRemoved = removed.promise
+      return { file, bytesMax, users: new Set(), due, removed, memoryBytes: 0, checkpointBytes: 0 }
     } catch (error) {
       if (!lacksSpace(error)) throw error
       this.#pause()
@@ -229,7 +243,7 @@ export class Journal {
     }
   }
 
-  async #retire({ file, users, checkpointBytes }: OpenFile, sinceMs: number): Promise<void> {
+  async #retire({ file, users, checkpointBytes, removed }: OpenFile, sinceMs: number): Promise<void> {
     await this.#writer.finish(file)
     await checkpointAll([...users], this.#parts.scheduler, () => this.#lifeShare(sinceMs) / CHECKPOINTS_DONE_SHARE)
     this.#checkpointBytes -= checkpointBytes
@@ -237,6 +251,7 @@ export class Journal {
     if (this.#parts.faults.halted) return
     await this.#closeFile(file)
     await this.#remove([file.path])
+    removed.resolve()
   }
 
   /** How much of its life the current file has behind it, by time or by size. Without one, checkpoints are due at once. */

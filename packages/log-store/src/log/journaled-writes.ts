@@ -188,7 +188,8 @@ function smallAppends(
     if (bytes > SMALL_BYTES_MAX) return undefined
     for (const frame of queued.write.frames) {
       const { index, kind } = frame.header
-      if (index !== lastIndex + frames.push(frame) || kind === FrameKind.configuration) return undefined
+      if (index !== lastIndex + frames.push(frame) || kind === FrameKind.configuration || kind === FrameKind.purge)
+        return undefined
     }
   }
   return frames.length === 0 ? undefined : { frames, bytes }

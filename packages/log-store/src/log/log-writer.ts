@@ -111,8 +111,14 @@ export class LogWriter {
     this.#updateMark()
   }
 
-  /** Writes one round. Frames at or below the end replace everything from there on. */
+  /** Writes one round, and a further one for each purge. Frames at or below the end replace everything from there on. */
   async append(frames: readonly Frame[], ballot: Ballot, commit: number): Promise<boolean> {
+    const purgeAt = frames.findLastIndex(({ header }) => header.kind === FrameKind.purge)
+    if (purgeAt > 0)
+      return (
+        (await this.append(frames.slice(0, purgeAt), ballot, commit)) &&
+        (await this.append(frames.slice(purgeAt), ballot, commit))
+      )
     const first = frames[0]!.header.index
     const truncates = first <= this.#end.index
     const before = truncates ? await this.repair.positionOf(first - 1) : this.#end
@@ -120,9 +126,10 @@ export class LogWriter {
     const unread = this.#unreadConfiguration > before.index ? 0 : this.#unreadConfiguration
     const configurationIndex = Math.max(configurations.at(-1)?.header.index ?? this.#base.configurationIndex, unread)
     const content: RoundContent = { frames, before, configurationIndex, ballot, commit }
-    const written = this.#needsSegment(truncates)
-      ? await this.#appendInNewSegment(content, truncates || this.#closed)
-      : await this.#appendInPlace(content)
+    const written =
+      purgeAt === 0 || this.#needsSegment(truncates)
+        ? await this.#appendInNewSegment(content, truncates || this.#closed)
+        : await this.#appendInPlace(content)
     if (!written) return false
     this.#configurations = configurations
     this.#unreadConfiguration = unread

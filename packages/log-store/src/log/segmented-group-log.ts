@@ -96,6 +96,10 @@ export class SegmentedGroupLog implements GroupLog, FlushTask {
     return base.index > this.#base.index ? base : this.#base
   }
 
+  get storedBase(): LogPosition | undefined {
+    return this.#writer.segments[0]?.header.base
+  }
+
   get end(): LogPosition {
     return this.#end
   }

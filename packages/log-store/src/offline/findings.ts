@@ -38,6 +38,8 @@ export interface LogExtent {
   readonly group: number
   /** Index of the entry after which the log starts. */
   readonly baseIndex: number
+  /** The first offset in the log. */
+  readonly baseOffset: number
   /** Null if the end is unknown because of damage. */
   readonly lastIndex: number | null
 }

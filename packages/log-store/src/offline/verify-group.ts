@@ -55,7 +55,12 @@ export async function verifyGroup(context: VerifyContext, group: number, evidenc
   })
   findings.counts.frames += redo.frames.length
   const isEmpty = files.segments.live.length === 0
-  findings.extents.push({ group, baseIndex: base.index, lastIndex: isEmpty || before?.whole ? redo.end.index : null })
+  findings.extents.push({
+    group,
+    baseIndex: base.index,
+    baseOffset: base.nextOffset,
+    lastIndex: isEmpty || before?.whole ? redo.end.index : null,
+  })
   await verifyBase(context, `${folder}/base`, base, checked)
   if (before !== null) verifyLastSegment(context, before, patches, base, group, { ...evidence, redo })
   else if (isEmpty) verifyEmptyLog(context, folder, base, group, { ...evidence, redo })

@@ -91,6 +91,15 @@ export class Trash {
     })
   }
 
+  /** Durably deletes the files and the folder of a group. */
+  purge(group: number): Promise<void> {
+    const isOfGroup = new RegExp(`^\\d+-\\d+-(${group}-|group-${group}$)`)
+    return this.#afterOthers(async () => {
+      for (const { name } of await this.#list()) if (isOfGroup.test(name)) await this.#remove(`${this.#folder}/${name}`)
+      await this.#options.disk.syncFolder(this.#folder)
+    })
+  }
+
   async #sweep(): Promise<void> {
     const { clock, keepMs, segmentsMax } = this.#options
     const before = clock.wallMs() - keepMs

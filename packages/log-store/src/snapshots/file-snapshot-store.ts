@@ -2,7 +2,7 @@
  * `SnapshotStore` on files, one folder per group. A snapshot is written under a temporary name, synced and renamed, and
  * then its folder is synced. It exists only after that.
  *
- * Invariant: a file is removed only if enough newer ones are verified, which means written by this process or read to
+ * Invariant: a file is removed only by a purge, or if enough newer ones are verified, which means written by this process or read to
  * the end.
  */
 import { crc32 } from '@millrace/record'
@@ -109,6 +109,14 @@ class FileSnapshotStore implements SnapshotStore {
       await file?.close()
     }
     return null
+  }
+
+  async purge(index: number): Promise<void> {
+    this.#snapshots = this.#snapshots.filter(info => info.index >= index)
+    for (const name of await this.disk.list(this.dir))
+      if (isSnapshotFileName(name.replace(/\.new$/, '')) && Number.parseInt(name, 16) < index)
+        await removeIfThere(this.disk, `${this.dir}/${name}`)
+    await this.disk.syncFolder(this.dir)
   }
 
   /** Adds a snapshot whose name is durable. */

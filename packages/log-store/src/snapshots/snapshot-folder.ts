@@ -145,6 +145,10 @@ class EmptySnapshotStore implements SnapshotStore {
   async openNewest(): Promise<SnapshotReader | null> {
     return this.#made === undefined ? null : this.#made.openNewest()
   }
+
+  async purge(index: number): Promise<void> {
+    await this.#made?.purge?.(index)
+  }
 }
 
 function ioError(what: string, error: unknown): LogError {

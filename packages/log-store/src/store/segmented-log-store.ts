@@ -24,6 +24,7 @@ import { newReplica } from '../recovery/new-replica.ts'
 import { type GroupRecovery, recoverGroup } from '../recovery/recovery.ts'
 import { judgeBallot } from '../recovery/recovery-table.ts'
 import type { ReadFiles } from '../resources/read-files.ts'
+import { purgeGroup } from './purge-group.ts'
 import { openSharedParts, type SharedParts } from './shared-parts.ts'
 import type { SegmentedLogStoreOptions } from './store-options.ts'
 import { StoredDataCheck } from './stored-data-check.ts'
@@ -139,6 +140,12 @@ class SegmentedLogStore implements LogStore {
 
   allowJournal(): void {
     this.#context.journal.allow()
+  }
+
+  async purge(group: number, index: number): Promise<void> {
+    this.#assertOpen()
+    await this.#groups.get(group)?.idle()
+    await this.#context.faults.unlessHalted(purgeGroup(this.#context, this.#dir, group, index))
   }
 
   stats(): LogStoreStats {

@@ -69,6 +69,18 @@ const configure: Step = ({ log, model }) => {
   return written(log, { frames: [frame] }).then(acknowledge)
 }
 
+/** Writes a purge between two entries, trims up to it, and deletes what is left of the earlier entries. */
+const purge: Step = async running => {
+  const { store, log, model } = running
+  const before = model.newest
+  const frames = [model.source.next(), model.source.next({ kind: FrameKind.purge }), model.source.next()]
+  const all = [...before.frames, ...frames.map(frame => hex(frame.bytes))]
+  model.submit({ ...before, frames: all.slice(0, -2) })
+  await written(log, { frames }).then(model.submit({ ...before, frames: all }))
+  await trim(all.length - 1)(running)
+  await store.purge!(CRASH_GROUP, log.base.index)
+}
+
 /** Replaces the last `dropped` entries by one. */
 function replace(dropped: number): Step {
   return async ({ log, model }) => {
@@ -147,6 +159,7 @@ function together(...steps: readonly Step[]): Step {
 }
 
 export type WorkloadName =
+  | 'purges'
   | 'append'
   | 'roll'
   | 'truncate'
@@ -245,6 +258,7 @@ const WORKLOADS: Readonly<Record<WorkloadName, readonly Step[]>> = {
     replace(2),
     append(1, 600),
   ],
+  purges: [append(2, 600), append(1, 100), purge, append(1, 100), replace(2), restart, purge, purge, append(1, 100)],
 }
 
 export const WORKLOAD_NAMES: readonly WorkloadName[] = Object.keys(WORKLOADS) as WorkloadName[]

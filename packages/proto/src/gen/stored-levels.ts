@@ -288,6 +288,10 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     name: 16,
     delivering: 16,
   },
+  'millrace.v1alpha1.ErasureRow': {
+    offset: 20,
+    time: 20,
+  },
   'millrace.v1alpha1.FlowCondition': {
     topic: 12,
     group: 12,
@@ -339,6 +343,11 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     aging_below: 19,
     aging_since: 19,
     seed: 19,
+    latest_below: 20,
+    purged_below: 20,
+    erasures_below: 20,
+    erasures_aging_below: 20,
+    erasures_aging_since: 20,
   },
   'millrace.v1alpha1.ForgetNodesCommand': {
     nodes: 1,
@@ -579,6 +588,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     schedule_with_rules: 12,
     skip: 12,
     fold: 19,
+    request_purge: 20,
   },
   'millrace.v1alpha1.PartitionState': {
     log_start_offset: 1,
@@ -594,6 +604,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     PERMISSION_MONITOR: 4,
     PERMISSION_ADMINISTER: 4,
     PERMISSION_STREAM: 11,
+    PERMISSION_ERASE: 20,
   },
   'millrace.v1alpha1.PlaceReplicasCommand': {
     groups: 1,
@@ -601,6 +612,18 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
   'millrace.v1alpha1.PlacedGroup': {
     group: 1,
     replicas: 1,
+  },
+  'millrace.v1alpha1.PurgeRequest': {
+    time: 20,
+    is_urgent: 20,
+  },
+  'millrace.v1alpha1.PurgeRow': {
+    waiting: 20,
+    index: 20,
+    offset: 20,
+    since: 20,
+    previous_index: 20,
+    purged_below: 20,
   },
   'millrace.v1alpha1.RaiseFeatureLevelCommand': {
     level: 2,
@@ -804,6 +827,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     keep: 19,
     tombstone_retention_ms: 19,
     compaction_lag_ms: 19,
+    erase_within_ms: 20,
   },
   'millrace.v1alpha1.TopicGrowth': {
     partitions: 5,

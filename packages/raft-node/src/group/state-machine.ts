@@ -46,7 +46,7 @@ export interface StateMachine {
   passLost?(last: AppliedPosition & { readonly nextOffset: number }, givenUpAt: number): void
 
   /** Asked only while the disk is nearly full. Absent: record sets are data, and all else is control. */
-  contentOf?(entry: Pick<FrameBody, 'kind' | 'payload'>): EntryContent
+  contentOf?(entry: FrameBody): EntryContent
 
   /** This replica became leader and has applied the first entry of its term, or stopped being leader. */
   leadership(event: LeadershipEvent): void

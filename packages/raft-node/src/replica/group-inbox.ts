@@ -109,7 +109,7 @@ export class GroupInbox {
   #isControl({ entries }: AppendRequest<Frame>): boolean {
     return entries.every(({ payload: frame }) => {
       if (frame === null) return true
-      return this.#replica.contentOf({ kind: frame.header.kind, payload: framePayload(frame) }) === 'control'
+      return this.#replica.contentOf({ ...frame.header, payload: framePayload(frame) }) === 'control'
     })
   }
 

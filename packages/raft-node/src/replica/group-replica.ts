@@ -147,7 +147,7 @@ export class GroupReplica {
   }
 
   /** What an entry brings to a disk that is nearly full. */
-  contentOf(entry: Pick<FrameBody, 'kind' | 'payload'>): EntryContent {
+  contentOf(entry: FrameBody): EntryContent {
     return this.#machine.contentOf?.(entry) ?? (entry.kind === FrameKind.records ? 'data' : 'control')
   }
 

@@ -14,6 +14,7 @@ export const TOPIC_FIELDS = {
   keep: { kind: 'choice', choices: ['all', 'latest'], fallback: 'all' },
   tombstoneRetentionMs: { kind: 'duration', min: 0, max: 9_007_199_254_740_991, fallback: 86_400_000 },
   compactionLagMs: { kind: 'duration', min: 0, max: 9_007_199_254_740_991, fallback: 0 },
+  eraseWithinMs: { kind: 'duration', min: 0, max: 9_007_199_254_740_991, fallback: 86_400_000 },
 } as const
 
 export const TOPIC_MEANINGS: Readonly<Record<keyof typeof TOPIC_FIELDS, string>> = {
@@ -26,14 +27,16 @@ export const TOPIC_MEANINGS: Readonly<Record<keyof typeof TOPIC_FIELDS, string>>
   cleanupPolicy:
     'with "compact" the two limits do not count, and with "compact,delete" they do; only keep starts compaction',
   keep: '"latest" compacts the topic to the newest record of each key; it needs keys, and a new topic then has no limit of age by default',
-  tombstoneRetentionMs: 'how long compaction keeps a tombstone after it has removed the older records of its key',
+  tombstoneRetentionMs:
+    'how long a tombstone stays after compaction or erasing has removed the older records of its key',
   compactionLagMs: 'age below which compaction leaves records alone',
+  eraseWithinMs: 'time in which the bytes of an erased key leave the files; the nodes begin after half of it',
 }
 
 export type TopicSettings = ValuesOf<typeof TOPIC_FIELDS>
 
 type Numbers<Value> = Readonly<Record<keyof NumbersOf<typeof TOPIC_FIELDS>, Value>>
-type CompactionTime = 'tombstoneRetentionMs' | 'compactionLagMs'
+type CompactionTime = 'tombstoneRetentionMs' | 'compactionLagMs' | 'eraseWithinMs'
 
 /** The values of the settings that a topic leaves out while they have their defaults. */
 export const OMITTED_SETTINGS = {
@@ -42,6 +45,7 @@ export const OMITTED_SETTINGS = {
   keep: 'all',
   tombstoneRetentionMs: TOPIC_FIELDS.tombstoneRetentionMs.fallback as number,
   compactionLagMs: 0,
+  eraseWithinMs: TOPIC_FIELDS.eraseWithinMs.fallback as number,
 } as const
 
 /** Settings in a message or the catalogue. `untilConsumed` is the stored form of `retention: 'consumed'`. */
@@ -63,8 +67,9 @@ interface ShownSettings extends Omit<Numbers<number>, CompactionTime>, Partial<P
 /** The settings that a message or the catalogue has, as users see them. */
 export function topicSettings(stored: StoredSettings): ShownSettings {
   const { untilConsumed, keys, cleanupPolicy, keep } = stored
-  const { tombstoneRetentionMs, compactionLagMs, ...numbers } = mapFields(numbersOf(TOPIC_FIELDS), name =>
-    Number(stored[name] ?? 0),
+  const { tombstoneRetentionMs, compactionLagMs, eraseWithinMs, ...numbers } = mapFields(
+    numbersOf(TOPIC_FIELDS),
+    name => Number(stored[name] ?? 0),
   )
   return {
     ...numbers,
@@ -74,6 +79,7 @@ export function topicSettings(stored: StoredSettings): ShownSettings {
     ...(keep === 'latest' && { keep }),
     ...(stored.tombstoneRetentionMs !== undefined && { tombstoneRetentionMs }),
     ...(compactionLagMs > 0 && { compactionLagMs }),
+    ...(stored.eraseWithinMs !== undefined && { eraseWithinMs }),
   }
 }
 
@@ -111,10 +117,10 @@ export function otherTopicSettings(name: string, wanted: TopicSettings, found: T
  */
 export async function withKnownSettings<Answer extends TopicAnswer>(
   { name, ifNotExists = false }: { readonly name: string; readonly ifNotExists?: boolean },
-  { keys, cleanupPolicy, keep, tombstoneRetentionMs, compactionLagMs }: TopicSettings,
+  { keys, cleanupPolicy, keep, tombstoneRetentionMs, compactionLagMs, eraseWithinMs }: TopicSettings,
   answer: Promise<Answer>,
 ): Promise<Answer> {
-  const wanted = definedOnly({ keys, cleanupPolicy, keep, tombstoneRetentionMs, compactionLagMs })
+  const wanted = definedOnly({ keys, cleanupPolicy, keep, tombstoneRetentionMs, compactionLagMs, eraseWithinMs })
   const names = Object.keys(wanted).join(' and ')
   if (names === '') return answer
   const unsupported = (outcome: string): MillraceError =>

@@ -35,6 +35,8 @@ export const FrameKind = {
   lostRange: 6,
   /** A consumer group claims or commits its cursor. */
   cursor: 7,
+  /** Begins a segment on every replica, so that a trim up to it removes all bytes of earlier entries. */
+  purge: 8,
 } as const
 export type FrameKind = (typeof FrameKind)[keyof typeof FrameKind]
 

@@ -40,6 +40,7 @@ export const FOCUSES = [
   'flow-ids',
   'mixed',
   'compaction',
+  'erasure',
 ] as const
 
 /** What a run is mostly about. */
@@ -287,6 +288,7 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
       frameOffsets: random.pick([40, 1_000]),
       keyMapBytes: random.pick([400, 100_000]),
       stepBytes: 500,
+      passBytes: 2_000,
       chunkBytes: 400,
       leaseMs: random.pick([0, 200]),
       retryMsMax: 2_000,
@@ -295,7 +297,7 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
       partitions: 1,
       level: FEATURE_LEVEL,
       hasKeys: true,
-      compaction: { tombstoneRetentionMs: random.pick([0, 2_000]) },
+      compaction: { keep: 'latest', tombstoneRetentionMs: random.pick([0, 2_000]) },
       retentionBytes: random.pick([0, 0, 0, 3_000]),
       diskMs: random.pick([0, 3, 15]),
       limits: [
@@ -307,6 +309,15 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
       faultPauseMs: 1_500,
       workloads: cluster => [new CompactedKeys(cluster, keys)],
     }
+  },
+
+  erasure(random) {
+    const compaction = {
+      ...(random.chance(0.4) && { keep: 'latest' as const }),
+      tombstoneRetentionMs: random.pick([0, 2_000]),
+      eraseWithinMs: random.pick([0, 6_000]),
+    }
+    return { ...PLANS.compaction(random), compaction }
   },
 
   streams(random) {

@@ -7,7 +7,15 @@
 export const PARTS_LEVEL = 8
 
 /** `schedules`: the ids of records, and what waits. `results`: the outbox, and flows. */
-export const PARTITION_PARTS = ['producers', 'groups', 'schedules', 'results', 'leases', 'compaction'] as const
+export const PARTITION_PARTS = [
+  'producers',
+  'groups',
+  'schedules',
+  'results',
+  'leases',
+  'compaction',
+  'erasures',
+] as const
 export type PartitionPart = (typeof PARTITION_PARTS)[number]
 
 export interface Contradiction {
@@ -25,6 +33,7 @@ const CONSEQUENCES: Readonly<Record<PartitionPart, string>> = {
   results: 'what this entry did to the outbox or to a flow may be missing; the leader says what holds',
   leases: 'open streams with a lease are closed as abandoned when they are next used',
   compaction: 'the replicas ignore this fold',
+  erasures: 'the replicas ignore this entry; erase the key again',
 }
 
 /** For operators. */

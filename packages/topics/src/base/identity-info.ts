@@ -12,7 +12,7 @@ import {
 import { TOPIC_LIMITS } from './topic-limits.ts'
 
 /** What an identity can be allowed to do. `administer` includes all others. */
-export type GrantedPermission = 'append' | 'read' | 'consume' | 'manage' | 'stream' | 'monitor' | 'administer'
+export type GrantedPermission = 'append' | 'read' | 'consume' | 'manage' | 'erase' | 'stream' | 'monitor' | 'administer'
 
 export interface GrantInfo {
   readonly permission: GrantedPermission

@@ -9,6 +9,7 @@ const PERMISSIONS: Readonly<Record<GrantedPermission, Permission>> = {
   read: Permission.READ,
   consume: Permission.CONSUME,
   manage: Permission.MANAGE,
+  erase: Permission.ERASE,
   stream: Permission.STREAM,
   monitor: Permission.MONITOR,
   administer: Permission.ADMINISTER,

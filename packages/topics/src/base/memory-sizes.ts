@@ -41,4 +41,6 @@ export const MEMORY_SIZES = {
   outcomeRange: 60,
   stream: 800,
   lease: 400,
+  /** An erased key, until its tombstone expires. */
+  erasure: 400,
 } as const

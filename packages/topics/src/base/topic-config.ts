@@ -38,6 +38,8 @@ export interface TopicConfig {
   readonly tombstoneRetentionMs?: number
   /** Absent: 0. */
   readonly compactionLagMs?: number
+  /** Absent: a day. */
+  readonly eraseWithinMs?: number
 }
 
 export interface PartitionInfo {

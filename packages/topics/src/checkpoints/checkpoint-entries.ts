@@ -16,7 +16,7 @@ import { StateStoreError } from './state-store.ts'
 /** Version of the format. A store with a newer one is refused. */
 const CHECKPOINT_FORMAT = 1
 
-const CHECKSUM_BYTES = 4
+export const CHECKSUM_BYTES = 4
 const META_KEY = new Uint8Array(0)
 
 /** One transaction on the values of one group. It copies what it is given; what it returns are views. */

@@ -10,6 +10,8 @@ import { join, resolve } from 'node:path'
 
 export const DATA_FILE = 'data.mdb'
 export const LOCK_FILE = 'lock.mdb'
+/** Holds the new data file during a purge. */
+export const COPY_FOLDER = 'copy'
 
 const SHARED_MEMORY = '/dev/shm'
 /** More than LMDB needs for its default of 126 readers. */

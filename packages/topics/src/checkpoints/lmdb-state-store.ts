@@ -10,23 +10,13 @@
  * A transaction blocks the process until the disk has stored it. Therefore all changes of one turn of the event loop
  * share one: a thousand groups with a flush each would block for seconds, and lose their leaders.
  */
-import { chmodSync, closeSync, existsSync, fdatasyncSync, mkdirSync, openSync, statfsSync, statSync } from 'node:fs'
-import { join } from 'node:path'
-import { availableBytes, isOutOfFiles } from '@millrace/log-store'
-import type { RootDatabase } from 'lmdb'
-import { open } from 'lmdb'
+import { isOutOfFiles } from '@millrace/log-store'
 import type { GroupValues } from './checkpoint-entries.ts'
 import { readCheckpoint, writeCheckpoint } from './checkpoint-entries.ts'
-import { faultOfLmdbFile } from './lmdb-file-check.ts'
+import { assertSpaceFree, LmdbEnvironment, type Values } from './lmdb-environment.ts'
 import { fullKey, GROUP_BYTES } from './lmdb-keys.ts'
-import { DATA_FILE, LOCK_FILE, openWithLockInMemory } from './lmdb-lock-file.ts'
 import type { Checkpoint, StateEntry, StateStore, StoredState } from './state-store.ts'
 import { StateStoreError } from './state-store.ts'
-
-type Values = RootDatabase<Buffer, Buffer>
-
-/** File descriptors that an environment needs at most: data, locks, and another one to write the meta pages. */
-const LMDB_FILES = 4
 
 /**
  * Opens the environment in `folder`, or creates it.
@@ -36,67 +26,12 @@ const LMDB_FILES = 4
  */
 export function openLmdbStateStore(folder: string): StateStore {
   try {
-    mkdirSync(folder, { recursive: true, mode: 0o700 })
-    const file = join(folder, DATA_FILE)
-    const fault = faultOfLmdbFile(file)
-    if (fault !== undefined) throw new Error(`${DATA_FILE}: ${fault}`)
-    if (existsSync(file)) flushFile(file)
-    assertFilesFree(folder)
-    const values = openWithLockInMemory(folder, path => {
-      // Without `noSubdir`, a folder whose name holds a dot would be taken for a file.
-      const options = {
-        path,
-        noSubdir: false,
-        encoding: 'binary',
-        keyEncoding: 'binary',
-        overlappingSync: false,
-      } as const
-      const opened: Values = open<Buffer, Buffer>(options)
-      for (const name of [DATA_FILE, LOCK_FILE]) makePrivate(join(path, name))
-      return opened
-    })
-    return new LmdbStateStore(values, folder)
+    return new LmdbStateStore(new LmdbEnvironment(folder))
   } catch (error) {
     if (isOutOfFiles(error)) throw error
     const reason = error instanceof Error ? error.message : String(error)
     const what = `${folder} cannot be opened (${reason}); it holds only what the log can bring back: move the folder away and start again`
     throw new StateStoreError('UNREADABLE', -1, what, error)
-  }
-}
-
-/** LMDB creates files that everybody may read. Those of another user keep what that one has chosen. */
-function makePrivate(path: string): void {
-  const { mode, uid } = statSync(path)
-  if ((mode & 0o077) !== 0 && uid === process.getuid?.()) chmodSync(path, 0o600)
-}
-
-/**
- * LMDB crashes the process when it runs out of file descriptors for the second time, so it is not called while there
- * are too few.
- */
-function assertFilesFree(folder: string): void {
-  const taken: number[] = []
-  try {
-    while (taken.length < LMDB_FILES) taken.push(openSync(folder, 'r'))
-  } finally {
-    for (const file of taken) closeSync(file)
-  }
-}
-
-/** The most that a small transaction needs: LMDB writes changed pages to new places. */
-const COMMIT_FREE_BYTES_MIN = 262_144
-
-/** LMDB prints a message to the terminal when a commit finds no space, so it is not called then. */
-function assertSpaceFree(folder: string): void {
-  if (availableBytes(statfsSync(folder)) < COMMIT_FREE_BYTES_MIN) throw new Error('no space left on the disk')
-}
-
-function flushFile(path: string): void {
-  const file = openSync(path, 'r+')
-  try {
-    fdatasyncSync(file)
-  } finally {
-    closeSync(file)
   }
 }
 
@@ -115,17 +50,19 @@ interface Change {
 const ENTRIES_TOGETHER = 2_000
 
 class LmdbStateStore implements StateStore {
-  readonly #values: Values
-  readonly #folder: string
+  readonly #environment: LmdbEnvironment
   #waiting: Change[] = []
+  #isPurging = false
+  /** Calls of `purge` share the one that has not begun yet. */
+  #nextPurge: Promise<void> | undefined
+  #lastPurge: Promise<unknown> = Promise.resolve()
 
-  constructor(values: Values, folder: string) {
-    this.#values = values
-    this.#folder = folder
+  constructor(environment: LmdbEnvironment) {
+    this.#environment = environment
   }
 
   load(group: number): StoredState | undefined {
-    return readCheckpoint(groupValues(this.#values, group), group)
+    return readCheckpoint(groupValues(this.#environment.values, group), group)
   }
 
   commit(group: number, checkpoint: Checkpoint): Promise<void> {
@@ -134,21 +71,43 @@ class LmdbStateStore implements StateStore {
   }
 
   async flush(): Promise<void> {
-    await this.#values.flushed
+    await this.#environment.values.flushed
   }
 
   drop(group: number): Promise<void> {
     const isWaiting = this.#waiting.some(change => change.group === group)
     // Every new replica calls this, and most have nothing to remove.
-    if (!isWaiting && isEmpty(groupValues(this.#values, group).all())) return Promise.resolve()
+    if (!isWaiting && isEmpty(groupValues(this.#environment.values, group).all())) return Promise.resolve()
     return this.#change(group, 1, values => {
       for (const { key } of [...values.all()]) values.remove(key)
     })
   }
 
+  purge(): Promise<void> {
+    this.#nextPurge ??= this.#lastPurge.then(() => this.#purge())
+    // The callers get the error.
+    this.#lastPurge = Promise.allSettled([this.#nextPurge])
+    return this.#nextPurge
+  }
+
+  async #purge(): Promise<void> {
+    await new Promise(resolve => setImmediate(resolve))
+    this.#nextPurge = undefined
+    this.#isPurging = true
+    try {
+      await this.#environment.rewrite()
+    } catch (error) {
+      throw new StateStoreError('IO', -1, `${this.#environment.folder} could not be rewritten: ${String(error)}`, error)
+    } finally {
+      this.#isPurging = false
+      this.#commitWaiting()
+    }
+  }
+
   async close(): Promise<void> {
+    while (this.#isPurging || this.#nextPurge !== undefined) await this.#lastPurge
     while (this.#waiting.length > 0) this.#commitWaiting()
-    await this.#values.close()
+    await this.#environment.close()
   }
 
   #change(group: number, entries: number, apply: Change['apply']): Promise<void> {
@@ -162,6 +121,7 @@ class LmdbStateStore implements StateStore {
    * Commits waiting changes in one transaction. If it fails, each change gets its own, so that only the bad one fails.
    */
   #commitWaiting(): void {
+    if (this.#isPurging) return
     const changes = this.#takeWaiting()
     if (this.#waiting.length > 0) setImmediate(() => this.#commitWaiting())
     if (changes.length === 0 || this.#commit(changes)) return
@@ -182,11 +142,11 @@ class LmdbStateStore implements StateStore {
    */
   #commit(changes: readonly Change[]): boolean {
     try {
-      assertSpaceFree(this.#folder)
+      assertSpaceFree(this.#environment.folder)
       // Not the asynchronous one: when a commit fails (a full disk), lmdb 3.5.6 also rejects a second promise that no
       // caller can reach, which would end the process.
-      this.#values.transactionSync(() => {
-        for (const { group, apply } of changes) apply(groupValues(this.#values, group))
+      this.#environment.values.transactionSync(() => {
+        for (const { group, apply } of changes) apply(groupValues(this.#environment.values, group))
       })
     } catch (error) {
       if (changes.length > 1) return false
@@ -200,7 +160,7 @@ class LmdbStateStore implements StateStore {
 
   #named(group: number, error: unknown): StateStoreError {
     if (error instanceof StateStoreError) return error
-    const what = `a checkpoint could not be written to ${this.#folder}: ${error instanceof Error ? error.message : String(error)}`
+    const what = `a checkpoint could not be written to ${this.#environment.folder}: ${error instanceof Error ? error.message : String(error)}`
     return new StateStoreError('IO', group, what, error)
   }
 }

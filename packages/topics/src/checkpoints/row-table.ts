@@ -1,5 +1,7 @@
 /** A map whose changes are collected for checkpoints. The key of a row is the letter of its table, then its own. */
+
 import { type DescMessage, fromBinary, type MessageShape, toBinary } from '@bufbuild/protobuf'
+import type { StateEntry } from './state-store.ts'
 
 export type Row = readonly [key: string, value: Uint8Array]
 
@@ -13,6 +15,14 @@ export interface RowChanges {
   readonly deletes: readonly string[]
   /** Returns the changes, because they were not stored. */
   retain(): void
+}
+
+export function entryOfRow([key, value]: Row): StateEntry {
+  return { key: Buffer.from(key), value }
+}
+
+export function rowOfEntry({ key, value }: StateEntry): Row {
+  return [Buffer.from(key).toString(), value]
 }
 
 /** For tables whose values are messages. */

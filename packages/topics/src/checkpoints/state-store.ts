@@ -48,6 +48,13 @@ export interface StateStore {
   flush(): Promise<void>
   /** Removes all data of the group, damaged or not. */
   drop(group: number): Promise<void>
+  /**
+   * Removes the bytes of all entries that were replaced or deleted before the call. Commits wait meanwhile. Absent in stores
+   * without files.
+   *
+   * @throws StateStoreError IO
+   */
+  purge?(): Promise<void>
   close(): Promise<void>
 }
 

@@ -3,6 +3,7 @@
 import { decodePartitionCommand, type PartitionCommand, type ResultsCommand } from '@millrace/proto'
 import type { EntryContent } from '@millrace/raft-node'
 import { type FrameBody, FrameKind } from '@millrace/record'
+import { hasErasureMark } from '../partition/frame-marks.ts'
 import { onlyEndsStreams } from './streams/control-records.ts'
 
 /** Without commands. The compiler asks for each new kind. */
@@ -14,6 +15,7 @@ const KINDS: Readonly<Record<Exclude<FrameKind, typeof FrameKind.command>, Entry
   [FrameKind.lostRange]: 'control',
   // Workers must be able to empty a full disk. The leader takes no results meanwhile.
   [FrameKind.cursor]: 'control',
+  [FrameKind.purge]: 'control',
 }
 
 const COMMANDS: Readonly<Record<Exclude<PartitionCommand['command']['case'], undefined | 'results'>, EntryContent>> = {
@@ -27,6 +29,7 @@ const COMMANDS: Readonly<Record<Exclude<PartitionCommand['command']['case'], und
   leave: 'control',
   left: 'control',
   fold: 'control',
+  requestPurge: 'control',
 }
 
 const RESULTS: Readonly<Record<NonNullable<ResultsCommand['command']['case']>, EntryContent>> = {
@@ -46,7 +49,10 @@ const RESULTS: Readonly<Record<NonNullable<ResultsCommand['command']['case']>, E
   announce: 'data',
 }
 
-export function contentOf({ kind, payload }: Pick<FrameBody, 'kind' | 'payload'>): EntryContent {
+export function contentOf(entry: FrameBody): EntryContent {
+  const { kind, payload } = entry
+  // An erasure has a deadline, and frees space.
+  if (hasErasureMark(entry)) return 'control'
   // Readers must learn of a dead writer, and a stop must reach a live one. A stream has two such records at most.
   if (kind === FrameKind.records && onlyEndsStreams(payload)) return 'control'
   if (kind !== FrameKind.command) return KINDS[kind]

@@ -1,7 +1,10 @@
-/** A replica together with the hosts that do the leader's work for consumer groups, schedules and results. */
+/** A replica together with the hosts that do the leader's work for consumer groups, schedules, results and erasures. */
+
 import type { GroupHandle } from '@millrace/raft-node'
 import type { MillraceError } from '@millrace/record'
 import type { AppendBatch } from '../partition/partition.ts'
+import { ErasureHost } from './erasure/erasure-host.ts'
+import type { Purger } from './erasure/purger.ts'
 import type { Partition } from './full-partition.ts'
 import type { ConsumerGroups } from './groups/leader/consumer-groups.ts'
 import type { PartitionGroups } from './groups/leader/partition-groups.ts'
@@ -16,12 +19,14 @@ export interface HostedReplicaOptions extends PartitionReplicaOptions {
   readonly consumers: ConsumerGroups
   readonly schedules: Schedules
   readonly results: Results
+  readonly purger: Purger
 }
 
 export class HostedReplica extends PartitionReplica implements Partition {
   readonly groups: PartitionGroups
   readonly schedules: ScheduleHost
   readonly results: ResultsHost
+  readonly erasures: ErasureHost
 
   constructor(
     topic: string,
@@ -34,6 +39,7 @@ export class HostedReplica extends PartitionReplica implements Partition {
     this.groups = options.consumers.open(this)
     this.schedules = options.schedules.open(this, this.groups)
     this.results = options.results.open(this, this.groups)
+    this.erasures = new ErasureHost(this, options.purger)
   }
 
   protected override catalogueRefusal(batch: AppendBatch): MillraceError | undefined {

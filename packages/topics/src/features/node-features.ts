@@ -2,6 +2,7 @@
  * Assembles the features of one node and connects them to each other and to retention. The broker and the simulator both use
  * this class, so the simulator tests the wiring that runs in production.
  */
+
 import type { Clock, GroupHandle, NodeEvent } from '@millrace/raft-node'
 import { timelinesOf } from '@millrace/record'
 import type { ClusterLevel } from '../base/cluster-level.ts'
@@ -17,6 +18,7 @@ import { Retention, type RetentionOptions } from '../retention/retention.ts'
 import type { ClusterTime } from '../time/cluster-time.ts'
 import type { RecordAges } from '../time/record-ages.ts'
 import { Compaction, type CompactionResources } from './compaction/compaction.ts'
+import { type PurgedStores, Purger } from './erasure/purger.ts'
 import { ConsumerGroups } from './groups/leader/consumer-groups.ts'
 import { HostedReplica } from './hosted-replica.ts'
 import type { KeyStore } from './keys/key-store.ts'
@@ -44,6 +46,7 @@ export interface NodeFeaturesOptions {
   readonly level: ClusterLevel
   readonly keys: KeyStore
   readonly compaction: CompactionResources
+  readonly stores: PurgedStores
   readonly peers: PartitionPeers
   /** The replicas that run on this node. */
   readonly replicas: () => readonly HostedReplica[]
@@ -76,6 +79,7 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
   readonly compaction: Compaction
   readonly retention: Retention<HostedReplica>
   readonly #keys: NodeKeys
+  readonly #purger: Purger
   readonly #memory: MemoryAccount
   readonly #options: NodeFeaturesOptions
 
@@ -136,16 +140,25 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
       whenCatalogueCurrent: options.whenCatalogueCurrent ?? (done => done()),
       trimLog: replica => this.retention.trimSoon(replica),
     })
+    this.#purger = new Purger({
+      ...options.stores,
+      clock,
+      replicas,
+      log,
+      foldProblem: ({ group }) => this.compaction.status(group)?.problem,
+      trimLog: replica => this.retention.trimSoon(replica),
+    })
   }
 
   /** Starts the periodic work. */
   start(): void {
     this.retention.start()
     this.compaction.start()
+    this.#purger.start()
   }
 
   async stop(): Promise<void> {
-    await Promise.all([this.compaction.stop(), this.retention.stop()])
+    await Promise.all([this.#purger.stop(), this.compaction.stop(), this.retention.stop()])
   }
 
   newMachine(options: PartitionMachineOptions): PartitionMachine {
@@ -182,6 +195,7 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
       consumers,
       schedules,
       results,
+      purger: this.#purger,
     })
     this.#indexKeys(replica)
     this.compaction.open(replica)
@@ -191,6 +205,7 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
   async dropFiles(group: number): Promise<void> {
     await this.compaction.drop(group)
     await this.#keys.store.drop(group)
+    await this.#purger.drop(group)
   }
 
   /** Must be called when the catalogue has changed, after the replicas of deleted topics were closed. */

@@ -19,6 +19,7 @@ export const REPLICA_MEMORY: Readonly<Record<string, Measure>> = {
   groups: ({ groups }) => groups.size * MEMORY_SIZES.group,
   openRecords: ({ machine }) => machine.consumers.openBytes,
   members: ({ groups }) => groups.startedHost?.memberBytes ?? 0,
+  erasures: ({ machine }) => machine.erasures.size * MEMORY_SIZES.erasure,
   keyIndexes: replica => replica.keyIndexBytes,
   streams: replica => replica.streamsInMemory * MEMORY_SIZES.stream + replica.machine.leases.bytes,
 }

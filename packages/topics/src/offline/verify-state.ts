@@ -8,9 +8,10 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import type { AppliedPosition } from '@millrace/raft-node'
 import { BIRTH_INDEX } from '@millrace/raft-node'
-import { CheckpointCheck } from '../checkpoints/checkpoint-entries.ts'
+import { CHECKSUM_BYTES, CheckpointCheck } from '../checkpoints/checkpoint-entries.ts'
 import { GROUP_BYTES, groupOfKey } from '../checkpoints/lmdb-keys.ts'
-import { DATA_FILE, LOCK_FILE } from '../checkpoints/lmdb-lock-file.ts'
+import { COPY_FOLDER, DATA_FILE, LOCK_FILE } from '../checkpoints/lmdb-lock-file.ts'
+import type { StateEntry } from '../checkpoints/state-store.ts'
 import { StateStoreError } from '../checkpoints/state-store.ts'
 import { verifyLmdbFile } from './verify-lmdb.ts'
 
@@ -43,17 +44,21 @@ export interface StateReport {
   readonly notChecked: readonly { readonly file: string; readonly what: string }[]
 }
 
+type OnEntry = (group: number, entry: StateEntry) => void
+
 /**
  * @param dataFolder data folder of a node, locked by the caller
  * @param logs logs of the groups whose base record can be read
+ * @param onEntry gets a view of each intact entry
  * @throws the system's error when a file exists and cannot be read
  */
-export function verifyState(dataFolder: string, logs: readonly LogExtent[]): StateReport {
-  return new StateVerification(dataFolder, logs).run()
+export function verifyState(dataFolder: string, logs: readonly LogExtent[], onEntry?: OnEntry): StateReport {
+  return new StateVerification(dataFolder, logs, onEntry).run()
 }
 
 class StateVerification {
   readonly #dataFolder: string
+  readonly #onEntry: OnEntry | undefined
   readonly #logs: ReadonlyMap<number, LogExtent>
   readonly #counts = { checkpoints: 0, values: 0, valueBytes: 0 }
   readonly #damage: StateDamage[] = []
@@ -66,7 +71,8 @@ class StateVerification {
     | { readonly group: number; readonly check: CheckpointCheck; readonly position: number; isWhole: boolean }
     | undefined
 
-  constructor(dataFolder: string, logs: readonly LogExtent[]) {
+  constructor(dataFolder: string, logs: readonly LogExtent[], onEntry: OnEntry | undefined) {
+    this.#onEntry = onEntry
     this.#dataFolder = dataFolder
     this.#logs = new Map(logs.map(log => [log.group, log]))
   }
@@ -74,7 +80,7 @@ class StateVerification {
   run(): StateReport {
     const names = namesIn(join(this.#dataFolder, STATE_FOLDER))
     for (const name of names ?? [])
-      if (name !== DATA_FILE && name !== LOCK_FILE)
+      if (name !== DATA_FILE && name !== LOCK_FILE && name !== COPY_FOLDER)
         this.#notChecked.push({ file: `${STATE_FOLDER}/${name}`, what: 'not a file of the checkpoints' })
     const isFile = names?.includes(DATA_FILE) === true
     const isUsed = isFile && this.#verifyFile()
@@ -109,7 +115,10 @@ class StateVerification {
     }
     const current = this.#current!
     const fault = refusalOf(() => current.check.add(key.subarray(GROUP_BYTES), value))
-    if (fault === undefined) return
+    if (fault === undefined) {
+      this.#onEntry?.(group, { key: key.subarray(GROUP_BYTES), value: value.subarray(CHECKSUM_BYTES) })
+      return
+    }
     current.isWhole = false
     this.#damaged(position, fault, this.#adviceForGroup(group))
   }

@@ -1,5 +1,5 @@
 /**
- * Marks a frame of records as a transfer from another partition, or as the records of a decision. The mark stands where a frame
+ * Marks a frame of records as a transfer from another partition, as the records of a decision, or as an erasure. The mark stands where a frame
  * has its producer, so the record set stays as the client has encoded it.
  */
 import type { FrameHeader } from '@millrace/record'
@@ -26,8 +26,26 @@ export function isMarked(producerId: Uint8Array): boolean {
   return true
 }
 
-/** @returns `source` 0 for the records of a decision */
+/** @returns `source` 0 for the records of a decision, and for an erasure */
 export function readMark({ producerId, producerEpoch, sequence }: FrameMark): { source: number; number: number } {
   const source = Number(Buffer.from(producerId).readBigUInt64BE(PREFIX.length))
   return { source, number: producerEpoch * HALF + sequence }
+}
+
+const ERASURE_LEVEL = 20
+
+/** Marks a frame with one tombstone. @param timeMs when the erasure was called, above 0 */
+export function erasureMark(timeMs: number): FrameMark {
+  return transferMark(0, timeMs)
+}
+
+/** Whether the frame is a tombstone that erases the earlier records of its key. */
+export function isErasure(header: FrameMark & Pick<FrameHeader, 'level'>): boolean {
+  return hasErasureMark(header) && header.level >= ERASURE_LEVEL
+}
+
+export function hasErasureMark(mark: FrameMark): boolean {
+  if (!isMarked(mark.producerId)) return false
+  const { source, number } = readMark(mark)
+  return source === 0 && number > 0
 }

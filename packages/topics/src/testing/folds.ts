@@ -10,7 +10,7 @@ import {
   sealFrame,
 } from '@millrace/record'
 import { FileReader } from '../features/compaction/files/file-reader.ts'
-import { fileName, type Manifest } from '../features/compaction/files/manifest.ts'
+import { fileName, type Manifest, NOT_FOLDED } from '../features/compaction/files/manifest.ts'
 import { MemoryKeptStore } from '../features/compaction/files/memory-kept-store.ts'
 import { type FoldPlan, LocalFoldEngine } from '../features/compaction/fold/fold-engine.ts'
 import { type FoldIo, foldPass } from '../features/compaction/fold/fold-pass.ts'
@@ -46,12 +46,27 @@ export async function foldFrames(
   rule: Partial<FoldPlan> = {},
   io: Partial<FoldIo> = {},
 ): Promise<Folded> {
-  const plan: FoldPlan = { group: GROUP, seed: [1, 2], start: 0, logFrom: 0, tombstonesBelow: 0, ...rule }
+  const end = nextOffsetAfter(input.at(-1)!.header)
+  const { logFrom = 0 } = rule
+  const before = { ...NOT_FOLDED, end: logFrom, latestBelow: logFrom }
+  const plan: FoldPlan = {
+    ...NOT_FOLDED,
+    group: GROUP,
+    seed: [1, 2],
+    start: 0,
+    end,
+    latestBelow: end,
+    logFrom,
+    before,
+    ...rule,
+  }
   const store = new MemoryKeptStore()
-  const manifest = await foldPass(plan, nextOffsetAfter(input.at(-1)!.header), new LocalFoldEngine(plan), {
+  const manifest = await foldPass(plan, [], new LocalFoldEngine(plan), {
     read: async offset => input.filter(({ header }) => nextOffsetAfter(header) > offset),
     isGivenUp: async () => false,
     write: async ({ file, bytes }) => void store.filesOf(GROUP).set(fileName(file), bytes),
+    mayHave: async () => true,
+    install: async () => undefined,
     pause: async () => undefined,
     ...io,
   })

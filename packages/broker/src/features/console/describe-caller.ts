@@ -4,7 +4,7 @@ import { wallMs } from '@millrace/record/real-timers'
 import { usernameOf } from '../../access/caller.ts'
 import type { Handler } from '../../core/cluster/node-call.ts'
 
-const { APPEND, READ, CONSUME, MANAGE, MONITOR, ADMINISTER } = Permission
+const { APPEND, READ, CONSUME, MANAGE, ERASE, MONITOR, ADMINISTER } = Permission
 
 export const describeCaller: Handler<typeof ConsoleService.method.describeCaller> = (
   context,
@@ -18,7 +18,7 @@ export const describeCaller: Handler<typeof ConsoleService.method.describeCaller
   return {
     identity: access?.identity ?? '',
     username: access === undefined ? '' : usernameOf(access.caller),
-    permissions: [APPEND, READ, CONSUME, MANAGE, MONITOR, ADMINISTER].filter(
+    permissions: [APPEND, READ, CONSUME, MANAGE, ERASE, MONITOR, ADMINISTER].filter(
       permission => access?.may(permission, topic, group) ?? true,
     ),
     label,

@@ -1,4 +1,5 @@
 /** The topics of the cluster, a page at a time. Each node knows the numbers of the partitions that it leads. */
+
 import { create } from '@bufbuild/protobuf'
 import {
   type ConsoleService,
@@ -7,6 +8,7 @@ import {
   type TopicRow,
   TopicRowSchema,
 } from '@millrace/proto'
+import { recordCount } from '@millrace/record'
 import { wallMs } from '@millrace/record/real-timers'
 import { configMessage, type TopicInfo } from '@millrace/topics'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
@@ -56,7 +58,8 @@ function rowOf(context: BrokerContext, { id, name, config, partitions }: TopicIn
     const here = topics.partition(name, partition)
     if (here?.leading !== true) continue
     row.partitionsMissing--
-    row.records += BigInt(here.highWatermark - here.logStartOffset)
+    const { logStartOffset, highWatermark, group } = here
+    row.records += BigInt(recordCount({ logStartOffset, highWatermark, compaction: topics.compaction.status(group) }))
     row.appended += BigInt(here.highWatermark)
     row.bytes += BigInt(here.logBytes)
     row.scheduled += BigInt(here.scheduled)

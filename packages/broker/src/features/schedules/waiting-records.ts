@@ -37,7 +37,7 @@ export const cancelScheduledByPrefix: PartitionMethod<typeof LogService.method.c
     return inPartition(context, request)
   },
   handle: async (_context, partition, { prefix, after }) => {
-    const { cancelled, next } = await partition.schedules.cancelByPrefix(prefix, Number(after))
+    const { cancelled, next } = await partition.schedules.cancelMatching({ prefix }, Number(after))
     return { cancelled, ...(next !== undefined && { next: BigInt(next) }) }
   },
   join: ([answer]) => answer!,

@@ -11,7 +11,7 @@ import {
   StreamCreationSchema,
   type StreamService,
 } from '@millrace/proto'
-import { type Frame, framePayload, isSparse, MillraceError, recordSetIndex, timestampAt } from '@millrace/record'
+import { type Frame, FrameRecords, MillraceError, timestampAt } from '@millrace/record'
 import { decodeStreamState, type Partition, type ReadResult } from '@millrace/topics'
 import { giveWay } from '../../base/support/give-way.ts'
 import { mapSomeAtOnce } from '../../base/support/some-at-once.ts'
@@ -92,8 +92,7 @@ export async function creationsBelow(
       continue
     }
     for (const frame of frames.toReversed()) {
-      // Compaction keeps the frames of streams whole.
-      if (frame.header.baseOffset >= end || isSparse(frame)) continue
+      if (frame.header.baseOffset >= end) continue
       await giveWay()
       creations.push(...creationsIn(frame, first(), end, prefixBytes))
       if (creations.length >= creationsMax) break
@@ -133,11 +132,12 @@ async function readUnlessRemoved(
 
 /** The newest first, of the offsets from `first` up to the one before `end`. */
 function* creationsIn(frame: Frame, first: number, end: number, prefix: Buffer): Generator<StreamCreation> {
-  const { baseOffset, timestamp } = frame.header
-  const index = recordSetIndex(framePayload(frame))
-  if (!index.hasStreams) return
-  for (let offset = Math.min(end, baseOffset + index.count) - 1; offset >= Math.max(first, baseOffset); offset--) {
-    const i = offset - baseOffset
+  const { timestamp } = frame.header
+  const records = new FrameRecords(frame)
+  if (records.count === 0 || !records.set.index.hasStreams) return
+  const { index } = records.set
+  for (let i = records.indexFrom(end) - 1, oldest = records.indexFrom(first); i >= oldest; i--) {
+    const offset = records.offset(i)
     if (!index.isControl(i)) continue
     const key = index.key(i)!
     if (!prefix.equals(key.subarray(0, prefix.length))) continue

@@ -5,9 +5,10 @@
  * Invariant: a listener hears every record of its stream that is committed after `started` has resolved, or is told that
  * it may have missed some.
  */
+
 import { type Frame, framePayload, MillraceError, RecordSetReader } from '@millrace/record'
 import { performance } from '@millrace/record/real-timers'
-import { decodeStreamState, isPacked, retainable, type StreamNote, type TopicInfo } from '@millrace/topics'
+import { decodeStreamState, erasedKeyOf, isPacked, retainable, type StreamNote, type TopicInfo } from '@millrace/topics'
 import { isPlacedHere } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import { confirmLeadership } from '../../core/cluster/leader-confirmation.ts'
@@ -149,6 +150,8 @@ export class StreamFeed {
   }
 
   #handOut(frame: Frame): void {
+    const erased = erasedKeyOf(frame)
+    if (erased !== undefined) for (const listener of this.#listeners.get(erased.toString()) ?? []) listener.missed()
     const reader = streamRecordsIn(frame)
     if (reader === undefined) return
     const { baseOffset, timestamp } = frame.header

@@ -87,3 +87,9 @@ export function wantsControl({ streams = 'data' }: Query): boolean {
 export function withPlus(text: string): string {
   return text.replace(/(:\d\d(?:[.,]\d+)?) (\d\d(?::?\d\d)?)$/, '$1+$2')
 }
+
+/** @throws MillraceError INVALID_ARGUMENT if it is missing */
+export function keyParameter({ key }: Query): string {
+  if (key === undefined) throw new MillraceError('INVALID_ARGUMENT', 'parameter key: is missing; add ?key=KEY')
+  return key
+}

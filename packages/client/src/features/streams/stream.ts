@@ -10,6 +10,7 @@ import type { Tracing } from '../../base/tracing.ts'
 import type { CallOptions } from '../../cluster/topic-admin.ts'
 import type { ReaderContext } from '../../reader/reader-context.ts'
 import { rpcError } from '../../transport/rpc-error.ts'
+import { checkEraseOptions, type EraseOptions, eraseKey } from '../keys/erasure.ts'
 import { HandleLease } from './handle-lease.ts'
 import type { OtherChange, StreamHandle } from './queued-changes.ts'
 import { type StreamCalls, type StreamName, unansweredError } from './stream-calls.ts'
@@ -188,6 +189,21 @@ export class Stream<T> {
         const { code } = rpcError(reason, 'sent')
         if (!isInDoubt || (code !== 'UNKNOWN_STREAM' && code !== 'STREAM_GONE')) throw reason
       })
+      return {}
+    }
+    await this.#lease.until(this.#change({ type: 'delete', send }, options))
+  }
+
+  /**
+   * Erases every stream that has had this name, as `topic.erase` does. Readers fail, and forks lose what they have inherited.
+   *
+   * @throws MillraceError as `topic.erase`
+   */
+  async erase(options: EraseOptions = {}): Promise<void> {
+    checkEraseOptions(options)
+    const target = { topic: this.topic, key: new TextEncoder().encode(this.name) }
+    const send: OtherChange['send'] = async (_streams, { signal }) => {
+      await eraseKey(this.#context.reader.directory, target, { now: options.now, signal })
       return {}
     }
     await this.#lease.until(this.#change({ type: 'delete', send }, options))

@@ -51,20 +51,43 @@ export class CompactionChecks {
     const isRight =
       offset < 0
         ? known === undefined || this.#mayBeForgotten(known)
-        : records[offset]!.key === key && offset >= (known?.offset ?? 0)
+        : records[offset]!.key === key &&
+          (offset >= (known?.offset ?? 0) || (records[offset]!.isErasure && this.#mayBeForgotten(known!)))
     invariant(isRight, 'a look-up finds the newest record', () => `${key}: ${offset} for ${known?.offset}`)
     return offset
   }
 
   /** @throws MillraceError */
   async readKey({ replica }: SimReplica, key: string): Promise<void> {
-    const from = replica.logStartOffset
+    const { logStartOffset: from, highWatermark } = replica
     const { records, nextOffset } = await replica.readKey(Buffer.from(key), from, 10_000)
     const found = new Set(records.map(({ offset }) => offset))
     for (const record of this.#partition.records.slice(from, nextOffset)) {
-      const isRight = found.has(record.offset) ? record.key === key : record.key !== key || this.#isRemovable(record)
+      const isRight = found.has(record.offset)
+        ? record.key === key && !this.#isErased(record, highWatermark)
+        : record.key !== key || this.#isRemovable(record) || this.#isErased(record, Number.POSITIVE_INFINITY)
       invariant(isRight, 'a read of a key has its remaining records', () => `${key} at ${record.offset}`)
     }
+  }
+
+  /** Reads all that a replica without a pending purge stores, also below its log start. */
+  async purged({ replica, log, process }: SimReplica): Promise<void> {
+    const { kept, erasures, highWatermark, machine } = replica
+    const { records } = this.#partition
+    if (erasures.pending !== undefined || process.id === FAULTY_DISK_NODE) return
+    const { manifest } = kept
+    const { purgedBelow } = machine.fold
+    const isPurged = (offset: number): boolean =>
+      offset < purgedBelow || this.#isErased(records[offset]!, highWatermark)
+    const left = records.slice(log.base.nextOffset, highWatermark).map(({ offset }) => offset)
+    for (let offset = manifest.files[0]?.first ?? manifest.end; offset < manifest.end; ) {
+      const frames = await kept.frames(offset, 2_000).catch((error: unknown) => Promise.reject(kept.readError(error)))
+      for (const stored of frames.map(frame => new FrameRecords(frame))) {
+        for (let i = 0; i < stored.count; i++) left.push(stored.offset(i))
+        offset = stored.end
+      }
+    }
+    invariant(!left.some(isPurged), 'a finished purge leaves no erased record', () => left.filter(isPurged).join())
   }
 
   /** Must be called when a record is committed whose condition was `after`. */
@@ -97,17 +120,29 @@ export class CompactionChecks {
 
   #isRemovable(record: StoredRecord): boolean {
     const { records, state } = this.#partition
-    const isReplaced = records.slice(record.offset + 1, state.fold.end).some(({ key }) => key === record.key)
-    return this.#mayBeForgotten(record) || (record.key !== undefined && isReplaced)
+    const isReplaced = records.slice(record.offset + 1, state.fold.latestBelow).some(({ key }) => key === record.key)
+    return (
+      this.#mayBeForgotten(record) ||
+      this.#isErased(record, state.fold.end) ||
+      (record.key !== undefined && isReplaced && !record.isErasure)
+    )
+  }
+
+  /** @param below only tombstones below this offset count */
+  #isErased({ key, offset }: StoredRecord, below: number): boolean {
+    return this.#partition.records.slice(offset + 1, below).some(later => later.isErasure && later.key === key)
   }
 
   /** Whether the record may be gone without a successor. */
-  #mayBeForgotten({ key, offset }: StoredRecord): boolean {
+  #mayBeForgotten(record: StoredRecord): boolean {
+    const { key, offset, isErasure } = record
     const { records, state } = this.#partition
-    if (offset < state.logStartOffset) return true
+    const { tombstonesBelow, erasuresBelow } = state.fold
+    if (offset < state.logStartOffset || this.#isErased(record, erasuresBelow)) return true
+    if (isErasure) return offset < erasuresBelow
     return (
       key !== undefined &&
-      records.slice(offset, state.fold.tombstonesBelow).some(later => later.key === key && later.value === '')
+      records.slice(offset, tombstonesBelow).some(later => later.key === key && later.value === '' && !later.isErasure)
     )
   }
 

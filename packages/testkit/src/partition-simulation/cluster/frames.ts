@@ -1,4 +1,5 @@
 /** Frames as a leader seals them, and the records in them. */
+
 import type { BaseRecord, LogPosition } from '@millrace/log-store'
 import { BIRTH_INDEX } from '@millrace/raft-node'
 import {
@@ -16,6 +17,7 @@ import {
   recordSetNotes,
   sealFrame,
 } from '@millrace/record'
+import { isErasure } from '@millrace/topics/partitions'
 
 /** Where every log begins. */
 export const BIRTH: BaseRecord = {
@@ -72,6 +74,7 @@ export interface StoredRecord {
   /** Until when the id counts. */
   readonly idEndMs: number
   readonly scheduledFor: number | undefined
+  readonly isErasure: boolean
   readonly partOf: FlowName | undefined
 }
 
@@ -102,6 +105,7 @@ export function recordsIn(frame: Frame, partition: number): readonly StoredRecor
       idEndMs: timestamp + (notes?.idWindowMs ?? 0),
       scheduledFor,
       partOf: flows?.[i],
+      isErasure: isErasure(frame.header),
     }
   })
 }

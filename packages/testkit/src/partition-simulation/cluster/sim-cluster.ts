@@ -31,7 +31,11 @@ export interface ClusterSettings extends RaftTiming {
   /** The setting `keys` of the topic at the start. */
   readonly hasKeys: boolean
   /** Absent: the topic keeps all records. */
-  readonly compaction?: { readonly tombstoneRetentionMs: number }
+  readonly compaction?: {
+    readonly tombstoneRetentionMs: number
+    readonly keep?: 'latest'
+    readonly eraseWithinMs?: number
+  }
 }
 
 export class SimCluster implements Peers {
@@ -72,7 +76,7 @@ export class SimCluster implements Peers {
       retentionMs: 0,
       retentionBytes,
       ...(hasKeys && { keys: true }),
-      ...(settings.compaction && { keep: 'latest' as const, ...settings.compaction }),
+      ...settings.compaction,
     }
     this.#found({ type: 'createTopic', name: TOPIC, config, ifNotExists: false, nodes: NODES })
     if (settings.otherPartitions > 0) this.#found(this.#otherTopicCreation)

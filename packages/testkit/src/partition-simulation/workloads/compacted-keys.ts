@@ -1,4 +1,4 @@
-/** Programs that change and delete the keys of a compacted partition, and readers on all of its replicas. */
+/** Programs that change, delete and erase the keys of a partition, and readers on all of its replicas. */
 
 import { CompactionChecks } from '../checks/compaction-checks.ts'
 import type { SimCluster } from '../cluster/sim-cluster.ts'
@@ -26,7 +26,7 @@ export class CompactedKeys implements Workload {
 
   unfinished(): string | undefined {
     const left = this.#cluster.nodes.filter(({ id }) => !this.#checkedNodes.has(id))
-    return left.length === 0 ? undefined : `node ${left[0]!.id} does not serve the newest fold`
+    return left.length === 0 ? undefined : `node ${left[0]!.id} does not serve the newest fold, or has not purged`
   }
 
   #start(partition: SimPartition): void {
@@ -40,6 +40,10 @@ export class CompactedKeys implements Workload {
     every(80, () => checks.latest(anyReplica(), this.#key()))
     every(300, () => checks.readKey(anyReplica(), this.#key()))
     world.repeat(600, () => void this.#scan(checks, anyReplica()).catch(ignoreRefusal))
+    if (this.#cluster.settings.compaction!.eraseWithinMs !== undefined) {
+      every(900, () => this.#erase())
+      world.repeat(200, () => void checks.purged(anyReplica()).catch(ignoreRefusal))
+    }
     onCommitted.push(({ records }) => {
       for (const record of records) {
         const after = this.#conditions.get(record.value)
@@ -64,6 +68,17 @@ export class CompactedKeys implements Workload {
     return this.#cluster.call(0, to => appendTo(to.replica, batchOf(records)))
   }
 
+  async #erase(): Promise<void> {
+    const { world } = this.#cluster
+    const key = Buffer.from(this.#key())
+    const isUrgent = world.random.chance(0.2)
+    const hasRecords = await this.#cluster.call(0, to => to.replica.erasures.prepare(key, true))
+    await this.#cluster.call(0, to =>
+      to.replica.erasures.store({ key, isUrgent, timeMs: to.log.end.timestamp }, hasRecords),
+    )
+    world.count('erasures')
+  }
+
   async #appendWithCondition(checks: CompactionChecks): Promise<void> {
     const { world } = this.#cluster
     const key = this.#key()
@@ -85,6 +100,7 @@ export class CompactedKeys implements Workload {
     const offsets = await checks.scan(on)
     if (!isCurrent || commit !== partition.commit) return
     checks.checkCompacted(offsets)
-    if (!this.#cluster.world.hasFaults) this.#checkedNodes.add(process.id)
+    const isPurged = on.replica.erasures.pending === undefined && machine.erasures.size === 0
+    if (!this.#cluster.world.hasFaults && isPurged) this.#checkedNodes.add(process.id)
   }
 }

@@ -89,7 +89,7 @@ export class Repeats implements Workload {
     for (let next: number | undefined = 0; next !== undefined; ) {
       const after: number = next
       const portion = await this.#cluster
-        .call(home, to => to.schedules.cancelByPrefix(prefix, after))
+        .call(home, to => to.schedules.cancelMatching({ prefix }, after))
         .catch(ignoreRefusal)
       if (portion === undefined) await world.sleep(world.random.between(20, 120))
       else next = portion.next

@@ -8,6 +8,8 @@ export const COMPACTION_LIMITS = {
   frameOffsets: 1_073_741_824,
   /** The memory for the keys of one pass of a fold. */
   keyMapBytes: 67_108_864,
+  /** Unless it compacts, a fold installs its files after this many bytes, and so frees what they replace. */
+  passBytes: 1_073_741_824,
   /** The frames that one step of a fold takes. */
   stepBytes: 1_048_576,
   /** The frames that one read takes. Readers decode them, so more would be read in vain. */

@@ -1,17 +1,16 @@
 /** Compaction on one node: leaders propose folds, and every replica carries them out. See docs/internals/compaction.md. */
 
-import { encodeStoredCommand } from '@millrace/proto'
 import { FrameKind, MillraceError, Semaphore } from '@millrace/record'
 import type { KeptBackup } from '../../backup/group-backup.ts'
-import { submitEntry } from '../../base/leader-entries.ts'
 import type { TopicInfo } from '../../base/topic-config.ts'
+import { proposeCommand } from '../../partition/propose-command.ts'
 import type { ClusterTime } from '../../time/cluster-time.ts'
 import type { HostedReplica } from '../hosted-replica.ts'
 import type { HashSeed } from '../keys/key-hash.ts'
 import { satisfies } from './files/manifest.ts'
 import { LocalFoldEngine } from './fold/fold-engine.ts'
 import { ThreadFoldEngine } from './fold/fold-thread.ts'
-import { nextFold } from './fold-decision.ts'
+import { isPurgeDue, nextFold } from './fold-decision.ts'
 import { type FoldRule, foldMessage } from './fold-state.ts'
 import { Compactor, type CompactorOptions } from './replica/compactor.ts'
 import type { KeptRequest } from './replica/file-source.ts'
@@ -50,6 +49,8 @@ export interface CompactionStatus {
 }
 
 const FETCHES_MAX = 2
+/** Starting a thread costs more than folding a smaller partition. */
+const THREAD_BYTES_MIN = 4 * 1_048_576
 
 export class Compaction {
   readonly counters: CompactorOptions['counters'] = { folds: 0, bytesWritten: 0 }
@@ -90,7 +91,9 @@ export class Compaction {
       ...this.#options,
       nodes: () => this.#otherNodes(replica),
       newEngine: plan =>
-        foldThread === undefined ? new LocalFoldEngine(plan) : new ThreadFoldEngine(foldThread, plan),
+        foldThread === undefined || replica.logBytes < THREAD_BYTES_MIN
+          ? new LocalFoldEngine(plan)
+          : new ThreadFoldEngine(foldThread, plan),
       folds: this.#folds,
       fetches: this.#fetches,
       trimLog: () => trimLog(replica),
@@ -139,32 +142,43 @@ export class Compaction {
   #proposeIfDue(replica: HostedReplica): void {
     if (this.#proposing.has(replica) || this.#decide(replica) === undefined) return
     this.#proposing.add(replica)
-    this.#options.whenCatalogueCurrent(() => {
-      const ended = (): void => void this.#proposing.delete(replica)
-      const rule = this.#decide(replica)
-      if (rule === undefined) return ended()
-      try {
-        const command = { case: 'fold', value: foldMessage(rule) } as const
-        const payload = replica.level.encode(level => encodeStoredCommand(command, level))
-        submitEntry(replica.handle, replica.name, { kind: FrameKind.command, payload, effect: 'fold' }, ended)
-      } catch (error) {
-        // Raft has not accepted the entry. The next interval decides again.
-        ended()
-        if (!(error instanceof MillraceError)) throw error
-      }
-    })
+    this.#options.whenCatalogueCurrent(() => void this.#propose(replica))
   }
 
-  #decide(replica: HostedReplica): FoldRule | undefined {
+  async #propose(replica: HostedReplica): Promise<void> {
+    try {
+      const next = this.#decide(replica)
+      if (next !== undefined) await proposeCommand(replica, { case: 'fold', value: foldMessage(next.rule) }, next.kind)
+    } catch (error) {
+      // Raft has refused or lost the entry. The next interval decides again.
+      if (!(error instanceof MillraceError)) throw error
+    } finally {
+      this.#proposing.delete(replica)
+    }
+  }
+
+  #decide(replica: HostedReplica): { readonly kind: FrameKind; readonly rule: FoldRule } | undefined {
     const { topicOf, time, seed } = this.#options
+    const { erasures } = replica.machine
     const config = replica.leading ? topicOf(replica)?.config : undefined
-    if (config?.keep !== 'latest' || !replica.usable) return undefined
+    if (config === undefined || !replica.usable) return undefined
+    if (config.keep !== 'latest' && erasures.size === 0 && erasures.purge.waiting === undefined) return undefined
     const { machine, kept, handle, highWatermark } = replica
     // The manifest of one replica must never make the others remove records.
     const logStartOffset = kept.isActive ? Math.max(machine.logStartOffset, machine.fold.start) : replica.logStartOffset
     const rule = machine.fold.end === 0 ? { ...machine.fold, seed } : machine.fold
-    const partition = { rule, manifest: kept.manifest, segments: handle.log.segments(), logStartOffset, highWatermark }
-    return nextFold(partition, config, time.isKnown ? time.wallMs() : undefined)
+    const partition = {
+      rule,
+      manifest: kept.manifest,
+      segments: handle.log.segments(),
+      logStartOffset,
+      highWatermark,
+      erasures,
+    }
+    if (isPurgeDue(partition, config, time.wallMs()))
+      return { kind: FrameKind.purge, rule: { ...rule, start: logStartOffset } }
+    const next = nextFold(partition, config, time.isKnown ? time.wallMs() : undefined)
+    return next && { kind: FrameKind.command, rule: next }
   }
 
   /** A new replica has no configuration yet, and the catalogue no longer names a replica that is leaving. */

@@ -1,7 +1,9 @@
+import { create } from '@bufbuild/protobuf'
+import { PurgeRowSchema } from '@millrace/proto'
 import { expect, test } from 'vitest'
 import { foldFrames, framesOf } from '../../testing/folds.ts'
 import { keptBytes } from './files/manifest.ts'
-import { nextFold } from './fold-decision.ts'
+import { isPurgeDue, nextFold } from './fold-decision.ts'
 import { NO_FOLD } from './fold-state.ts'
 
 const { manifest } = await foldFrames(framesOf([['a=1', 'b=1']]))
@@ -12,7 +14,14 @@ const segments = [10, 20, 30, 40].map(nextOffset => ({
   newestTimestamp: 100 * nextOffset,
   bytes: keptBytes(manifest) / 2,
 }))
-const partition = { rule: { ...NO_FOLD, end: 2 }, manifest, segments, logStartOffset: 0, highWatermark: 40 }
+const partition = {
+  rule: { ...NO_FOLD, end: 2, latestBelow: 2 },
+  erasures: { size: 0, purge: create(PurgeRowSchema) },
+  manifest,
+  segments,
+  logStartOffset: 0,
+  highWatermark: 40,
+}
 
 test.each([
   ['ends before the open segment', {}, 0, 5_000, 30],
@@ -23,5 +32,16 @@ test.each([
   ['needs no clock otherwise', {}, 0, undefined, 30],
   ['waits for the previous one', { rule: { ...NO_FOLD, end: 10 } }, 0, 5_000, undefined],
 ])('a fold %s', (_, changes, compactionLagMs, nowMs, end) => {
-  expect(nextFold({ ...partition, ...changes }, { compactionLagMs }, nowMs)?.end).toBe(end)
+  expect(nextFold({ ...partition, ...changes }, { keep: 'latest', compactionLagMs }, nowMs)?.end).toBe(end)
+})
+
+test.each([
+  ['gathers erasures for half of the time', false, 2, 10_499, false],
+  ['begins then, even during a fold', false, 10, 10_500, true],
+  ['begins if its time lies far in the future', false, 2, 0, true],
+  ['begins at once if it is urgent', true, 2, 10_000, true],
+  ['gathers urgent erasures during a fold', true, 10, 10_000, false],
+])('a purge %s', (_, isUrgent, end, nowMs, isDue) => {
+  const erasures = { size: 1, purge: create(PurgeRowSchema, { waiting: { time: 10_000n, isUrgent } }) }
+  expect(isPurgeDue({ ...partition, rule: { ...NO_FOLD, end }, erasures }, { eraseWithinMs: 1_000 }, nowMs)).toBe(isDue)
 })

@@ -8,8 +8,9 @@
 import type { SegmentExtent } from '@millrace/log-store'
 import { TOPIC_FIELDS } from '@millrace/record'
 import type { TopicConfig } from '../../base/topic-config.ts'
+import type { ErasureState } from '../erasure/erasure-state.ts'
 import { keptBytes, type Manifest, satisfies } from './files/manifest.ts'
-import type { FoldRule } from './fold-state.ts'
+import type { Aging, FoldRule } from './fold-state.ts'
 
 export interface FoldedPartition {
   readonly rule: FoldRule
@@ -18,9 +19,22 @@ export interface FoldedPartition {
   readonly segments: readonly SegmentExtent[]
   readonly logStartOffset: number
   readonly highWatermark: number
+  readonly erasures: Pick<ErasureState, 'size' | 'purge'>
 }
 
-type Settings = Pick<TopicConfig, 'compactionLagMs' | 'tombstoneRetentionMs'>
+type Settings = Pick<TopicConfig, 'keep' | 'compactionLagMs' | 'tombstoneRetentionMs' | 'eraseWithinMs'>
+
+/** A purge begins after half of `eraseWithinMs`, which leaves the other half for the work. */
+export function isPurgeDue(
+  { rule, manifest, erasures }: FoldedPartition,
+  { eraseWithinMs = TOPIC_FIELDS.eraseWithinMs.fallback }: Settings,
+  nowMs: number,
+): boolean {
+  const { waiting } = erasures.purge
+  if (waiting === undefined) return false
+  // A clock that was ahead must not postpone the purge.
+  return Math.abs(nowMs - Number(waiting.time)) >= eraseWithinMs / 2 || (waiting.isUrgent && satisfies(manifest, rule))
+}
 
 /**
  * @param nowMs undefined while the clocks of the cluster disagree; nothing ages then
@@ -28,34 +42,54 @@ type Settings = Pick<TopicConfig, 'compactionLagMs' | 'tombstoneRetentionMs'>
  */
 export function nextFold(
   partition: FoldedPartition,
-  { compactionLagMs = 0, tombstoneRetentionMs = TOPIC_FIELDS.tombstoneRetentionMs.fallback }: Settings,
+  settings: Settings,
   nowMs: number | undefined,
 ): FoldRule | undefined {
   const { rule, manifest, logStartOffset } = partition
+  const { keep, compactionLagMs = 0 } = settings
   if (!satisfies(manifest, rule)) return undefined
-  const end = dueEnd(partition, compactionLagMs === 0 ? Number.POSITIVE_INFINITY : (nowMs ?? 0) - compactionLagMs)
-  const aged = nowMs === undefined ? rule : withAgedTombstones(partition, tombstoneRetentionMs, nowMs)
-  if (end === undefined && aged === rule) return undefined
-  return { ...aged, start: logStartOffset, end: end ?? rule.end }
+  const beforeMs = compactionLagMs === 0 ? Number.POSITIVE_INFINITY : (nowMs ?? 0) - compactionLagMs
+  const latestBelow = (keep === 'latest' ? dueEnd(partition, beforeMs) : undefined) ?? rule.latestBelow
+  const aged = nowMs === undefined ? rule : withAgedTombstones(partition, settings, nowMs)
+  const next = { ...aged, start: logStartOffset, latestBelow, end: Math.max(rule.end, latestBelow) }
+  const isSame = satisfies(rule, next) && next.aging === rule.aging && next.erasuresAging === rule.erasuresAging
+  return isSame ? undefined : next
 }
 
-/** A fold is due when it takes at least as many bytes from the log as it rewrites. The open segment stays. */
+/** Compaction is due when it takes at least as many new bytes as it rewrites. The open segment stays. */
 function dueEnd(partition: FoldedPartition, beforeMs: number): number | undefined {
   const { manifest, segments, logStartOffset, highWatermark } = partition
+  const extents = [
+    ...manifest.files.map(({ end, ages, bytes }) => ({ nextOffset: end, newestTimestamp: ages.at(-1)![1], bytes })),
+    ...segments.slice(0, -1).filter(({ nextOffset }) => nextOffset > manifest.end),
+  ]
   let end: number | undefined
   let bytes = 0
-  for (const segment of segments.slice(0, -1)) {
-    if (segment.nextOffset <= Math.max(manifest.end, logStartOffset)) continue
-    if (segment.nextOffset > highWatermark || segment.newestTimestamp > beforeMs) break
-    end = segment.nextOffset
-    bytes += segment.bytes
+  for (const extent of extents) {
+    if (extent.nextOffset <= Math.max(manifest.latestBelow, logStartOffset)) continue
+    if (extent.nextOffset > highWatermark || extent.newestTimestamp > beforeMs) break
+    end = extent.nextOffset
+    bytes += extent.bytes
   }
-  return bytes >= keptBytes(manifest) ? end : undefined
+  return bytes >= keptBytes({ files: manifest.files.filter(file => file.end <= manifest.latestBelow) })
+    ? end
+    : undefined
 }
 
-function withAgedTombstones({ rule, manifest }: FoldedPartition, retentionMs: number, nowMs: number): FoldRule {
-  if (rule.agingBelow > rule.tombstonesBelow)
-    return nowMs - rule.agingSinceMs < retentionMs ? rule : { ...rule, tombstonesBelow: rule.agingBelow }
-  const hasTombstones = rule.end > rule.tombstonesBelow && manifest.files.some(({ tombstones }) => tombstones > 0)
-  return hasTombstones ? { ...rule, agingBelow: rule.end, agingSinceMs: nowMs } : rule
+function withAgedTombstones(
+  { rule, manifest, erasures }: FoldedPartition,
+  { keep, tombstoneRetentionMs = TOPIC_FIELDS.tombstoneRetentionMs.fallback }: Settings,
+  nowMs: number,
+): FoldRule {
+  const advance = (removedBelow: number, aging: Aging, foldedBelow: number): readonly [number, Aging] => {
+    if (aging.below > removedBelow)
+      return [nowMs - aging.sinceMs < tombstoneRetentionMs ? removedBelow : aging.below, aging]
+    return [removedBelow, foldedBelow > removedBelow ? { below: foldedBelow, sinceMs: nowMs } : aging]
+  }
+  const purgedEnd = erasures.size > 0 ? Number(erasures.purge.offset) : 0
+  const [erasuresBelow, erasuresAging] = advance(rule.erasuresBelow, rule.erasuresAging, purgedEnd)
+  if (keep !== 'latest') return { ...rule, erasuresBelow, erasuresAging }
+  const compactedEnd = manifest.files.some(({ tombstones }) => tombstones > 0) ? rule.latestBelow : 0
+  const [tombstonesBelow, aging] = advance(rule.tombstonesBelow, rule.aging, compactedEnd)
+  return { ...rule, tombstonesBelow, aging, erasuresBelow, erasuresAging }
 }

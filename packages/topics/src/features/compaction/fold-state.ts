@@ -5,19 +5,26 @@ import { type Fold, FoldSchema } from '@millrace/proto'
 import { InvariantError } from '../../base/invariant-error.ts'
 import type { StateEntry } from '../../checkpoints/state-store.ts'
 import type { StatePart } from '../../partition/feature-state.ts'
+import { decodePartition } from '../../partition/partition-checkpoint.ts'
 import type { HashSeed } from '../keys/key-hash.ts'
+import { type FoldBounds, NOT_FOLDED, satisfies } from './files/manifest.ts'
+
+/** The tombstones below an offset have been aging since a time. */
+export interface Aging {
+  readonly below: number
+  readonly sinceMs: number
+}
 
 /** See the message `Fold`. */
-export interface FoldRule {
+export interface FoldRule extends FoldBounds {
   readonly start: number
-  readonly end: number
-  readonly tombstonesBelow: number
-  readonly agingBelow: number
-  readonly agingSinceMs: number
+  readonly aging: Aging
+  readonly erasuresAging: Aging
   readonly seed: HashSeed
 }
 
-export const NO_FOLD: FoldRule = { start: 0, end: 0, tombstonesBelow: 0, agingBelow: 0, agingSinceMs: 0, seed: [0, 0] }
+const NOT_AGING: Aging = { below: 0, sinceMs: 0 }
+export const NO_FOLD: FoldRule = { ...NOT_FOLDED, start: 0, aging: NOT_AGING, erasuresAging: NOT_AGING, seed: [0, 0] }
 
 const KEY = Uint8Array.of(0x43) // C
 
@@ -38,7 +45,14 @@ export class FoldState implements StatePart {
   apply(message: Fold, nextOffset: number): void {
     const next = ruleOf(message)
     if (next.end > nextOffset) throw new InvariantError(`a fold ends at ${next.end}, after offset ${nextOffset}`)
-    if (next.end >= this.rule.end && next.tombstonesBelow >= this.rule.tombstonesBelow) this.rule = next
+    if (satisfies(next, this.rule)) this.rule = next
+  }
+
+  /** A purge folds all records that precede its entry. It takes only the start and the seed from its message. */
+  purge(message: Fold, logStartOffset: number, nextOffset: number): void {
+    const { start: proposed, seed } = ruleOf(message)
+    const start = Math.max(proposed, logStartOffset, this.rule.start)
+    if (nextOffset > 0) this.rule = { ...this.rule, seed, start, purgedBelow: start, end: nextOffset }
   }
 
   /** The rule survives a loss of entries, because it proves that records precede the log. */
@@ -53,13 +67,24 @@ export class FoldState implements StatePart {
   }
 }
 
+/** Whether a partition with this checkpoint has records in front of a log that begins at `offset`. */
+export function needsKeptFiles(entries: readonly StateEntry[], offset: number): boolean {
+  const { rule } = new FoldState(entries)
+  return rule.end > 0 && offset > Math.max(rule.start, decodePartition(entries).position.logStartOffset)
+}
+
 export function foldMessage(rule: FoldRule): Fold {
   return create(FoldSchema, {
     start: BigInt(rule.start),
     end: BigInt(rule.end),
     tombstonesBelow: BigInt(rule.tombstonesBelow),
-    agingBelow: BigInt(rule.agingBelow),
-    agingSince: BigInt(Math.floor(rule.agingSinceMs)),
+    agingBelow: BigInt(rule.aging.below),
+    agingSince: BigInt(Math.floor(rule.aging.sinceMs)),
+    ...(rule.latestBelow < rule.end && { latestBelow: BigInt(rule.latestBelow) }),
+    purgedBelow: BigInt(rule.purgedBelow),
+    erasuresBelow: BigInt(rule.erasuresBelow),
+    erasuresAgingBelow: BigInt(rule.erasuresAging.below),
+    erasuresAgingSince: BigInt(Math.floor(rule.erasuresAging.sinceMs)),
     seed: rule.seed.map(word => word >>> 0),
   })
 }
@@ -69,8 +94,11 @@ function ruleOf(message: Fold): FoldRule {
     start: Number(message.start),
     end: Number(message.end),
     tombstonesBelow: Number(message.tombstonesBelow),
-    agingBelow: Number(message.agingBelow),
-    agingSinceMs: Number(message.agingSince),
+    aging: { below: Number(message.agingBelow), sinceMs: Number(message.agingSince) },
+    latestBelow: Number(message.latestBelow ?? message.end),
+    purgedBelow: Number(message.purgedBelow),
+    erasuresBelow: Number(message.erasuresBelow),
+    erasuresAging: { below: Number(message.erasuresAgingBelow), sinceMs: Number(message.erasuresAgingSince) },
     seed: [message.seed[0] ?? 0, message.seed[1] ?? 0],
   }
 }

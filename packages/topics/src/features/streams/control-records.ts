@@ -1,5 +1,6 @@
 /** Reads the control records of streams from entries. Never opens the values of data. */
 
+import { isUtf8 } from 'node:buffer'
 import {
   type Frame,
   framePayload,
@@ -21,6 +22,11 @@ const NONE: readonly ControlRecord[] = []
 /** @param frame of the kind `records` */
 export function controlRecordsIn(frame: Frame): readonly ControlRecord[] {
   return readStreams(framePayload(frame), ({ index }) => controlRecordsOf(index, frame.header.baseOffset)) ?? NONE
+}
+
+/** The stream that a key would name. */
+export function streamNameOf(key: Uint8Array | undefined): string | undefined {
+  return key !== undefined && isUtf8(key) ? Buffer.from(key).toString() : undefined
 }
 
 /** Whether each record of the set closes or deletes a stream. */

@@ -50,6 +50,10 @@ export class LeaseWatch {
     if (watched !== undefined && this.#options.leases().get(watched.name)?.id !== id) this.#watched.delete(id)
   }
 
+  erased(name: string): void {
+    for (const [id, watched] of this.#watched) if (watched.name === name) this.closed(id)
+  }
+
   /** Waits for leases that are being ended, so that no renewal is confirmed in vain. @returns the ids that have no lease */
   async renew(ids: readonly number[]): Promise<number[]> {
     const ending: Promise<boolean>[] = []

@@ -2,14 +2,16 @@
  * The open streams of a partition that have a lease, so that a new leader can end them unasked. Replicas derive the list from
  * control records; renewals are not replicated.
  */
+
 import { create } from '@bufbuild/protobuf'
 import { LeaseRowSchema } from '@millrace/proto'
 import type { Frame } from '@millrace/record'
 import { MEMORY_SIZES } from '../../base/memory-sizes.ts'
-import { messageCodec, type Row, type RowCodec, RowTable } from '../../checkpoints/row-table.ts'
+import { entryOfRow, messageCodec, type RowCodec, RowTable, rowOfEntry } from '../../checkpoints/row-table.ts'
 import type { StateEntry } from '../../checkpoints/state-store.ts'
 import type { StatePart } from '../../partition/feature-state.ts'
-import { controlRecordsIn } from './control-records.ts'
+import { erasedKeyOf } from '../erasure/erasing-tombstone.ts'
+import { controlRecordsIn, streamNameOf } from './control-records.ts'
 import { hasOpenLease } from './stream-state.ts'
 
 export interface Lease {
@@ -44,11 +46,7 @@ export class OpenLeases implements StatePart {
 
   /** @param entries from a checkpoint */
   constructor(entries: readonly StateEntry[]) {
-    this.#table = new RowTable(
-      KIND,
-      CODEC,
-      entries.map(({ key, value }) => [Buffer.from(key).toString(), value]),
-    )
+    this.#table = new RowTable(KIND, CODEC, entries.map(rowOfEntry))
     for (const name of this.all.keys()) this.bytes += leaseBytes(name)
   }
 
@@ -60,6 +58,8 @@ export class OpenLeases implements StatePart {
   /** A stream with a lease is created empty, so each of its control records has the whole state. */
   stored(frame: Frame): void {
     if (frame.header.level < LEASES_LEVEL) return
+    const erased = streamNameOf(erasedKeyOf(frame))
+    if (erased !== undefined) this.#remove(erased)
     for (const { name, note } of controlRecordsIn(frame)) {
       this.#remove(name)
       if (!hasOpenLease(note.state)) continue
@@ -74,20 +74,16 @@ export class OpenLeases implements StatePart {
   }
 
   entries(): readonly StateEntry[] {
-    return this.#table.rows().map(entryOf)
+    return this.#table.rows().map(entryOfRow)
   }
 
   takeChanges(): ReturnType<StatePart['takeChanges']> {
     const { puts, deletes, retain } = this.#table.takeChanges()
-    return { puts: puts.map(entryOf), deletes: deletes.map(key => Buffer.from(key)), retain }
+    return { puts: puts.map(entryOfRow), deletes: deletes.map(key => Buffer.from(key)), retain }
   }
 
   #remove(name: string): void {
     if (this.all.has(name)) this.bytes -= leaseBytes(name)
     this.#table.delete(name)
   }
-}
-
-function entryOf([key, value]: Row): StateEntry {
-  return { key: Buffer.from(key), value }
 }

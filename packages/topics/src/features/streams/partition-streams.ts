@@ -1,6 +1,7 @@
 /** The streams of one partition: checks a step, has the leader decide it, and reads what it asks for. */
 
 import { decodeLeaseIds, MillraceError } from '@millrace/record'
+import { streamNameOf } from './control-records.ts'
 import { LeaseWatch } from './lease-watch.ts'
 import { dataOf, NO_DATA, type StreamData } from './stream-body.ts'
 import type { Decision, Question } from './stream-decision.ts'
@@ -59,6 +60,16 @@ export class PartitionStreams {
     const from = ownPlace(stream!, step)
     const range = from && { ...step, from, end: stream!.state.end }
     return { stream, stored, chunks: range && (await readChunks(partition, name, range)) }
+  }
+
+  /** @see StreamLeader.erased */
+  erased(key: Uint8Array, stored: Promise<unknown>): void {
+    const name = streamNameOf(key)
+    if (name !== undefined)
+      this.#leader?.erased(
+        name,
+        stored.then(() => this.#leases?.erased(name)),
+      )
   }
 
   /** Must be called when the replica may have begun or ceased to lead. */

@@ -174,7 +174,7 @@ async function* recordsOf(
 
 /** @param resume the first offset from which the stream can be read */
 export function removed(name: string, resume: string): MillraceError {
-  const message = `retention has removed this part of stream ${name}, or it was damaged and given up; it can be read from offset ${resume} on. Give the topic a retention above the longest life of its streams`
+  const message = `retention has removed this part of stream ${name}, or it was erased, or damaged and given up; it can be read from offset ${resume} on. Give the topic a retention above the longest life of its streams`
   return new MillraceError('STREAM_GONE', message, { details: { stream: name, offset: resume } })
 }
 

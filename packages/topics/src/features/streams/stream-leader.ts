@@ -98,6 +98,17 @@ export class StreamLeader {
     })
   }
 
+  /** Must be called in the step that proposes an erasing tombstone. Later steps find no stream, and their answers wait for it. */
+  erased(name: string, stored: Promise<unknown>): void {
+    const known = this.#known.get(name) ?? this.#add(name)
+    known.open++
+    this.#resume(known, undefined)
+    this.#inFlight = stored.then(
+      () => void known.open--,
+      () => this.end(),
+    )
+  }
+
   /** Sweeps before it is time, to free memory. A stream that is needed again is read from the log. */
   forgetUnused(): void {
     this.#known.sweep()
@@ -109,26 +120,37 @@ export class StreamLeader {
     this.#sweep?.cancel()
   }
 
-  #load(name: string): KnownStream<Asked> {
-    const waiting: Asked[] = []
-    const known: KnownStream<Asked> = { key: Buffer.from(name), stream: undefined, usedAtMs: 0, waiting, open: 0 }
+  #add(name: string): KnownStream<Asked> {
+    const known: KnownStream<Asked> = { key: Buffer.from(name), stream: undefined, usedAtMs: 0, waiting: [], open: 0 }
     this.#known.add(name, known)
     this.#sweepLater()
+    return known
+  }
+
+  /** An erasure during the read makes its result obsolete. */
+  #load(name: string): KnownStream<Asked> {
+    const known = this.#add(name)
     const loaded = (stream: Stream | undefined): void => {
-      known.stream = stream
-      known.waiting = undefined
-      if (stream !== undefined)
-        known.usedAtMs = Math.min(this.#log.timeMs(), stream.updateTimeMs + useGraceMs(stream.state))
-      for (const asked of waiting) this.#enqueue(asked)
+      if (known.waiting !== undefined) this.#resume(known, stream)
     }
     const failed = (error: unknown): void => {
+      if (known.waiting === undefined) return
       this.#known.delete(name)
-      for (const asked of waiting) this.#fail(asked, error)
+      for (const asked of known.waiting) this.#fail(asked, error)
     }
     Promise.resolve(this.#started)
       .then(() => loadStream(this.#log, known.key))
       .then(loaded, failed)
     return known
+  }
+
+  #resume(known: KnownStream<Asked>, stream: Stream | undefined): void {
+    const { waiting = [] } = known
+    known.stream = stream
+    known.waiting = undefined
+    if (stream !== undefined)
+      known.usedAtMs = Math.min(this.#log.timeMs(), stream.updateTimeMs + useGraceMs(stream.state))
+    for (const asked of waiting) this.#enqueue(asked)
   }
 
   #sweepLater(): void {

@@ -5,13 +5,12 @@ import { renderRecord } from '../../../base/text/record-line.ts'
 import { checkPartition, findTopic } from '../../../core/catalogue/topic-lookup.ts'
 import { recordOf } from '../../../core/read/remote-read.ts'
 import { sendJsonText } from '../http-error.ts'
-import { numberParameter, parseQuery, wantsControl } from '../query.ts'
+import { keyParameter, numberParameter, parseQuery, wantsControl } from '../query.ts'
 import type { RouteCall } from '../route-call.ts'
 
 export async function latestRoute({ context, topic, query, response, call }: RouteCall): Promise<void> {
   const parameters = parseQuery(query, ['key', 'partition', 'streams'])
-  const { key } = parameters
-  if (key === undefined) throw new MillraceError('INVALID_ARGUMENT', 'parameter key: is missing; add ?key=KEY')
+  const key = keyParameter(parameters)
   const named = numberParameter(parameters, 'partition')
   // A number that is too large for the message could not be passed on.
   if (named !== undefined) checkPartition(await findTopic(context, topic, 0n, named), named)

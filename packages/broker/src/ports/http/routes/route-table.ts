@@ -10,6 +10,7 @@ import { STREAMS_PREFIX } from '../streams/stream-path.ts'
 import { appendAllRoute } from './append-all-route.ts'
 import { appendRoute } from './append-route.ts'
 import { clusterRoute } from './cluster-route.ts'
+import { describeErasureRoute, eraseRoute } from './erasure-routes.ts'
 import { cancelFlowRoute, describeFlowRoute, finishFlowRoute, listFlowsRoute } from './flow-routes.ts'
 import {
   alterGroupRoute,
@@ -50,7 +51,7 @@ export interface Route {
   readonly handle: (call: RouteCall) => void | Promise<void>
 }
 
-const { APPEND, READ, CONSUME, MANAGE, MONITOR, KNOWN, KNOW_TOPIC } = Permission
+const { APPEND, READ, CONSUME, MANAGE, ERASE, MONITOR, KNOWN, KNOW_TOPIC } = Permission
 
 const TOPIC = '/v1/topics/{topic}'
 const FLOW = `${TOPIC}/flows/{id}`
@@ -94,6 +95,8 @@ export const ROUTES: readonly Route[] = [
   { method: 'POST', path: `${TOPIC}/records`, needs: APPEND, handle: appendRoute },
   { method: 'DELETE', path: `${TOPIC}/records`, needs: MANAGE, handle: trimRoute },
   { method: 'GET', path: `${TOPIC}/latest`, needs: READ, handle: latestRoute },
+  { method: 'POST', path: `${TOPIC}/erase`, needs: ERASE, handle: eraseRoute },
+  { method: 'GET', path: `${TOPIC}/erasure`, needs: ERASE, handle: describeErasureRoute },
   { method: 'GET', path: `${TOPIC}/schedules`, needs: READ, handle: listSchedulesRoute },
   { method: 'DELETE', path: `${TOPIC}/schedules`, needs: MANAGE, handle: cancelSchedulesRoute },
   { method: 'DELETE', path: `${TOPIC}/schedules/{id}`, needs: APPEND, handle: cancelScheduleRoute },

@@ -4,7 +4,7 @@
 
 import type { GenFile, GenMessage } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc } from "@bufbuild/protobuf/codegenv2";
-import type { AnnouncedJobs, Decision, JobSource, LeavingRecords } from "./partition_commands_pb.ts";
+import type { AnnouncedJobs, Decision, JobSource, LeavingRecords, PurgeRequest } from "./partition_commands_pb.ts";
 import { file_millrace_v1alpha1_partition_commands } from "./partition_commands_pb.ts";
 import type { AddedJobs, AddressedRecords, FlowCondition, FlowState, JobCounts } from "./result_state_pb.ts";
 import { file_millrace_v1alpha1_result_state } from "./result_state_pb.ts";
@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/checkpoint_rows.proto.
  */
 export const file_millrace_v1alpha1_checkpoint_rows: GenFile = /*@__PURE__*/
-  fileDesc("CidtaWxscmFjZS92MWFscGhhMS9jaGVja3BvaW50X3Jvd3MucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIrEBCgpSZXN1bHRzUm93EhMKC2xhc3RfbnVtYmVyGAEgASgEEhYKDmZvcmdvdHRlbl90aW1lGAIgASgDEhQKDGlzX3Jlc3RvcmluZxgDIAEoCBIrCgZzdGFnZWQYBCABKAsyGy5taWxscmFjZS52MWFscGhhMS5EZWNpc2lvbhIzCglhbm5vdW5jZWQYBSABKAsyIC5taWxscmFjZS52MWFscGhhMS5Bbm5vdW5jZWRKb2JzIssBCglPdXRib3hSb3cSNAoHcmVjb3JkcxgBIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkFkZHJlc3NlZFJlY29yZHMSDgoGY2FsbGVyGAIgASgMEgwKBGNhbGwYAyABKAQSDAoEcGFydBgEIAEoDRIvCgNqb2IYBSABKAsyIi5taWxscmFjZS52MWFscGhhMS5BY2tub3dsZWRnZWRKb2ISKwoFYWRkZWQYBiABKAsyHC5taWxscmFjZS52MWFscGhhMS5BZGRlZEpvYnMiTQoPQWNrbm93bGVkZ2VkSm9iEg0KBWdyb3VwGAEgASgEEg0KBWZlbmNlGAIgASgEEg4KBm9mZnNldBgDIAEoBBIMCgRsb2NrGAQgASgNImoKCUNhbGxlclJvdxINCgVpbmRleBgBIAEoBBIMCgR0aW1lGAIgASgDEhEKCW9wZW5fZnJvbRgDIAEoBBItCgVjYWxscxgEIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkRlY2lkZWRDYWxsIkIKC0RlY2lkZWRDYWxsEg4KBm51bWJlchgBIAEoBBIPCgdvZmZzZXRzGAIgAygSEhIKCnRpbWVzdGFtcHMYAyADKAMi6wIKB0Zsb3dSb3cSKwoFc3RhdGUYASABKA4yHC5taWxscmFjZS52MWFscGhhMS5GbG93U3RhdGUSLwoFYWZ0ZXIYAiADKAsyIC5taWxscmFjZS52MWFscGhhMS5GbG93Q29uZGl0aW9uEhIKCnJlY29yZF9zZXQYAyABKAwSDQoFaW5kZXgYBCABKAQSEgoKc3RhcnRfdGltZRgFIAEoAxIQCghlbmRfdGltZRgGIAEoAxIsCgZjb3VudHMYByADKAsyHC5taWxscmFjZS52MWFscGhhMS5Kb2JDb3VudHMSMQoHY2FuY2VscxgIIAMoCzIgLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dDb25kaXRpb24SDgoGcmlnaHRzGAkgAygJEhUKCGtleV9oYXNoGAogASgHSACIAQESFgoJcGFydGl0aW9uGAsgASgNSAGIAQFCCwoJX2tleV9oYXNoQgwKCl9wYXJ0aXRpb24iUAoJQ291bnRzUm93Ei0KB3NvdXJjZXMYASADKAsyHC5taWxscmFjZS52MWFscGhhMS5Kb2JTb3VyY2USFAoMY2FuY2VsbGVkX2J5GAIgASgJIuABCgdKb2JzUm93EgwKBGpvYnMYASADKAQSDAoEdGltZRgCIAEoAxIsCgZncm91cHMYAyADKAsyHC5taWxscmFjZS52MWFscGhhMS5FbmRlZEpvYnMSKgoEc2VudBgEIAMoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkFkZGVkSm9icxIuCghyZWNlaXZlZBgFIAMoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkFkZGVkSm9icxIXCg9jYW5jZWxsZWRfZmxvd3MYBiABKAQSFgoOZmluaXNoZWRfZmxvd3MYByABKAQieAoJRW5kZWRKb2JzEg0KBWdyb3VwGAEgASgEEgwKBGpvYnMYAiADKAQSLAoGY291bnRzGAMgASgLMhwubWlsbHJhY2UudjFhbHBoYTEuSm9iQ291bnRzEgwKBG5hbWUYBCABKAkSEgoKZGVsaXZlcmluZxgFIAMoBCKMAQoTU2NoZWR1bGVzQ2hlY2twb2ludBITCgtsYXN0X251bWJlchgBIAEoBBIWCg5sYXN0X2lkX251bWJlchgCIAEoBBIyCgdsZWF2aW5nGAMgAygLMiEubWlsbHJhY2UudjFhbHBoYTEuTGVhdmluZ1JlY29yZHMSFAoMaXNfcmVzdG9yaW5nGAQgASgIIiUKD0RlbGV0ZWRUb3BpY1JvdxISCgplbmRfb2Zmc2V0GAEgASgEYgZwcm90bzM", [file_millrace_v1alpha1_partition_commands, file_millrace_v1alpha1_result_state]);
+  fileDesc("CidtaWxscmFjZS92MWFscGhhMS9jaGVja3BvaW50X3Jvd3MucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIrEBCgpSZXN1bHRzUm93EhMKC2xhc3RfbnVtYmVyGAEgASgEEhYKDmZvcmdvdHRlbl90aW1lGAIgASgDEhQKDGlzX3Jlc3RvcmluZxgDIAEoCBIrCgZzdGFnZWQYBCABKAsyGy5taWxscmFjZS52MWFscGhhMS5EZWNpc2lvbhIzCglhbm5vdW5jZWQYBSABKAsyIC5taWxscmFjZS52MWFscGhhMS5Bbm5vdW5jZWRKb2JzIssBCglPdXRib3hSb3cSNAoHcmVjb3JkcxgBIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkFkZHJlc3NlZFJlY29yZHMSDgoGY2FsbGVyGAIgASgMEgwKBGNhbGwYAyABKAQSDAoEcGFydBgEIAEoDRIvCgNqb2IYBSABKAsyIi5taWxscmFjZS52MWFscGhhMS5BY2tub3dsZWRnZWRKb2ISKwoFYWRkZWQYBiABKAsyHC5taWxscmFjZS52MWFscGhhMS5BZGRlZEpvYnMiTQoPQWNrbm93bGVkZ2VkSm9iEg0KBWdyb3VwGAEgASgEEg0KBWZlbmNlGAIgASgEEg4KBm9mZnNldBgDIAEoBBIMCgRsb2NrGAQgASgNImoKCUNhbGxlclJvdxINCgVpbmRleBgBIAEoBBIMCgR0aW1lGAIgASgDEhEKCW9wZW5fZnJvbRgDIAEoBBItCgVjYWxscxgEIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLkRlY2lkZWRDYWxsIkIKC0RlY2lkZWRDYWxsEg4KBm51bWJlchgBIAEoBBIPCgdvZmZzZXRzGAIgAygSEhIKCnRpbWVzdGFtcHMYAyADKAMi6wIKB0Zsb3dSb3cSKwoFc3RhdGUYASABKA4yHC5taWxscmFjZS52MWFscGhhMS5GbG93U3RhdGUSLwoFYWZ0ZXIYAiADKAsyIC5taWxscmFjZS52MWFscGhhMS5GbG93Q29uZGl0aW9uEhIKCnJlY29yZF9zZXQYAyABKAwSDQoFaW5kZXgYBCABKAQSEgoKc3RhcnRfdGltZRgFIAEoAxIQCghlbmRfdGltZRgGIAEoAxIsCgZjb3VudHMYByADKAsyHC5taWxscmFjZS52MWFscGhhMS5Kb2JDb3VudHMSMQoHY2FuY2VscxgIIAMoCzIgLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dDb25kaXRpb24SDgoGcmlnaHRzGAkgAygJEhUKCGtleV9oYXNoGAogASgHSACIAQESFgoJcGFydGl0aW9uGAsgASgNSAGIAQFCCwoJX2tleV9oYXNoQgwKCl9wYXJ0aXRpb24iUAoJQ291bnRzUm93Ei0KB3NvdXJjZXMYASADKAsyHC5taWxscmFjZS52MWFscGhhMS5Kb2JTb3VyY2USFAoMY2FuY2VsbGVkX2J5GAIgASgJIuABCgdKb2JzUm93EgwKBGpvYnMYASADKAQSDAoEdGltZRgCIAEoAxIsCgZncm91cHMYAyADKAsyHC5taWxscmFjZS52MWFscGhhMS5FbmRlZEpvYnMSKgoEc2VudBgEIAMoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkFkZGVkSm9icxIuCghyZWNlaXZlZBgFIAMoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkFkZGVkSm9icxIXCg9jYW5jZWxsZWRfZmxvd3MYBiABKAQSFgoOZmluaXNoZWRfZmxvd3MYByABKAQieAoJRW5kZWRKb2JzEg0KBWdyb3VwGAEgASgEEgwKBGpvYnMYAiADKAQSLAoGY291bnRzGAMgASgLMhwubWlsbHJhY2UudjFhbHBoYTEuSm9iQ291bnRzEgwKBG5hbWUYBCABKAkSEgoKZGVsaXZlcmluZxgFIAMoBCKMAQoTU2NoZWR1bGVzQ2hlY2twb2ludBITCgtsYXN0X251bWJlchgBIAEoBBIWCg5sYXN0X2lkX251bWJlchgCIAEoBBIyCgdsZWF2aW5nGAMgAygLMiEubWlsbHJhY2UudjFhbHBoYTEuTGVhdmluZ1JlY29yZHMSFAoMaXNfcmVzdG9yaW5nGAQgASgIIiUKD0RlbGV0ZWRUb3BpY1JvdxISCgplbmRfb2Zmc2V0GAEgASgEIioKCkVyYXN1cmVSb3cSDgoGb2Zmc2V0GAEgASgEEgwKBHRpbWUYAiABKAMimAEKCFB1cmdlUm93EjAKB3dhaXRpbmcYASABKAsyHy5taWxscmFjZS52MWFscGhhMS5QdXJnZVJlcXVlc3QSDQoFaW5kZXgYAiABKAQSDgoGb2Zmc2V0GAMgASgEEg0KBXNpbmNlGAQgASgDEhYKDnByZXZpb3VzX2luZGV4GAUgASgEEhQKDHB1cmdlZF9iZWxvdxgGIAEoBGIGcHJvdG8z", [file_millrace_v1alpha1_partition_commands, file_millrace_v1alpha1_result_state]);
 
 /**
  * @generated from message millrace.v1alpha1.ResultsRow
@@ -467,4 +467,78 @@ export type DeletedTopicRow = Message<"millrace.v1alpha1.DeletedTopicRow"> & {
  */
 export const DeletedTopicRowSchema: GenMessage<DeletedTopicRow> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_checkpoint_rows, 10);
+
+/**
+ * The newest erasing tombstone of a key.
+ *
+ * @generated from message millrace.v1alpha1.ErasureRow
+ */
+export type ErasureRow = Message<"millrace.v1alpha1.ErasureRow"> & {
+  /**
+   * @generated from field: uint64 offset = 1;
+   */
+  offset: bigint;
+
+  /**
+   * As in PurgeRequest.
+   *
+   * @generated from field: int64 time = 2;
+   */
+  time: bigint;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.ErasureRow.
+ * Use `create(ErasureRowSchema)` to create a new message.
+ */
+export const ErasureRowSchema: GenMessage<ErasureRow> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 11);
+
+/**
+ * @generated from message millrace.v1alpha1.PurgeRow
+ */
+export type PurgeRow = Message<"millrace.v1alpha1.PurgeRow"> & {
+  /**
+   * The oldest request since the last purge. It is urgent if any of them is.
+   *
+   * @generated from field: millrace.v1alpha1.PurgeRequest waiting = 1;
+   */
+  waiting?: PurgeRequest | undefined;
+
+  /**
+   * The entry of the last purge, its offset, and the time of its oldest request.
+   *
+   * @generated from field: uint64 index = 2;
+   */
+  index: bigint;
+
+  /**
+   * @generated from field: uint64 offset = 3;
+   */
+  offset: bigint;
+
+  /**
+   * @generated from field: int64 since = 4;
+   */
+  since: bigint;
+
+  /**
+   * @generated from field: uint64 previous_index = 5;
+   */
+  previousIndex: bigint;
+
+  /**
+   * As `Fold.purged_below`, at that entry.
+   *
+   * @generated from field: uint64 purged_below = 6;
+   */
+  purgedBelow: bigint;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.PurgeRow.
+ * Use `create(PurgeRowSchema)` to create a new message.
+ */
+export const PurgeRowSchema: GenMessage<PurgeRow> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_checkpoint_rows, 12);
 

@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file millrace/v1alpha1/partition_commands.proto.
  */
 export const file_millrace_v1alpha1_partition_commands: GenFile = /*@__PURE__*/
-  fileDesc("CiptaWxscmFjZS92MWFscGhhMS9wYXJ0aXRpb25fY29tbWFuZHMucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExItoEChBQYXJ0aXRpb25Db21tYW5kEjcKCHNjaGVkdWxlGBQgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuU2NoZWR1bGVkUmVjb3Jkc0gAEjUKBmNhbmNlbBgVIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkNhbmNlbGxlZFJlY29yZHNIABIwCgRjb3B5GBYgASgLMiAubWlsbHJhY2UudjFhbHBoYTEuQ29waWVkUmVjb3Jkc0gAEjIKBG5leHQYFyABKAsyIi5taWxscmFjZS52MWFscGhhMS5OZXh0T2NjdXJyZW5jZXNIABIyCgVsZWF2ZRgYIAEoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkxlYXZpbmdSZWNvcmRzSAASLQoEbGVmdBgZIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk51bWJlckxpc3RIABIwCgVwYWdlcxgaIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLldhaXRpbmdQYWdlc0gAEjQKB3Jlc3VsdHMYGyABKAsyIS5taWxscmFjZS52MWFscGhhMS5SZXN1bHRzQ29tbWFuZEgAEkIKE3NjaGVkdWxlX3dpdGhfcnVsZXMYHCABKAsyIy5taWxscmFjZS52MWFscGhhMS5TY2hlZHVsZWRSZWNvcmRzSAASLQoEc2tpcBgdIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk51bWJlckxpc3RIABInCgRmb2xkGB4gASgLMhcubWlsbHJhY2UudjFhbHBoYTEuRm9sZEgAQgkKB2NvbW1hbmQidAoERm9sZBINCgVzdGFydBgBIAEoBBILCgNlbmQYAiABKAQSGAoQdG9tYnN0b25lc19iZWxvdxgDIAEoBBITCgthZ2luZ19iZWxvdxgEIAEoBBITCgthZ2luZ19zaW5jZRgFIAEoAxIMCgRzZWVkGAYgAygHIiIKEENhbmNlbGxlZFJlY29yZHMSDgoGaGFzaGVzGAEgAygMIlYKDUNvcGllZFJlY29yZHMSNAoHcmVjb3JkcxgBIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLlNjaGVkdWxlZFJlY29yZHMSDwoHbnVtYmVycxgCIAMoBCKDAQoMV2FpdGluZ1BhZ2VzEg0KBWZpcnN0GAEgASgEEgsKA2VuZBgCIAEoBBItCgVwYWdlcxgDIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLldhaXRpbmdQYWdlEhgKC2xhc3RfbnVtYmVyGAQgASgESACIAQFCDgoMX2xhc3RfbnVtYmVyIm4KC1dhaXRpbmdQYWdlEgwKBHBhZ2UYASABKAQSDAoEcm93cxgCIAEoDBIOCgZzdGF0ZXMYAyABKAwSMwoLcnVsZV9zdGF0ZXMYBCABKAsyHi5taWxscmFjZS52MWFscGhhMS5XYWl0aW5nUGFnZSJCCgpOdW1iZXJMaXN0Eg8KB251bWJlcnMYASADKAQSEgoKcGFydGl0aW9ucxgCIAMoDRIPCgdvZmZzZXRzGAMgAygEIjIKD05leHRPY2N1cnJlbmNlcxIPCgdudW1iZXJzGAEgAygEEg4KBmR1ZV9tcxgCIAMoAyI0Cg5MZWF2aW5nUmVjb3JkcxIRCglwYXJ0aXRpb24YASABKA0SDwoHbnVtYmVycxgCIAMoBCL8BQoOUmVzdWx0c0NvbW1hbmQSLQoGZGVjaWRlGAEgASgLMhsubWlsbHJhY2UudjFhbHBoYTEuRGVjaXNpb25IABIyCglkZWxpdmVyZWQYAiABKAsyHS5taWxscmFjZS52MWFscGhhMS5EZWxpdmVyaWVzSAASLAoGZm9yZ2V0GAMgASgLMhoubWlsbHJhY2UudjFhbHBoYTEuUm93S2V5c0gAEjQKCnN0YXJ0X2Zsb3cYBCABKAsyHi5taWxscmFjZS52MWFscGhhMS5XYWl0aW5nRmxvd0gAEjAKCWVuZF9mbG93cxgFIAEoCzIbLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dFbmRzSAASNwoLZm9yZ2V0X2pvYnMYBiABKAsyIC5taWxscmFjZS52MWFscGhhMS5Gb3Jnb3R0ZW5Kb2JzSAASMgoHcmVzdGF0ZRgHIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLlJlc3RhdGVkUm93c0gAEjMKCmNvdW50X2pvYnMYCCABKAsyHS5taWxscmFjZS52MWFscGhhMS5Kb2JSZXBvcnRzSAASOwoNZm9yZ2V0X2NvdW50cxgJIAEoCzIiLm1pbGxyYWNlLnYxYWxwaGExLkZvcmdvdHRlbkNvdW50c0gAEjQKCmNsb3NlX2pvYnMYCiABKAsyHi5taWxscmFjZS52MWFscGhhMS5DbG9zZWRGbG93c0gAEjIKCmJpbmRfdG9waWMYCyABKAsyHC5taWxscmFjZS52MWFscGhhMS5GbG93VG9waWNIABI0Cgxmb3JnZXRfdG9waWMYDCABKAsyHC5taWxscmFjZS52MWFscGhhMS5GbG93VG9waWNIABI0Cghhbm5vdW5jZRgNIAEoCzIgLm1pbGxyYWNlLnYxYWxwaGExLkFubm91bmNlZEpvYnNIABIxCgpyYWlzZV9zZW50GA4gASgLMhsubWlsbHJhY2UudjFhbHBoYTEuU2VudEpvYnNIAEIJCgdjb21tYW5kInIKCERlY2lzaW9uEg4KBmNhbGxlchgBIAEoDBIOCgZudW1iZXIYAiABKAQSEQoJb3Blbl9mcm9tGAMgASgEEjMKBm90aGVycxgEIAMoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkFkZHJlc3NlZFJlY29yZHMiOwoKRGVsaXZlcmllcxItCgd0YXJnZXRzGAEgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuRGVsaXZlcmVkIl8KCURlbGl2ZXJlZBIQCgh0b3BpY19pZBgBIAEoBBIRCglwYXJ0aXRpb24YAiABKA0SLQoEbGFzdBgDIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLkxhc3RUcmFuc2ZlciIXCgdSb3dLZXlzEgwKBGtleXMYASADKAkihAEKC1dhaXRpbmdGbG93EgoKAmlkGAEgASgJEi8KBWFmdGVyGAIgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuRmxvd0NvbmRpdGlvbhISCgpyZWNvcmRfc2V0GAMgASgMEhYKCXBhcnRpdGlvbhgEIAEoDUgAiAEBQgwKCl9wYXJ0aXRpb24iNAoIRmxvd0VuZHMSKAoEZW5kcxgBIAMoCzIaLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dFbmQipwIKB0Zsb3dFbmQSCgoCaWQYASABKAkSEwoLc3RhcnRfaW5kZXgYAiABKAQSMwoGdGFyZ2V0GAMgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuQWRkcmVzc2VkUmVjb3JkcxIsCgZjb3VudHMYBCADKAsyHC5taWxscmFjZS52MWFscGhhMS5Kb2JDb3VudHMSMQoHY2FuY2VscxgFIAMoCzIgLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dDb25kaXRpb24SDgoGcmlnaHRzGAYgAygJEi4KCG5vdGlmaWVkGAcgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuSm9iU291cmNlEhQKDGNhbmNlbGxlZF9ieRgIIAEoCRIPCgdzdW1tYXJ5GAkgASgJIkAKDUZvcmdvdHRlbkpvYnMSLwoFZmxvd3MYASADKAsyIC5taWxscmFjZS52MWFscGhhMS5Gb3Jnb3R0ZW5GbG93IjwKDUZvcmdvdHRlbkZsb3cSDQoFdG9waWMYASABKAkSCgoCaWQYAiABKAkSEAoIYXBwZW5kZWQYAyABKAQiVAoMUmVzdGF0ZWRSb3dzEgwKBGZyb20YASABKAkSEAoDZW5kGAIgASgJSACIAQESDAoEa2V5cxgDIAMoCRIOCgZ2YWx1ZXMYBCADKAxCBgoEX2VuZCJ9CglKb2JTb3VyY2USDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQSEQoJcGFydGl0aW9uGAMgASgNEg0KBWluZGV4GAQgASgEEi0KBnJlcG9ydBgFIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLkpvYnNSZXBvcnQiaAoKSm9iUmVwb3J0cxIsCgZzb3VyY2UYASABKAsyHC5taWxscmFjZS52MWFscGhhMS5Kb2JTb3VyY2USLAoFZmxvd3MYAiADKAsyHS5taWxscmFjZS52MWFscGhhMS5Kb2JzUmVwb3J0IlkKD0ZvcmdvdHRlbkNvdW50cxIzCgdzb3VyY2VzGAEgAygLMiIubWlsbHJhY2UudjFhbHBoYTEuRm9yZ290dGVuU291cmNlEhEKCXRvcGljX2lkcxgCIAMoBCJMCg9Gb3Jnb3R0ZW5Tb3VyY2USLAoGc291cmNlGAEgASgLMhwubWlsbHJhY2UudjFhbHBoYTEuSm9iU291cmNlEgsKA2lkcxgCIAMoCSIsCglGbG93VG9waWMSDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQicAoNQW5ub3VuY2VkSm9icxIOCgZzb3VyY2UYASABKAQSDgoGbnVtYmVyGAIgASgEEhIKCnNvdXJjZV9rZXkYAyABKAkSKwoFYWRkZWQYBCADKAsyHC5taWxscmFjZS52MWFscGhhMS5BZGRlZEpvYnMiSwoIU2VudEpvYnMSEgoKdGFyZ2V0X2tleRgBIAEoCRIrCgVmbG93cxgCIAMoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkFkZGVkSm9ic2IGcHJvdG8z", [file_millrace_v1alpha1_result_state, file_millrace_v1alpha1_schedules]);
+  fileDesc("CiptaWxscmFjZS92MWFscGhhMS9wYXJ0aXRpb25fY29tbWFuZHMucHJvdG8SEW1pbGxyYWNlLnYxYWxwaGExIpQFChBQYXJ0aXRpb25Db21tYW5kEjcKCHNjaGVkdWxlGBQgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuU2NoZWR1bGVkUmVjb3Jkc0gAEjUKBmNhbmNlbBgVIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkNhbmNlbGxlZFJlY29yZHNIABIwCgRjb3B5GBYgASgLMiAubWlsbHJhY2UudjFhbHBoYTEuQ29waWVkUmVjb3Jkc0gAEjIKBG5leHQYFyABKAsyIi5taWxscmFjZS52MWFscGhhMS5OZXh0T2NjdXJyZW5jZXNIABIyCgVsZWF2ZRgYIAEoCzIhLm1pbGxyYWNlLnYxYWxwaGExLkxlYXZpbmdSZWNvcmRzSAASLQoEbGVmdBgZIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk51bWJlckxpc3RIABIwCgVwYWdlcxgaIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLldhaXRpbmdQYWdlc0gAEjQKB3Jlc3VsdHMYGyABKAsyIS5taWxscmFjZS52MWFscGhhMS5SZXN1bHRzQ29tbWFuZEgAEkIKE3NjaGVkdWxlX3dpdGhfcnVsZXMYHCABKAsyIy5taWxscmFjZS52MWFscGhhMS5TY2hlZHVsZWRSZWNvcmRzSAASLQoEc2tpcBgdIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLk51bWJlckxpc3RIABInCgRmb2xkGB4gASgLMhcubWlsbHJhY2UudjFhbHBoYTEuRm9sZEgAEjgKDXJlcXVlc3RfcHVyZ2UYHyABKAsyHy5taWxscmFjZS52MWFscGhhMS5QdXJnZVJlcXVlc3RIAEIJCgdjb21tYW5kIooCCgRGb2xkEg0KBXN0YXJ0GAEgASgEEgsKA2VuZBgCIAEoBBIYChB0b21ic3RvbmVzX2JlbG93GAMgASgEEhMKC2FnaW5nX2JlbG93GAQgASgEEhMKC2FnaW5nX3NpbmNlGAUgASgDEgwKBHNlZWQYBiADKAcSGQoMbGF0ZXN0X2JlbG93GAcgASgESACIAQESFAoMcHVyZ2VkX2JlbG93GAggASgEEhYKDmVyYXN1cmVzX2JlbG93GAkgASgEEhwKFGVyYXN1cmVzX2FnaW5nX2JlbG93GAogASgEEhwKFGVyYXN1cmVzX2FnaW5nX3NpbmNlGAsgASgDQg8KDV9sYXRlc3RfYmVsb3ciLwoMUHVyZ2VSZXF1ZXN0EgwKBHRpbWUYASABKAMSEQoJaXNfdXJnZW50GAIgASgIIiIKEENhbmNlbGxlZFJlY29yZHMSDgoGaGFzaGVzGAEgAygMIlYKDUNvcGllZFJlY29yZHMSNAoHcmVjb3JkcxgBIAEoCzIjLm1pbGxyYWNlLnYxYWxwaGExLlNjaGVkdWxlZFJlY29yZHMSDwoHbnVtYmVycxgCIAMoBCKDAQoMV2FpdGluZ1BhZ2VzEg0KBWZpcnN0GAEgASgEEgsKA2VuZBgCIAEoBBItCgVwYWdlcxgDIAMoCzIeLm1pbGxyYWNlLnYxYWxwaGExLldhaXRpbmdQYWdlEhgKC2xhc3RfbnVtYmVyGAQgASgESACIAQFCDgoMX2xhc3RfbnVtYmVyIm4KC1dhaXRpbmdQYWdlEgwKBHBhZ2UYASABKAQSDAoEcm93cxgCIAEoDBIOCgZzdGF0ZXMYAyABKAwSMwoLcnVsZV9zdGF0ZXMYBCABKAsyHi5taWxscmFjZS52MWFscGhhMS5XYWl0aW5nUGFnZSJCCgpOdW1iZXJMaXN0Eg8KB251bWJlcnMYASADKAQSEgoKcGFydGl0aW9ucxgCIAMoDRIPCgdvZmZzZXRzGAMgAygEIjIKD05leHRPY2N1cnJlbmNlcxIPCgdudW1iZXJzGAEgAygEEg4KBmR1ZV9tcxgCIAMoAyI0Cg5MZWF2aW5nUmVjb3JkcxIRCglwYXJ0aXRpb24YASABKA0SDwoHbnVtYmVycxgCIAMoBCL8BQoOUmVzdWx0c0NvbW1hbmQSLQoGZGVjaWRlGAEgASgLMhsubWlsbHJhY2UudjFhbHBoYTEuRGVjaXNpb25IABIyCglkZWxpdmVyZWQYAiABKAsyHS5taWxscmFjZS52MWFscGhhMS5EZWxpdmVyaWVzSAASLAoGZm9yZ2V0GAMgASgLMhoubWlsbHJhY2UudjFhbHBoYTEuUm93S2V5c0gAEjQKCnN0YXJ0X2Zsb3cYBCABKAsyHi5taWxscmFjZS52MWFscGhhMS5XYWl0aW5nRmxvd0gAEjAKCWVuZF9mbG93cxgFIAEoCzIbLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dFbmRzSAASNwoLZm9yZ2V0X2pvYnMYBiABKAsyIC5taWxscmFjZS52MWFscGhhMS5Gb3Jnb3R0ZW5Kb2JzSAASMgoHcmVzdGF0ZRgHIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLlJlc3RhdGVkUm93c0gAEjMKCmNvdW50X2pvYnMYCCABKAsyHS5taWxscmFjZS52MWFscGhhMS5Kb2JSZXBvcnRzSAASOwoNZm9yZ2V0X2NvdW50cxgJIAEoCzIiLm1pbGxyYWNlLnYxYWxwaGExLkZvcmdvdHRlbkNvdW50c0gAEjQKCmNsb3NlX2pvYnMYCiABKAsyHi5taWxscmFjZS52MWFscGhhMS5DbG9zZWRGbG93c0gAEjIKCmJpbmRfdG9waWMYCyABKAsyHC5taWxscmFjZS52MWFscGhhMS5GbG93VG9waWNIABI0Cgxmb3JnZXRfdG9waWMYDCABKAsyHC5taWxscmFjZS52MWFscGhhMS5GbG93VG9waWNIABI0Cghhbm5vdW5jZRgNIAEoCzIgLm1pbGxyYWNlLnYxYWxwaGExLkFubm91bmNlZEpvYnNIABIxCgpyYWlzZV9zZW50GA4gASgLMhsubWlsbHJhY2UudjFhbHBoYTEuU2VudEpvYnNIAEIJCgdjb21tYW5kInIKCERlY2lzaW9uEg4KBmNhbGxlchgBIAEoDBIOCgZudW1iZXIYAiABKAQSEQoJb3Blbl9mcm9tGAMgASgEEjMKBm90aGVycxgEIAMoCzIjLm1pbGxyYWNlLnYxYWxwaGExLkFkZHJlc3NlZFJlY29yZHMiOwoKRGVsaXZlcmllcxItCgd0YXJnZXRzGAEgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuRGVsaXZlcmVkIl8KCURlbGl2ZXJlZBIQCgh0b3BpY19pZBgBIAEoBBIRCglwYXJ0aXRpb24YAiABKA0SLQoEbGFzdBgDIAEoCzIfLm1pbGxyYWNlLnYxYWxwaGExLkxhc3RUcmFuc2ZlciIXCgdSb3dLZXlzEgwKBGtleXMYASADKAkihAEKC1dhaXRpbmdGbG93EgoKAmlkGAEgASgJEi8KBWFmdGVyGAIgAygLMiAubWlsbHJhY2UudjFhbHBoYTEuRmxvd0NvbmRpdGlvbhISCgpyZWNvcmRfc2V0GAMgASgMEhYKCXBhcnRpdGlvbhgEIAEoDUgAiAEBQgwKCl9wYXJ0aXRpb24iNAoIRmxvd0VuZHMSKAoEZW5kcxgBIAMoCzIaLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dFbmQipwIKB0Zsb3dFbmQSCgoCaWQYASABKAkSEwoLc3RhcnRfaW5kZXgYAiABKAQSMwoGdGFyZ2V0GAMgASgLMiMubWlsbHJhY2UudjFhbHBoYTEuQWRkcmVzc2VkUmVjb3JkcxIsCgZjb3VudHMYBCADKAsyHC5taWxscmFjZS52MWFscGhhMS5Kb2JDb3VudHMSMQoHY2FuY2VscxgFIAMoCzIgLm1pbGxyYWNlLnYxYWxwaGExLkZsb3dDb25kaXRpb24SDgoGcmlnaHRzGAYgAygJEi4KCG5vdGlmaWVkGAcgAygLMhwubWlsbHJhY2UudjFhbHBoYTEuSm9iU291cmNlEhQKDGNhbmNlbGxlZF9ieRgIIAEoCRIPCgdzdW1tYXJ5GAkgASgJIkAKDUZvcmdvdHRlbkpvYnMSLwoFZmxvd3MYASADKAsyIC5taWxscmFjZS52MWFscGhhMS5Gb3Jnb3R0ZW5GbG93IjwKDUZvcmdvdHRlbkZsb3cSDQoFdG9waWMYASABKAkSCgoCaWQYAiABKAkSEAoIYXBwZW5kZWQYAyABKAQiVAoMUmVzdGF0ZWRSb3dzEgwKBGZyb20YASABKAkSEAoDZW5kGAIgASgJSACIAQESDAoEa2V5cxgDIAMoCRIOCgZ2YWx1ZXMYBCADKAxCBgoEX2VuZCJ9CglKb2JTb3VyY2USDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQSEQoJcGFydGl0aW9uGAMgASgNEg0KBWluZGV4GAQgASgEEi0KBnJlcG9ydBgFIAEoCzIdLm1pbGxyYWNlLnYxYWxwaGExLkpvYnNSZXBvcnQiaAoKSm9iUmVwb3J0cxIsCgZzb3VyY2UYASABKAsyHC5taWxscmFjZS52MWFscGhhMS5Kb2JTb3VyY2USLAoFZmxvd3MYAiADKAsyHS5taWxscmFjZS52MWFscGhhMS5Kb2JzUmVwb3J0IlkKD0ZvcmdvdHRlbkNvdW50cxIzCgdzb3VyY2VzGAEgAygLMiIubWlsbHJhY2UudjFhbHBoYTEuRm9yZ290dGVuU291cmNlEhEKCXRvcGljX2lkcxgCIAMoBCJMCg9Gb3Jnb3R0ZW5Tb3VyY2USLAoGc291cmNlGAEgASgLMhwubWlsbHJhY2UudjFhbHBoYTEuSm9iU291cmNlEgsKA2lkcxgCIAMoCSIsCglGbG93VG9waWMSDQoFdG9waWMYASABKAkSEAoIdG9waWNfaWQYAiABKAQicAoNQW5ub3VuY2VkSm9icxIOCgZzb3VyY2UYASABKAQSDgoGbnVtYmVyGAIgASgEEhIKCnNvdXJjZV9rZXkYAyABKAkSKwoFYWRkZWQYBCADKAsyHC5taWxscmFjZS52MWFscGhhMS5BZGRlZEpvYnMiSwoIU2VudEpvYnMSEgoKdGFyZ2V0X2tleRgBIAEoCRIrCgVmbG93cxgCIAMoCzIcLm1pbGxyYWNlLnYxYWxwaGExLkFkZGVkSm9ic2IGcHJvdG8z", [file_millrace_v1alpha1_result_state, file_millrace_v1alpha1_schedules]);
 
 /**
  * Records that wait in a partition until they are due, and what ends their waiting: the payload of its `command` frames.
@@ -108,6 +108,12 @@ export type PartitionCommand = Message<"millrace.v1alpha1.PartitionCommand"> & {
      */
     value: Fold;
     case: "fold";
+  } | {
+    /**
+     * @generated from field: millrace.v1alpha1.PurgeRequest request_purge = 31;
+     */
+    value: PurgeRequest;
+    case: "requestPurge";
   } | { case: undefined; value?: undefined };
 };
 
@@ -161,6 +167,37 @@ export type Fold = Message<"millrace.v1alpha1.Fold"> & {
    * @generated from field: repeated fixed32 seed = 6;
    */
   seed: number[];
+
+  /**
+   * From this offset on, only erasures remove records. Absent: `end`.
+   *
+   * @generated from field: optional uint64 latest_below = 7;
+   */
+  latestBelow?: bigint | undefined;
+
+  /**
+   * The kept files must hold no bytes of records below this offset.
+   *
+   * @generated from field: uint64 purged_below = 8;
+   */
+  purgedBelow: bigint;
+
+  /**
+   * As fields 3 to 5, for erasing tombstones.
+   *
+   * @generated from field: uint64 erasures_below = 9;
+   */
+  erasuresBelow: bigint;
+
+  /**
+   * @generated from field: uint64 erasures_aging_below = 10;
+   */
+  erasuresAgingBelow: bigint;
+
+  /**
+   * @generated from field: int64 erasures_aging_since = 11;
+   */
+  erasuresAgingSince: bigint;
 };
 
 /**
@@ -169,6 +206,32 @@ export type Fold = Message<"millrace.v1alpha1.Fold"> & {
  */
 export const FoldSchema: GenMessage<Fold> = /*@__PURE__*/
   messageDesc(file_millrace_v1alpha1_partition_commands, 1);
+
+/**
+ * The partition may hold bytes of an erased key, so a purge must follow.
+ *
+ * @generated from message millrace.v1alpha1.PurgeRequest
+ */
+export type PurgeRequest = Message<"millrace.v1alpha1.PurgeRequest"> & {
+  /**
+   * When the erasure was called, in milliseconds since 1970.
+   *
+   * @generated from field: int64 time = 1;
+   */
+  time: bigint;
+
+  /**
+   * @generated from field: bool is_urgent = 2;
+   */
+  isUrgent: boolean;
+};
+
+/**
+ * Describes the message millrace.v1alpha1.PurgeRequest.
+ * Use `create(PurgeRequestSchema)` to create a new message.
+ */
+export const PurgeRequestSchema: GenMessage<PurgeRequest> = /*@__PURE__*/
+  messageDesc(file_millrace_v1alpha1_partition_commands, 2);
 
 /**
  * @generated from message millrace.v1alpha1.CancelledRecords
@@ -187,7 +250,7 @@ export type CancelledRecords = Message<"millrace.v1alpha1.CancelledRecords"> & {
  * Use `create(CancelledRecordsSchema)` to create a new message.
  */
 export const CancelledRecordsSchema: GenMessage<CancelledRecords> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 2);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 3);
 
 /**
  * @generated from message millrace.v1alpha1.CopiedRecords
@@ -211,7 +274,7 @@ export type CopiedRecords = Message<"millrace.v1alpha1.CopiedRecords"> & {
  * Use `create(CopiedRecordsSchema)` to create a new message.
  */
 export const CopiedRecordsSchema: GenMessage<CopiedRecords> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 3);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 4);
 
 /**
  * All waiting records with numbers of the pages [first, end), in the form of checkpoints.
@@ -247,7 +310,7 @@ export type WaitingPages = Message<"millrace.v1alpha1.WaitingPages"> & {
  * Use `create(WaitingPagesSchema)` to create a new message.
  */
 export const WaitingPagesSchema: GenMessage<WaitingPages> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 4);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 5);
 
 /**
  * @generated from message millrace.v1alpha1.WaitingPage
@@ -283,7 +346,7 @@ export type WaitingPage = Message<"millrace.v1alpha1.WaitingPage"> & {
  * Use `create(WaitingPageSchema)` to create a new message.
  */
 export const WaitingPageSchema: GenMessage<WaitingPage> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 5);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 6);
 
 /**
  * @generated from message millrace.v1alpha1.NumberList
@@ -312,7 +375,7 @@ export type NumberList = Message<"millrace.v1alpha1.NumberList"> & {
  * Use `create(NumberListSchema)` to create a new message.
  */
 export const NumberListSchema: GenMessage<NumberList> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 6);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 7);
 
 /**
  * When repeated records come again.
@@ -338,7 +401,7 @@ export type NextOccurrences = Message<"millrace.v1alpha1.NextOccurrences"> & {
  * Use `create(NextOccurrencesSchema)` to create a new message.
  */
 export const NextOccurrencesSchema: GenMessage<NextOccurrences> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 7);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 8);
 
 /**
  * Records that are due, and whose key belongs to another partition since there are more.
@@ -362,7 +425,7 @@ export type LeavingRecords = Message<"millrace.v1alpha1.LeavingRecords"> & {
  * Use `create(LeavingRecordsSchema)` to create a new message.
  */
 export const LeavingRecordsSchema: GenMessage<LeavingRecords> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 8);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 9);
 
 /**
  * Empty: changes nothing. When it is applied, so is everything that was proposed before.
@@ -479,7 +542,7 @@ export type ResultsCommand = Message<"millrace.v1alpha1.ResultsCommand"> & {
  * Use `create(ResultsCommandSchema)` to create a new message.
  */
 export const ResultsCommandSchema: GenMessage<ResultsCommand> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 9);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 10);
 
 /**
  * A call of AppendAll. It counts if the next entry holds the records of the deciding partition, and with that entry.
@@ -515,7 +578,7 @@ export type Decision = Message<"millrace.v1alpha1.Decision"> & {
  * Use `create(DecisionSchema)` to create a new message.
  */
 export const DecisionSchema: GenMessage<Decision> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 10);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 11);
 
 /**
  * @generated from message millrace.v1alpha1.Deliveries
@@ -532,7 +595,7 @@ export type Deliveries = Message<"millrace.v1alpha1.Deliveries"> & {
  * Use `create(DeliveriesSchema)` to create a new message.
  */
 export const DeliveriesSchema: GenMessage<Deliveries> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 11);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 12);
 
 /**
  * A partition has all records that were addressed to it, up to a number.
@@ -563,7 +626,7 @@ export type Delivered = Message<"millrace.v1alpha1.Delivered"> & {
  * Use `create(DeliveredSchema)` to create a new message.
  */
 export const DeliveredSchema: GenMessage<Delivered> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 12);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 13);
 
 /**
  * @generated from message millrace.v1alpha1.RowKeys
@@ -580,7 +643,7 @@ export type RowKeys = Message<"millrace.v1alpha1.RowKeys"> & {
  * Use `create(RowKeysSchema)` to create a new message.
  */
 export const RowKeysSchema: GenMessage<RowKeys> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 13);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 14);
 
 /**
  * @generated from message millrace.v1alpha1.WaitingFlow
@@ -618,7 +681,7 @@ export type WaitingFlow = Message<"millrace.v1alpha1.WaitingFlow"> & {
  * Use `create(WaitingFlowSchema)` to create a new message.
  */
 export const WaitingFlowSchema: GenMessage<WaitingFlow> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 14);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 15);
 
 /**
  * @generated from message millrace.v1alpha1.FlowEnds
@@ -635,7 +698,7 @@ export type FlowEnds = Message<"millrace.v1alpha1.FlowEnds"> & {
  * Use `create(FlowEndsSchema)` to create a new message.
  */
 export const FlowEndsSchema: GenMessage<FlowEnds> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 15);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 16);
 
 /**
  * Counts only if the flow still waits as the entry `start_index` has said.
@@ -710,7 +773,7 @@ export type FlowEnd = Message<"millrace.v1alpha1.FlowEnd"> & {
  * Use `create(FlowEndSchema)` to create a new message.
  */
 export const FlowEndSchema: GenMessage<FlowEnd> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 16);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 17);
 
 /**
  * A partition need not count the jobs of these flows any more.
@@ -729,7 +792,7 @@ export type ForgottenJobs = Message<"millrace.v1alpha1.ForgottenJobs"> & {
  * Use `create(ForgottenJobsSchema)` to create a new message.
  */
 export const ForgottenJobsSchema: GenMessage<ForgottenJobs> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 17);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 18);
 
 /**
  * @generated from message millrace.v1alpha1.ForgottenFlow
@@ -758,7 +821,7 @@ export type ForgottenFlow = Message<"millrace.v1alpha1.ForgottenFlow"> & {
  * Use `create(ForgottenFlowSchema)` to create a new message.
  */
 export const ForgottenFlowSchema: GenMessage<ForgottenFlow> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 18);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 19);
 
 /**
  * All rows with keys in [from, end).
@@ -794,7 +857,7 @@ export type RestatedRows = Message<"millrace.v1alpha1.RestatedRows"> & {
  * Use `create(RestatedRowsSchema)` to create a new message.
  */
 export const RestatedRowsSchema: GenMessage<RestatedRows> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 19);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 20);
 
 /**
  * A partition that has jobs of a flow.
@@ -837,7 +900,7 @@ export type JobSource = Message<"millrace.v1alpha1.JobSource"> & {
  * Use `create(JobSourceSchema)` to create a new message.
  */
 export const JobSourceSchema: GenMessage<JobSource> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 20);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 21);
 
 /**
  * @generated from message millrace.v1alpha1.JobReports
@@ -859,7 +922,7 @@ export type JobReports = Message<"millrace.v1alpha1.JobReports"> & {
  * Use `create(JobReportsSchema)` to create a new message.
  */
 export const JobReportsSchema: GenMessage<JobReports> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 21);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 22);
 
 /**
  * @generated from message millrace.v1alpha1.ForgottenCounts
@@ -883,7 +946,7 @@ export type ForgottenCounts = Message<"millrace.v1alpha1.ForgottenCounts"> & {
  * Use `create(ForgottenCountsSchema)` to create a new message.
  */
 export const ForgottenCountsSchema: GenMessage<ForgottenCounts> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 22);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 23);
 
 /**
  * Counts for each flow unless the source has a later report than `source.index`.
@@ -907,7 +970,7 @@ export type ForgottenSource = Message<"millrace.v1alpha1.ForgottenSource"> & {
  * Use `create(ForgottenSourceSchema)` to create a new message.
  */
 export const ForgottenSourceSchema: GenMessage<ForgottenSource> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 23);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 24);
 
 /**
  * The topic that jobs mean by this name in `partOf`.
@@ -931,7 +994,7 @@ export type FlowTopic = Message<"millrace.v1alpha1.FlowTopic"> & {
  * Use `create(FlowTopicSchema)` to create a new message.
  */
 export const FlowTopicSchema: GenMessage<FlowTopic> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 24);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 25);
 
 /**
  * Counts if the next entry is this transfer. The fields are those of TransferRequest.
@@ -965,7 +1028,7 @@ export type AnnouncedJobs = Message<"millrace.v1alpha1.AnnouncedJobs"> & {
  * Use `create(AnnouncedJobsSchema)` to create a new message.
  */
 export const AnnouncedJobsSchema: GenMessage<AnnouncedJobs> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 25);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 26);
 
 /**
  * The added jobs that a target has from this partition, by flow.
@@ -989,5 +1052,5 @@ export type SentJobs = Message<"millrace.v1alpha1.SentJobs"> & {
  * Use `create(SentJobsSchema)` to create a new message.
  */
 export const SentJobsSchema: GenMessage<SentJobs> = /*@__PURE__*/
-  messageDesc(file_millrace_v1alpha1_partition_commands, 26);
+  messageDesc(file_millrace_v1alpha1_partition_commands, 27);
 

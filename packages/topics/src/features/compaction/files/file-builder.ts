@@ -2,6 +2,7 @@
 
 import { createHash } from 'node:crypto'
 import { crc32, type Frame, FrameRecords } from '@millrace/record'
+import { isErasure } from '../../../partition/frame-marks.ts'
 import { type HashSeed, keyHashOf } from '../../keys/key-hash.ts'
 import { encodeTable, tableTag } from '../../keys/table-format.ts'
 import { YoungKeys } from '../../keys/young-keys.ts'
@@ -36,6 +37,8 @@ export class FileBuilder {
   #newestInBlock = 0
   /** Dates a file without records. Retention takes all earlier records to be at least as old. */
   #lastTimestamp = 0
+  #firstErasure: number | undefined
+
   constructor(group: number, seed: HashSeed, first: number) {
     this.#group = group
     this.#seed = seed
@@ -60,6 +63,7 @@ export class FileBuilder {
       this.#newestInBlock = Math.max(this.#newestInBlock, records.timestamp(i))
     }
     this.#end = records.end
+    if (isErasure(frame.header)) this.#firstErasure ??= records.first
     this.#lastTimestamp = frame.header.timestamp
     this.#append(frame.bytes)
     if (this.#blockBytes >= COMPACTION_LIMITS.frameBytes / 2) this.#endBlock()
@@ -81,6 +85,7 @@ export class FileBuilder {
       ...range,
       records: this.#offsets.length,
       tombstones: this.tombstones,
+      ...(this.#firstErasure !== undefined && { firstErasure: this.#firstErasure }),
       ages: this.#ages(),
       seed: this.#seed,
       tablePosition,

@@ -11,6 +11,8 @@ export interface KeptFile {
   readonly records: number
   /** The tombstones that a later fold may remove. */
   readonly tombstones: number
+  /** The offset of its first erasing tombstone. */
+  readonly firstErasure?: number
   /** Retention removes records in these steps. The last one ends at `end`. */
   readonly ages: readonly (readonly [end: number, newestTimestamp: number])[]
   readonly seed: HashSeed
@@ -21,15 +23,18 @@ export interface KeptFile {
   readonly sha256: string
 }
 
-export interface Manifest {
+/** How far a rule or a set of files has folded a partition; see the message `Fold`. No bound ever decreases. */
+export const NOT_FOLDED = { end: 0, latestBelow: 0, tombstonesBelow: 0, erasuresBelow: 0, purgedBelow: 0 }
+export type FoldBounds = Readonly<typeof NOT_FOLDED>
+const BOUNDS = Object.keys(NOT_FOLDED) as readonly (keyof FoldBounds)[]
+
+export interface Manifest extends FoldBounds {
   /** The files cover the offsets [start, end). The first one may begin earlier. */
   readonly start: number
-  readonly end: number
-  readonly tombstonesBelow: number
   readonly files: readonly KeptFile[]
 }
 
-export const NO_FILES: Manifest = { start: 0, end: 0, tombstonesBelow: 0, files: [] }
+export const NO_FILES: Manifest = { ...NOT_FOLDED, start: 0, files: [] }
 
 /** A kept file or a manifest does not hold what was written. */
 export class KeptDamage extends Error {}
@@ -43,13 +48,16 @@ export function fileName({ first, end, sha256 }: KeptFile): string {
   return `${first}-${end}-${sha256.slice(0, 16)}.kept`
 }
 
-export function keptBytes({ files }: Manifest): number {
+export function keptBytes({ files }: Pick<Manifest, 'files'>): number {
   return files.reduce((sum, { bytes }) => sum + bytes, 0)
 }
 
-/** Whether the files are compacted at least as far as `wanted` says. */
-export function satisfies(manifest: Manifest, wanted: Pick<Manifest, 'end' | 'tombstonesBelow'>): boolean {
-  return manifest.end >= wanted.end && manifest.tombstonesBelow >= wanted.tombstonesBelow
+export function satisfies(bounds: FoldBounds, wanted: FoldBounds): boolean {
+  return BOUNDS.every(bound => bounds[bound] >= wanted[bound])
+}
+
+export function furthest(a: FoldBounds, b: FoldBounds): FoldBounds {
+  return Object.fromEntries(BOUNDS.map(bound => [bound, Math.max(a[bound], b[bound])])) as FoldBounds
 }
 
 export function encodeManifest(manifest: Manifest): Uint8Array {
@@ -62,7 +70,9 @@ export function decodeManifest(bytes: Uint8Array): Manifest {
   const all = Buffer.from(bytes)
   if (all.toString('latin1', 0, HEAD_BYTES) !== headOf(all.subarray(HEAD_BYTES)))
     throw new KeptDamage('the manifest does not match its checksum')
-  const manifest = JSON.parse(all.toString('utf8', HEAD_BYTES)) as Manifest
+  // At feature level 19, a manifest lacks the bounds of erasures.
+  const stored = JSON.parse(all.toString('utf8', HEAD_BYTES)) as Pick<Manifest, 'end'>
+  const manifest: Manifest = { ...NO_FILES, latestBelow: stored.end, ...stored }
   if (manifest.files.every(file => FILE_NAME.test(fileName(file)))) return manifest
   throw new KeptDamage('the manifest has an invalid file name')
 }

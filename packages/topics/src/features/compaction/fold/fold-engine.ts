@@ -1,6 +1,6 @@
 /**
- * The computation of one pass of a fold, without I/O. The caller first gives it the new part of the log to `scan`. Then it gives it
- * the old files and the same part of the log to `rewrite`, in the order of their offsets.
+ * The computation of one pass of a fold, without I/O. The caller first gives it the new frames to `scan`. Then it gives it ranges of
+ * the old files and the log to `rewrite`, in the order of their offsets. A pass that compacts has to rewrite them all.
  *
  * Invariant: a tombstone is removed only if the output has no older record of its key.
  */
@@ -19,26 +19,36 @@ import {
   recordSetFlows,
 } from '@millrace/record'
 import { InvariantError } from '../../../base/invariant-error.ts'
+import { isErasure } from '../../../partition/frame-marks.ts'
 import type { HashSeed } from '../../keys/key-hash.ts'
 import type { BuiltFile } from '../files/file-builder.ts'
+import type { FoldBounds } from '../files/manifest.ts'
 import { readableIndex } from '../files/readable-index.ts'
 import { FoldOutput, type KeptRecord } from './fold-output.ts'
 import { KeyMap } from './key-map.ts'
 
-export interface FoldPlan {
+export interface FoldPlan extends FoldBounds {
   readonly group: number
   readonly seed: HashSeed
   /** Retention has removed the records below this offset. */
   readonly start: number
   /** The old files end, and the new part of the log begins, at this offset. */
   readonly logFrom: number
-  readonly tombstonesBelow: number
+  /** The bounds of the old files. */
+  readonly before: FoldBounds
+}
+
+/** Otherwise the pass only erases, and moves frames from the log. */
+export function compacts({ start, before, latestBelow, tombstonesBelow }: FoldPlan): boolean {
+  return latestBelow > Math.max(start, before.latestBelow) || tombstonesBelow > before.tombstonesBelow
 }
 
 /** One call runs at a time. `frames` are whole frames in sequence, and belong to the engine afterwards. */
 export interface FoldEngine {
   /** @returns false if the memory for keys is full, so that the pass has to end after these frames */
   scan(frames: Uint8Array): Promise<boolean>
+  /** Begins a range, which `finish` ends. */
+  begin(offset: number): Promise<void>
   rewrite(frames: Uint8Array): Promise<readonly BuiltFile[]>
   finish(end: number): Promise<readonly BuiltFile[]>
   close(): Promise<void>
@@ -49,26 +59,40 @@ const KAFKA_COMPRESSION_MAX = 4
 export class LocalFoldEngine implements FoldEngine {
   readonly #plan: FoldPlan
   readonly #newest: KeyMap
-  readonly #output: FoldOutput
-  /** The keys in frames that are kept whole. Their tombstones stay, and all tombstones do once this map is full. */
+  readonly #erased: KeyMap
+  /** The keys in frames that compaction keeps whole. Their tombstones stay, and all tombstones do once this map is full. */
   readonly #pinned: KeyMap
+  #output: FoldOutput
+  /** The pass compacts the frames that begin below this offset. */
+  #latestBelow: number
   #lastTimestamp = 0
 
   constructor(plan: FoldPlan) {
     this.#plan = plan
     this.#newest = new KeyMap(plan.seed)
+    this.#erased = new KeyMap(plan.seed)
     this.#pinned = new KeyMap(plan.seed)
     this.#output = new FoldOutput(plan.group, plan.seed, plan.start)
+    this.#latestBelow = compacts(plan) ? plan.before.latestBelow : 0
   }
 
   async scan(frames: Uint8Array): Promise<boolean> {
+    const plan = this.#plan
     for (const frame of framesIn(frames)) {
       const records = new FrameRecords(frame)
       const index = readableIndex(records)
-      if (index?.hasStreams === false)
-        index.eachKey((i, from, to) => this.#newest.set(index.keys, from, to, records.offset(i)))
+      if (compacts(plan)) this.#latestBelow = Math.min(records.end, plan.latestBelow)
+      if (isErasure(frame.header)) this.#erased.set(index!.keys, 0, index!.keys.length, records.first)
+      else if (index?.hasStreams === false)
+        index.eachKey((i, from, to) => {
+          if (records.offset(i) < this.#latestBelow) this.#newest.set(index.keys, from, to, records.offset(i))
+        })
     }
-    return !this.#newest.isFull
+    return !this.#newest.isFull && !this.#erased.isFull
+  }
+
+  async begin(offset: number): Promise<void> {
+    this.#output = new FoldOutput(this.#plan.group, this.#plan.seed, offset)
   }
 
   async rewrite(frames: Uint8Array): Promise<readonly BuiltFile[]> {
@@ -86,33 +110,70 @@ export class LocalFoldEngine implements FoldEngine {
   #rewriteFrame(frame: Frame): void {
     const records = new FrameRecords(frame)
     this.#lastTimestamp = frame.header.timestamp
-    if (records.count === 0) return
+    if (records.count === 0 || (isErasure(frame.header) && records.first < this.#plan.erasuresBelow)) return
     const index = readableIndex(records)
-    // Such a frame may hold records whose successors this pass has not scanned, so it must go on pinning their tombstones.
-    const wasKeptWhole = !isSparse(frame) && records.end <= this.#plan.logFrom
-    const kept = index?.hasStreams === false && !wasKeptWhole ? this.#survivors(records, index) : undefined
-    if (kept === undefined) {
-      if (!this.#pinned.isFull)
-        index?.eachKey((i, from, to) => this.#pinned.set(index.keys, from, to, records.offset(i)))
-      this.#output.addWhole(frame)
-    } else for (const record of kept) this.#output.add(record)
+    if (index === undefined) this.#output.addWhole(frame, 0)
+    else this.#filter(frame, records, index)
   }
 
-  /** @returns undefined if a surviving record cannot be decoded, or encoded again */
-  #survivors(records: FrameRecords, index: RecordSetIndex): readonly KeptRecord[] | undefined {
-    const { start, tombstonesBelow } = this.#plan
-    const isObsolete = new Uint8Array(records.count)
+  #filter(frame: Frame, records: FrameRecords, index: RecordSetIndex): void {
+    const { before, purgedBelow } = this.#plan
+    const isRemoved = this.#erasedIn(records, index)
+    const hasErased = isRemoved.includes(1)
+    const isPlain = !index.hasStreams && !isErasure(frame.header)
+    const isCompacted = isPlain && records.first < this.#latestBelow
+    // Such a frame may hold records whose successors this pass has not scanned, so it must go on pinning their tombstones.
+    const wasUndecodable = isPlain && !isSparse(frame) && records.end <= before.latestBelow
+    if (isCompacted) this.#markObsolete(records, index, isRemoved)
+    const isChanged = !wasUndecodable && (isCompacted || hasErased || records.first < purgedBelow)
+    const kept = isChanged ? this.#survivors(frame, records, isRemoved) : undefined
+    // An erased record cannot be separated from an undecodable set.
+    if (kept === undefined && hasErased) return
+    if (!isErasure(frame.header) && (kept === undefined || index.hasStreams))
+      this.#pin(records, index, hasErased ? isRemoved : [])
+    this.#emit(frame, records, kept)
+  }
+
+  #emit(frame: Frame, records: FrameRecords, kept: readonly KeptRecord[] | undefined): void {
+    const { index } = records.set
+    if (kept === undefined) this.#output.addWhole(frame, isSparse(frame) ? tombstonesIn(index) : 0)
+    else if (index.hasStreams) this.#output.addStreams(kept, records.first, records.end)
+    else for (const record of kept) this.#output.add(record)
+  }
+
+  #erasedIn(records: FrameRecords, index: RecordSetIndex): Uint8Array {
+    const isErased = new Uint8Array(records.count)
+    index.eachKey((i, from, to) => {
+      if (this.#erased.get(index.keys, from, to) > records.offset(i)) isErased[i] = 1
+    })
+    return isErased
+  }
+
+  #markObsolete(records: FrameRecords, index: RecordSetIndex, isRemoved: Uint8Array): void {
+    const tombstonesBelow = Math.min(this.#plan.tombstonesBelow, this.#latestBelow)
     index.eachKey((i, from, to) => {
       const offset = records.offset(i)
       const isExpired = offset < tombstonesBelow && this.#expires(index, i)
-      if (isExpired || this.#newest.get(index.keys, from, to) > offset) isObsolete[i] = 1
+      if (isExpired || this.#newest.get(index.keys, from, to) > offset) isRemoved[i] = 1
     })
+  }
+
+  #pin(records: FrameRecords, index: RecordSetIndex, isRemoved: ArrayLike<number>): void {
+    if (this.#pinned.isFull || records.first >= this.#latestBelow) return
+    index.eachKey((i, from, to) => {
+      if (isRemoved[i] !== 1) this.#pinned.set(index.keys, from, to, records.offset(i))
+    })
+  }
+
+  /** @returns undefined if a surviving record cannot be decoded, or encoded again */
+  #survivors(frame: Frame, records: FrameRecords, isRemoved: Uint8Array): readonly KeptRecord[] | undefined {
+    const { index } = records.set
     try {
       const flows = index.hasFlows ? recordSetFlows(records.setBytes) : undefined
       const noted = kafkaCompressionOf(records.setBytes)
       const kept: KeptRecord[] = []
-      for (let i = records.indexFrom(start); i < records.count; i++) {
-        if (isObsolete[i] === 1) continue
+      for (let i = records.indexFrom(this.#plan.start); i < records.count; i++) {
+        if (isRemoved[i] === 1) continue
         const record = records.set.record(i)
         const data = flows?.[i] === undefined ? record : { ...record, partOf: flows[i] }
         checkRecordBytes(checkRecordParts(data) + (data.key?.length ?? 0) + (data.value?.length ?? 0))
@@ -120,6 +181,7 @@ export class LocalFoldEngine implements FoldEngine {
           offset: records.offset(i),
           timestamp: records.timestamp(i),
           data,
+          streamState: index.streamState(i),
           expires: this.#expires(index, i),
           wasCompressed: index.codec !== FrameCodec.none,
           kafkaCompression: noted <= KAFKA_COMPRESSION_MAX ? noted : 0,
@@ -127,8 +189,8 @@ export class LocalFoldEngine implements FoldEngine {
       }
       return kept
     } catch (error) {
-      // Producers encode their own sets. A fold has encoded those of the old files, which must therefore be readable.
-      if (error instanceof MillraceError && records.end > this.#plan.logFrom) return undefined
+      // Producers encode their own sets. A fold has encoded the sparse ones, which must therefore be readable.
+      if (error instanceof MillraceError && !isSparse(frame)) return undefined
       throw error
     }
   }
@@ -137,6 +199,14 @@ export class LocalFoldEngine implements FoldEngine {
     const key = index.isTombstone(i) ? index.key(i) : null
     return key !== null && !this.#pinned.isFull && this.#pinned.get(key, 0, key.length) < 0
   }
+}
+
+function tombstonesIn(index: RecordSetIndex): number {
+  let count = 0
+  index.eachKey(i => {
+    if (index.isTombstone(i) && !index.hasStreams) count++
+  })
+  return count
 }
 
 function* framesIn(bytes: Uint8Array): Generator<Frame> {

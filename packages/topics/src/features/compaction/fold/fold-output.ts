@@ -16,6 +16,7 @@ export interface KeptRecord {
   readonly offset: number
   readonly timestamp: number
   readonly data: RecordInput
+  readonly streamState: Uint8Array | undefined
   /** Whether it is a tombstone that a later fold may remove. */
   readonly expires: boolean
   /** A frame is compressed if one of its records was. */
@@ -36,6 +37,7 @@ export class FoldOutput {
   readonly #group: number
   readonly #seed: HashSeed
   readonly #set = new RecordSetBuilder({ bytesMax: COMPACTION_LIMITS.frameBytes, anyTimes: true })
+  readonly #streamSet = new RecordSetBuilder()
   readonly #fullFiles: FileBuilder[] = []
   #file: FileBuilder | undefined
   #pending = new PendingFrame()
@@ -62,10 +64,25 @@ export class FoldOutput {
     if (expires) pending.tombstones++
   }
 
-  /** Keeps a frame of the log unchanged. */
-  addWhole(frame: Frame): void {
+  /** Keeps some records of one frame of streams. They cannot share a set with other records. */
+  addStreams(records: readonly KeptRecord[], from: number, end: number): void {
+    if (records.length === 0) return
+    const { timestamp } = records[0]!
+    this.#coverUpTo(from, timestamp)
+    for (const { data, streamState } of records) this.#streamSet.addToStream(data, streamState!)
+    const offsets = records.map(({ offset }) => offset)
+    const timestamps = offsets.map(() => timestamp)
+    const set = this.#streamSet.build()
+    this.#addFrame(
+      sealSparseFrame({ group: this.#group, first: this.#next, end, timestamp, offsets, timestamps, set }),
+      0,
+    )
+  }
+
+  /** Keeps a frame unchanged. */
+  addWhole(frame: Frame, tombstones: number): void {
     this.#coverUpTo(frame.header.baseOffset, frame.header.timestamp)
-    this.#addFrame(frame, 0)
+    this.#addFrame(frame, tombstones)
   }
 
   /** Ends the last file. @param timestamp dates the offsets after the last record */

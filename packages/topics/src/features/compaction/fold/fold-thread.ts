@@ -7,7 +7,7 @@ import { type FoldEngine, type FoldPlan, LocalFoldEngine } from './fold-engine.t
 
 type Request =
   | { readonly method: 'scan' | 'rewrite'; readonly frames: Uint8Array }
-  | { readonly method: 'finish'; readonly end: number }
+  | { readonly method: 'begin' | 'finish'; readonly offset: number }
 
 export class ThreadFoldEngine implements FoldEngine {
   readonly #worker: Worker
@@ -26,12 +26,16 @@ export class ThreadFoldEngine implements FoldEngine {
     return this.#request({ method: 'scan', frames }, [frames])
   }
 
+  begin(offset: number): Promise<void> {
+    return this.#request({ method: 'begin', offset }, [])
+  }
+
   rewrite(frames: Uint8Array): Promise<readonly BuiltFile[]> {
     return this.#request({ method: 'rewrite', frames }, [frames])
   }
 
   finish(end: number): Promise<readonly BuiltFile[]> {
-    return this.#request({ method: 'finish', end }, [])
+    return this.#request({ method: 'finish', offset: end }, [])
   }
 
   async close(): Promise<void> {
@@ -57,10 +61,10 @@ export function serveFold(): void {
   if (process.platform === 'linux') lowerPriority()
   const engine = new LocalFoldEngine(workerData as FoldPlan)
   const answer = async (request: Request): Promise<void> => {
-    const result = await (request.method === 'finish'
-      ? engine.finish(request.end)
+    const result = await ('offset' in request
+      ? engine[request.method](request.offset)
       : engine[request.method](request.frames))
-    parentPort!.postMessage(result, typeof result === 'boolean' ? [] : transferable(result.map(({ bytes }) => bytes)))
+    parentPort!.postMessage(result, typeof result !== 'object' ? [] : transferable(result.map(({ bytes }) => bytes)))
   }
   parentPort!.on('message', (request: Request) => void answer(request))
 }

@@ -26,6 +26,7 @@ export class KeyMap {
 
   /** @returns −1 for an unknown key */
   get(bytes: Uint8Array, from: number, to: number): number {
+    if (this.#count === 0) return -1
     const entry = this.#slots[this.#slotOf(halfSipHash(bytes, from, to, this.#seed), bytes, from, to)]!
     return entry === 0 ? -1 : this.#entries.readDoubleLE(entry + ENTRY.offset)
   }

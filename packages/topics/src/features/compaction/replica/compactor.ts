@@ -7,19 +7,17 @@
 
 import { type Hole, LogDamaged, type SnapshotInfo } from '@millrace/log-store'
 import { type Clock, isGivenUp, type NodeEvent } from '@millrace/raft-node'
-import type { Semaphore } from '@millrace/record'
+import { abortable, type Semaphore } from '@millrace/record'
 import type { StoredState } from '../../../checkpoints/state-store.ts'
-import { decodePartition } from '../../../partition/partition-checkpoint.ts'
 import type { PartitionPeers } from '../../partition-peers.ts'
 import type { PartitionReplica } from '../../partition-replica.ts'
 import { COMPACTION_LIMITS } from '../compaction-limits.ts'
 import { DamagedRange } from '../files/file-reader.ts'
 import { chunksOf, type KeptStore } from '../files/kept-store.ts'
-import { fileName, KeptDamage, type KeptFile, type Manifest, satisfies, verify } from '../files/manifest.ts'
+import { fileName, furthest, KeptDamage, type KeptFile, type Manifest, satisfies, verify } from '../files/manifest.ts'
 import type { FoldEngine, FoldPlan } from '../fold/fold-engine.ts'
 import { foldPass } from '../fold/fold-pass.ts'
-import { FoldState } from '../fold-state.ts'
-import { abortable, sleep } from './abortable.ts'
+import { needsKeptFiles } from '../fold-state.ts'
 import { type FetchIo, fetchFile, fetchFiles, NotFetched } from './file-fetch.ts'
 import { FileSource } from './file-source.ts'
 
@@ -116,9 +114,12 @@ export class Compactor {
     if (kept.coveredBelow < neededEnd) return () => this.#fetch(neededEnd)
     if (manifest.files.some(({ end }) => end <= kept.removedBelow)) return () => this.#applyRetention()
     if (machine.fold.end > 0 && kept.trimOffset < manifest.end) return () => this.#allowTrim()
-    if (kept.damagedFiles.length > 0) return () => this.#repair(kept.damagedFiles[0]!)
-    if (satisfies(manifest, machine.fold) || handle.status().commit < machine.restoredIndex) return undefined
-    return () => this.#fold()
+    if (kept.settled !== manifest && manifest.end > 0) return () => this.#install(manifest)
+    const isFoldDue = !satisfies(manifest, machine.fold) && handle.status().commit >= machine.restoredIndex
+    // Failed repairs alternate with folds, which may not need the damaged range: an operator can trim it away.
+    const repairsNow = kept.damagedFiles.length > 0 && !(isFoldDue && this.#failures % 2 === 1)
+    if (repairsNow) return () => this.#repair(kept.damagedFiles[0]!)
+    return isFoldDue ? () => this.#fold() : undefined
   }
 
   /** Only the rule tells the receiver of a snapshot that files precede the log. So it must be durable before the first trim. */
@@ -164,12 +165,15 @@ export class Compactor {
     const { kept, machine, handle, group } = this.#replica
     const { clock, newEngine, hasReserve } = this.#options
     const { signal } = this.#closing
-    const { seed, end, tombstonesBelow } = machine.fold
-    const plan = { group, seed, start: kept.removedBelow, logFrom: kept.coveredBelow, tombstonesBelow }
+    const { manifest, removedBelow: start, coveredBelow: logFrom } = kept
+    const { files, ...before } = manifest
+    const plan = { ...furthest(machine.fold, before), group, seed: machine.fold.seed, start, logFrom, before }
     const engine = newEngine(plan)
     let turnStartMs = clock.monotonicMs()
     try {
-      return await foldPass(plan, end, engine, {
+      return await foldPass(plan, files, engine, {
+        mayHave: (file, key) => abortable(kept.mayHave(file, key), signal),
+        install: replaced => this.#install({ ...manifest, start, files: replaced }),
         read: (offset, bytes) =>
           abortable(
             offset < plan.logFrom ? kept.frames(offset, bytes) : this.#replica.framesFrom(offset, bytes),
@@ -184,7 +188,7 @@ export class Compactor {
           ),
         pause: async () => {
           if (clock.monotonicMs() - turnStartMs < TURN_MS) return
-          await sleep(clock, TURN_MS, signal)
+          await this.#sleep(TURN_MS)
           turnStartMs = clock.monotonicMs()
         },
       })
@@ -206,8 +210,8 @@ export class Compactor {
   }
 
   async #fetch(neededEnd: number): Promise<void> {
-    const { end, tombstonesBelow } = this.#replica.kept.manifest
-    const wanted = { end: Math.max(end, neededEnd), tombstonesBelow }
+    const own = this.#replica.kept.manifest
+    const wanted = { ...own, end: Math.max(own.end, neededEnd) }
     // If this attempt fails, the replica may go on without the snapshot. The next offer asks again.
     this.#neededEnd = 0
     const manifest = await this.#inSlot(this.#options.fetches, () => fetchFiles(this.#fetchIo(), wanted))
@@ -230,13 +234,12 @@ export class Compactor {
 
   /** @throws Error to refuse the snapshot for now */
   async #beforeSnapshot({ nextOffset }: SnapshotInfo, { entries }: StoredState): Promise<void> {
-    const { rule } = new FoldState(entries)
-    if (rule.end === 0 || nextOffset <= Math.max(rule.start, decodePartition(entries).position.logStartOffset)) return
+    if (!needsKeptFiles(entries, nextOffset)) return
     for (let waitedMs = 0; this.#replica.kept.coveredBelow < nextOffset; waitedMs += SNAPSHOT_POLL_MS) {
       if (waitedMs >= SNAPSHOT_WAIT_MS) throw new Error('the replica is still copying the kept files that precede it')
       this.#neededEnd = nextOffset
       this.poll()
-      await sleep(this.#options.clock, SNAPSHOT_POLL_MS, this.#closing.signal)
+      await this.#sleep(SNAPSHOT_POLL_MS)
     }
   }
 
@@ -250,9 +253,9 @@ export class Compactor {
   async #install(manifest: Manifest): Promise<void> {
     const { clock, store } = this.#options
     const deadlineMs = clock.monotonicMs() + COMPACTION_LIMITS.leaseMsMax
-    while (this.source.leaseLeftMs > 0 && clock.monotonicMs() < deadlineMs)
-      await sleep(clock, this.source.leaseLeftMs, this.#closing.signal)
+    while (this.source.leaseLeftMs > 0 && clock.monotonicMs() < deadlineMs) await this.#sleep(this.source.leaseLeftMs)
     await store.install(this.#replica.group, manifest)
+    this.#replica.kept.settled = manifest
   }
 
   async #inSlot<T>(slots: Semaphore, work: () => Promise<T>): Promise<T> {
@@ -263,6 +266,12 @@ export class Compactor {
     } finally {
       void taken.then(() => slots.release())
     }
+  }
+
+  #sleep(ms: number): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const timer = this.#options.clock.setTimer(ms, resolve)
+    return abortable(promise, this.#closing.signal).finally(() => timer.cancel())
   }
 
   #failed(error: Error): void {

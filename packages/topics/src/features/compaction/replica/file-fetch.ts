@@ -4,6 +4,7 @@ import { MillraceError } from '@millrace/record'
 import { chunksOf } from '../files/kept-store.ts'
 import {
   decodeManifest,
+  type FoldBounds,
   fileName,
   KeptDamage,
   type KeptFile,
@@ -38,7 +39,7 @@ export async function fetchFile(io: FetchIo, file: KeptFile): Promise<void> {
 }
 
 /** Copies the files of a replica that has compacted at least as far as `wanted` says. @throws NotFetched */
-export function fetchFiles(io: FetchIo, wanted: Pick<Manifest, 'end' | 'tombstonesBelow'>): Promise<Manifest> {
+export function fetchFiles(io: FetchIo, wanted: FoldBounds): Promise<Manifest> {
   return fromAnyNode(io, `the kept files below offset ${wanted.end}`, async node => {
     const manifest = decodeManifest(await io.ask(node, { group: io.group, file: '', position: 0, length: 0 }))
     if (!satisfies(manifest, wanted)) throw new NotFetched('its files are older')

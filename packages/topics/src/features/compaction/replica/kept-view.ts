@@ -10,7 +10,7 @@ import type { PartitionMachine } from '../../partition-machine.ts'
 import { COMPACTION_LIMITS } from '../compaction-limits.ts'
 import { DamagedRange, FileReader } from '../files/file-reader.ts'
 import type { KeptStore } from '../files/kept-store.ts'
-import { fileName, type KeptFile, keptBytes, type Manifest } from '../files/manifest.ts'
+import { fileName, type KeptFile, keptBytes, type Manifest, NO_FILES } from '../files/manifest.ts'
 
 export interface KeptPartition {
   readonly topic: string
@@ -21,6 +21,8 @@ export interface KeptPartition {
 
 export class KeptView implements KeptRecords {
   trimOffset = 0
+  /** The newest manifest whose predecessors' files are deleted. */
+  settled: Manifest = NO_FILES
   /** The files that wait for a repair. */
   readonly damaged: WeakSet<KeptFile> = new WeakSet()
   readonly #store: KeptStore
@@ -60,7 +62,8 @@ export class KeptView implements KeptRecords {
   /** The log must not serve values whose tombstones other replicas may have removed. */
   get endOffset(): number {
     const { machine, log } = this.#partition
-    return this.isActive ? Math.max(this.manifest.end, log.base.nextOffset, machine.fold.tombstonesBelow) : 0
+    const { tombstonesBelow, erasuresBelow } = machine.fold
+    return this.isActive ? Math.max(this.manifest.end, log.base.nextOffset, tombstonesBelow, erasuresBelow) : 0
   }
 
   get bytes(): number {
@@ -123,6 +126,13 @@ export class KeptView implements KeptRecords {
     })
   }
 
+  /** Also looks at the part of the file that retention has removed. @throws DamagedRange */
+  async mayHave(file: KeptFile, key: Uint8Array): Promise<boolean> {
+    return (
+      ((await this.#reader(file).search(key, (table, hash) => table.newest(hash, file.first, file.end))) ?? -1) >= 0
+    )
+  }
+
   /** Repeats `read` until it has seen one set of files from its start to its end. */
   async consistently<T>(read: () => Promise<T>): Promise<T> {
     for (;;) {
@@ -147,6 +157,8 @@ export class KeptView implements KeptRecords {
   /** @throws MillraceError REPLICA_BEHIND unless the files and the log together hold the applied records */
   assertComplete(): void {
     if (this.coveredBelow < this.endOffset) throw this.#behind(`lacks its kept files below offset ${this.endOffset}`)
+    if (Math.max(this.manifest.latestBelow, this.removedBelow) < this.#partition.machine.fold.tombstonesBelow)
+      throw this.#behind('has not finished its compaction')
     if (this.manifest.end > this.#partition.machine.nextOffset) throw this.#behind('is behind its kept files')
   }
 

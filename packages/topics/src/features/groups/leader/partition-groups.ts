@@ -102,6 +102,21 @@ export class PartitionGroups {
     return unused.length === 0 ? undefined : Promise.all(unused.map(info => this.host.committed(info)))
   }
 
+  /** For each group, the records that may have the key and are handed out, parked or waiting for another attempt. */
+  openRecords(keyHash: number): readonly { readonly group: ConsumerGroupInfo; readonly offsets: readonly number[] }[] {
+    const { consumers } = this.#replica.machine
+    return consumers.ids().flatMap(id => {
+      const group = this.#options.groupOf(id)
+      const state = consumers.get(id)
+      if (typeof group !== 'object' || state === undefined) return []
+      const open = [...state.listed, ...[...state.handOuts.values()].flatMap(({ records }) => [...records])]
+      const offsets = open.flatMap(([offset, { lock }]) =>
+        group.order !== 'key' || lock === (keyHash || 1) ? offset : [],
+      )
+      return { group, offsets }
+    })
+  }
+
   /** Empty unless the replica leads. */
   progress(): readonly GroupProgress[] {
     const { topic, leading } = this.#replica

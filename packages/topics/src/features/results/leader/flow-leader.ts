@@ -1,8 +1,10 @@
 /** The calls about the flows that wait in a partition, on its leader. */
+
 import { create } from '@bufbuild/protobuf'
 import {
   type ClosedFlows,
   type EndFlowRequest,
+  EndFlowRequestSchema,
   type Flow,
   type FlowRow,
   FlowSchema,
@@ -15,7 +17,7 @@ import {
 import { MillraceError } from '@millrace/record'
 import { flowKey } from '../state/flow-names.ts'
 import { compareIds, flowBytes, hasOtherKey } from '../state/flow-table.ts'
-import { outerFlowOf } from '../state/last-record.ts'
+import { hasKey, outerFlowOf } from '../state/last-record.ts'
 import { RESULT_LIMITS } from '../state/result-limits.ts'
 import { lastGrowthMs, reportsOfAddedPartitions } from './added-partitions.ts'
 import { FlowCloser } from './flow-closer.ts'
@@ -163,6 +165,12 @@ export class FlowLeader {
         throw new MillraceError('INVALID_ARGUMENT', `flow ${id} cannot be finished: its last record was not scheduled`)
       await this.ender.endNow(id, flow, finish, request)
     }
+  }
+
+  /** Cancels the flows whose last records have the key. Their jobs go on. @throws MillraceError as a proposal does */
+  async cancelKey(key: Uint8Array): Promise<void> {
+    const flows = [...this.#term.tables.flows.waiting].filter(([, { recordSet }]) => hasKey(recordSet, key))
+    for (const [id] of flows) await this.end(create(EndFlowRequestSchema, { id }))
   }
 
   /** Takes in how far jobs are in another partition. @throws MillraceError as a proposal does */

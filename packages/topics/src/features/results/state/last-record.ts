@@ -1,6 +1,8 @@
 /** Reads and completes the last record of a flow. `apply` calls these functions, so they do not throw for bad bytes. */
+
 import { FLOW_HEADER } from '@millrace/proto/plain-flow'
 import { encodeRecordSet, type FlowName, keyHash, MillraceError, recordInputs, recordSetIndex } from '@millrace/record'
+import { isSameKey } from '../../keys/partition-keys.ts'
 import { flowsIn } from './flow-names.ts'
 
 /** The flow of which the last record is a job. */
@@ -18,6 +20,10 @@ export function withoutOuterFlow(recordSet: Uint8Array): Uint8Array {
 export function keyHashOf(recordSet: Uint8Array): number {
   const key = unlessInvalid(() => recordSetIndex(recordSet).key(0), null)
   return key === null ? 0 : keyHash(key)
+}
+
+export function hasKey(recordSet: Uint8Array, key: Uint8Array): boolean {
+  return unlessInvalid(() => isSameKey(recordSetIndex(recordSet).key(0), key), false)
 }
 
 /** Adds the header with the flow's counts. A record that is at a limit of bytes or headers stays as it is. */

@@ -17,7 +17,7 @@ import {
 import { type Frame, type FrameHeader, MillraceError } from '@millrace/record'
 import type { Row } from '../../../checkpoints/row-table.ts'
 import type { StateEntry } from '../../../checkpoints/state-store.ts'
-import { isMarked, readMark } from '../../../partition/frame-marks.ts'
+import { isErasure, isMarked, readMark } from '../../../partition/frame-marks.ts'
 import type { AcknowledgedJob, GroupChange } from '../../groups/state/consumer-change.ts'
 import type { AppliedChange, ConsumerChanges, PartitionConsumers } from '../../groups/state/partition-consumers.ts'
 import { DROPPED } from './callers.ts'
@@ -159,9 +159,10 @@ export class PartitionResults {
   }
 
   /** Must be called first for every entry. A decision or announcement that is not followed by its records does not count. */
-  next({ producerId }: FrameHeader): void {
+  next(header: FrameHeader): void {
     const { staged, announced } = this.tables
-    if ((staged ?? announced) !== undefined && !isMarked(producerId)) this.tables.unstage()
+    if ((staged ?? announced) !== undefined && (!isMarked(header.producerId) || isErasure(header)))
+      this.tables.unstage()
   }
 
   /** Records were stored. */

@@ -1,10 +1,14 @@
-/** Finds waiting records by the beginning of their ids. The state has only hashes, so the ids are read from the log. */
+/** Finds waiting records by their key, or by the beginning of their ids. The state has only hashes, so both are read from the log. */
+
 import type { Clock } from '@millrace/raft-node'
 import { WORK_SIZES } from '../../../base/work-sizes.ts'
+import { isSameKey } from '../../keys/partition-keys.ts'
 import type { PartitionReplica } from '../../partition-replica.ts'
 import { RowState } from '../state/numbered-rows.ts'
 import type { WaitingRecords } from '../state/waiting-records.ts'
 import { readContents, type WaitingContent } from './schedule-reader.ts'
+
+export type WaitingFilter = { readonly prefix: string } | { readonly key: Uint8Array }
 
 export interface CancelledPortion {
   readonly cancelled: number
@@ -21,22 +25,29 @@ const ENTRIES_MAX = 256
  * @returns those that were found, by number and without data, and `next` as in {@link CancelledPortion}
  * @throws what a read of the log throws
  */
-export async function findByPrefix(
+export async function findWaiting(
   replica: Pick<PartitionReplica, 'handle' | 'machine'>,
   clock: Pick<Clock, 'setTimer'>,
-  prefix: string,
+  wanted: WaitingFilter,
   after: number,
 ): Promise<{ readonly found: readonly WaitingContent[]; readonly next: number | undefined }> {
   const { waiting } = replica.machine.schedules
   const following = waiting.rows.after(after, WORK_SIZES.comparedRecords + 1)
   const numbers = inFewEntries(waiting, following.slice(0, WORK_SIZES.comparedRecords))
-  const { contents, unreadable } = await readContents(replica, numbers, clock, 0)
+  const { contents, unreadable } = await readContents(
+    replica,
+    numbers,
+    clock,
+    'key' in wanted ? Number.MAX_SAFE_INTEGER : 0,
+  )
   // The others were copied meanwhile, and trimmed: they follow under new numbers.
   const failure = unreadable.find(({ number }) => waiting.state(number) !== RowState.gone)
   if (failure !== undefined) throw failure.error
   const isLast = numbers.length === following.length && unreadable.length === 0
   return {
-    found: contents.filter(({ schedule }) => schedule.id.startsWith(prefix)),
+    found: contents.filter(({ schedule, data }) =>
+      'key' in wanted ? isSameKey(data.key, wanted.key) : schedule.id.startsWith(wanted.prefix),
+    ),
     next: isLast ? undefined : numbers.at(-1),
   }
 }

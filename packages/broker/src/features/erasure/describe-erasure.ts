@@ -1,0 +1,102 @@
+/** Asks every node where bytes of an erased key may still be. A replica that does not answer counts as pending. */
+
+import { create } from '@bufbuild/protobuf'
+import {
+  ErasureService,
+  type ListPurgesResponse,
+  type LogService,
+  Permission,
+  type ReplicaPurge,
+  ReplicaPurgeSchema,
+  SenderLogSchema,
+} from '@millrace/proto'
+import { TOPIC_FIELDS } from '@millrace/record'
+import type { Partition } from '@millrace/topics'
+import { toMillraceError } from '../../base/support/connect-error.ts'
+import { findTopic } from '../../core/catalogue/topic-lookup.ts'
+import { confirmLeadership } from '../../core/cluster/leader-confirmation.ts'
+import type { Handler } from '../../core/cluster/node-call.ts'
+import { localPartitions } from '../contract/replica-bytes.ts'
+import { topicOfErasure } from './erase.ts'
+
+type NodeAnswer = Pick<ListPurgesResponse, 'replicas' | 'senders'> & { readonly node: number }
+
+export const describeErasure: Handler<typeof LogService.method.describeErasure> = async (
+  context,
+  request,
+  { access, signal, deadline },
+) => {
+  const { name, id, partitions, config } = await topicOfErasure(context, request.topic, request.key)
+  const ask = async (node: number): Promise<NodeAnswer> => {
+    const placed = partitions.filter(({ replicas }) => replicas.some(replica => replica.node === node))
+    try {
+      const question = { topic: name, topicId: BigInt(id), key: request.key, node }
+      const { replicas, senders } = await context.call(ErasureService.method.listPurges, question, { signal, deadline })
+      const running = new Set(replicas.map(({ partition }) => partition))
+      const missing = placed.flatMap(({ partition }) =>
+        running.has(partition) ? [] : inDoubt(partition, 'the replica does not run'),
+      )
+      return { node, replicas: [...replicas, ...missing], senders }
+    } catch (error) {
+      const reason = `the node does not answer: ${toMillraceError(error).message}`
+      return {
+        node,
+        replicas: placed.map(({ partition }) => inDoubt(partition, reason)),
+        senders: placed.length > 0 ? [] : [create(SenderLogSchema)],
+      }
+    }
+  }
+  const nodes = [...context.directory.nodes, ...partitions.flatMap(({ replicas }) => replicas)].map(({ node }) => node)
+  const answers = await Promise.all(Array.from(new Set(nodes), ask))
+  const all = answers.flatMap(({ node, replicas }) => replicas.map(replica => ({ ...replica, node })))
+  const eraseTime = all.reduce((newest, { eraseTime = 0n }) => (eraseTime > newest ? eraseTime : newest), 0n)
+  // An erasure whose tombstone has expired is at least that old.
+  const { tombstoneRetentionMs = TOPIC_FIELDS.tombstoneRetentionMs.fallback } = config
+  const timeMs = Number(eraseTime) || Math.max(0, context.topics.timeMs() - tombstoneRetentionMs)
+  const senders = answers.flatMap(answer => answer.senders).filter(({ startTime }) => startTime <= timeMs)
+  return {
+    ...(eraseTime > 0n && { eraseTime }),
+    pending: all
+      .filter(({ pendingSince }) => pendingSince !== undefined && pendingSince <= timeMs)
+      .map(({ partition, node, reason }) => ({ partition, node, reason }))
+      .sort((a, b) => a.partition - b.partition || a.node - b.node),
+    copies: [
+      ...new Set(senders.map(({ topic }) => (access?.may(Permission.KNOW_TOPIC, topic) === false ? '' : topic))),
+    ].sort(),
+  }
+}
+
+export const listPurges: Handler<typeof ErasureService.method.listPurges> = async (context, request) => {
+  const { name, id } = await findTopic(context, request.topic, request.topicId)
+  const { own = [], others = [] } = Object.groupBy(localPartitions(context.topics), ({ topic }) =>
+    topic === name ? 'own' : 'others',
+  )
+  return {
+    replicas: await Promise.all(own.map(replica => purgeOf(replica, request.key))),
+    senders: others.flatMap(({ topic, erasures }) => {
+      const sinceMs = erasures.copiesSinceMs(id)
+      return sinceMs === undefined ? [] : { topic, startTime: BigInt(sinceMs) }
+    }),
+  }
+}
+
+async function purgeOf(replica: Partition, key: Uint8Array): Promise<ReplicaPurge> {
+  const { partition, erasures } = replica
+  try {
+    // A follower must have applied the erasure before it may call it finished.
+    await confirmLeadership(replica)
+    if (replica.readRefusal !== undefined) throw replica.readRefusal
+  } catch (error) {
+    return inDoubt(partition, toMillraceError(error).message)
+  }
+  const { pending } = erasures
+  return create(ReplicaPurgeSchema, {
+    partition,
+    eraseTime: erasures.state.find(key)?.time,
+    ...(pending && { pendingSince: BigInt(pending.sinceMs), reason: pending.reason }),
+  })
+}
+
+function inDoubt(partition: number, reason: string): ReplicaPurge {
+  return create(ReplicaPurgeSchema, { partition, pendingSince: 0n, reason })
+}

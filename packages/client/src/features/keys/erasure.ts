@@ -1,0 +1,51 @@
+/** The calls that erase a key. */
+
+import { ERASE_LIMIT_MS, type ErasureStatus, erasureStatus } from '@millrace/proto'
+import { checkOptions, MillraceError } from '@millrace/record'
+import { type ClusterDirectory, checkAnswers } from '../../cluster/cluster-directory.ts'
+import { isFromBroker, rpcError } from '../../transport/rpc-error.ts'
+
+export interface EraseOptions {
+  /** The nodes begin to remove the bytes at once, instead of gathering erasures for half of `eraseWithinMs`. */
+  readonly now?: boolean | undefined
+  readonly signal?: AbortSignal | undefined
+}
+
+export interface ErasedKey {
+  readonly topic: string
+  readonly key: Uint8Array
+}
+
+/** @throws MillraceError INVALID_ARGUMENT */
+export function checkEraseOptions(options: EraseOptions): void {
+  checkOptions('erase()', options, ['now', 'signal'])
+  if (typeof (options.now ?? false) !== 'boolean')
+    throw new MillraceError('INVALID_ARGUMENT', 'now: must be true or false')
+}
+
+export async function eraseKey(
+  directory: ClusterDirectory,
+  target: ErasedKey,
+  { now = false, signal }: EraseOptions,
+): Promise<void> {
+  await directory.change(async (connection, call) => {
+    // A node that stands still must not use up the long time limit.
+    await checkAnswers(connection, call)
+    await connection.log.erase({ ...target, now }, { ...call, timeoutMs: ERASE_LIMIT_MS }).catch(ofOlderNode)
+  }, signal)
+}
+
+export async function describeErasure(
+  directory: ClusterDirectory,
+  target: ErasedKey,
+  signal: AbortSignal | undefined,
+): Promise<ErasureStatus> {
+  return erasureStatus(
+    await directory.call(({ log }, call) => log.describeErasure(target, call).catch(ofOlderNode), signal),
+  )
+}
+
+function ofOlderNode(cause: unknown): never {
+  if (isFromBroker(cause) || rpcError(cause, 'sent').code !== 'UNSUPPORTED') throw cause
+  throw new MillraceError('UNSUPPORTED', 'a node does not know erasures: upgrade all nodes of the cluster', { cause })
+}

@@ -1,0 +1,26 @@
+import { LogError } from '../contract/log-error.ts'
+import { parseSegmentFileName } from '../files/segment-header.ts'
+import { groupFolder, type StoreContext } from '../log/store-context.ts'
+import { parsePatchFileName } from '../segments/patch-file.ts'
+
+/** @see LogStore.purge */
+export async function purgeGroup(
+  { disk, trash, journal }: StoreContext,
+  storeFolder: string,
+  group: number,
+  index: number,
+): Promise<void> {
+  const folder = groupFolder(storeFolder, group)
+  const left = (await disk.list(folder)).find(name => firstIndexIn(name) < index)
+  await disk.syncFolder(folder)
+  await trash.purge(group)
+  await journal.drain()
+  if (left !== undefined) throw new LogError('IO', `${folder}/${left} still has trimmed entries; erase the key again`)
+  const [retained] = journal.retainedPaths
+  if (retained !== undefined)
+    throw new LogError('IO', `${retained} is retained for a damaged replica; restart the node after its repair`)
+}
+
+function firstIndexIn(name: string): number {
+  return parsePatchFileName(name)?.first ?? (parseSegmentFileName(name)?.base ?? Number.POSITIVE_INFINITY) + 1
+}

@@ -1,0 +1,31 @@
+import type { DescribeErasureResponse } from './gen/millrace/v1alpha1/log_pb.ts'
+
+/** The time limit of one call of `Erase`, which reads all scheduled records of the key's partition. */
+export const ERASE_LIMIT_MS = 120_000
+
+/** Where the bytes of an erased key may still be. */
+export interface ErasureStatus {
+  /**
+   * `done`: no replica of the topic has them. `none`: nothing is pending, and the key was never erased or its tombstone has
+   * expired.
+   */
+  readonly state: 'pending' | 'done' | 'none'
+  /** When the key was last erased, in milliseconds since 1970. */
+  readonly erasedAt?: number
+  /** The replicas that have not removed the bytes yet, or cannot say. */
+  readonly pending: readonly { readonly partition: number; readonly node: number; readonly reason: string }[]
+  /**
+   * Other topics whose logs may hold copies, because they have sent results or records of `appendAll`. '' stands for topics that
+   * the caller may not see, and for those of a node that does not answer.
+   */
+  readonly copies: readonly string[]
+}
+
+export function erasureStatus({ eraseTime, pending, copies }: DescribeErasureResponse): ErasureStatus {
+  return {
+    state: pending.length > 0 ? 'pending' : eraseTime === undefined ? 'none' : 'done',
+    ...(eraseTime !== undefined && { erasedAt: Number(eraseTime) }),
+    pending: pending.map(({ partition, node, reason }) => ({ partition, node, reason })),
+    copies,
+  }
+}

@@ -1,0 +1,165 @@
+/** Opens the LMDB environment of a folder, and replaces its file by a copy without stale bytes. */
+import {
+  chmodSync,
+  closeSync,
+  existsSync,
+  fdatasyncSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  renameSync,
+  rmSync,
+  statfsSync,
+  statSync,
+} from 'node:fs'
+import { join } from 'node:path'
+import { availableBytes } from '@millrace/log-store'
+import { open, type RootDatabase } from 'lmdb'
+import { faultOfLmdbFile } from './lmdb-file-check.ts'
+import { COPY_FOLDER, DATA_FILE, LOCK_FILE, openWithLockInMemory } from './lmdb-lock-file.ts'
+
+export type Values = RootDatabase<Buffer, Buffer>
+
+/** File descriptors that an environment needs at most: data, locks, and another one to write the meta pages. */
+const LMDB_FILES = 4
+/** One transaction of a copy blocks the process for about 10 ms. */
+const STEP = { bytes: 1_048_576, entries: 2_000 }
+
+export class LmdbEnvironment {
+  readonly folder: string
+  #values: Values | undefined
+  #isClosed = false
+
+  constructor(folder: string) {
+    this.folder = folder
+    this.#values = openValues(folder)
+    this.#removeCopy()
+  }
+
+  /** The first use after a rewrite opens the new file. So a lack of file descriptors fails only that use. */
+  get values(): Values {
+    if (this.#isClosed) throw new Error('the store is closed')
+    this.#values ??= openValues(this.folder)
+    return this.#values
+  }
+
+  /**
+   * Copies entry by entry, because LMDB's own copy takes whole pages with their unused space. Nobody may write meanwhile. A crash
+   * leaves the old file or the new one, and both have the same entries.
+   */
+  async rewrite(): Promise<void> {
+    const { folder } = this
+    assertSpaceFree(folder, statSync(join(folder, DATA_FILE)).size)
+    try {
+      this.#removeCopy()
+      const copy = openValues(join(folder, COPY_FOLDER))
+      await copyEntries(this.values, copy).finally(() => copy.close())
+      // Without asynchronous reads and writes, the library closes before it returns.
+      const closed = this.values.close()
+      this.#values = undefined
+      renameSync(join(folder, COPY_FOLDER, DATA_FILE), join(folder, DATA_FILE))
+      flushFolder(folder)
+      await closed
+    } finally {
+      this.#removeCopy()
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true
+    await this.#values?.close()
+  }
+
+  #removeCopy(): void {
+    rmSync(join(this.folder, COPY_FOLDER), { recursive: true, force: true })
+  }
+}
+
+async function copyEntries(from: Values, to: Values): Promise<void> {
+  let start: Buffer | undefined
+  do {
+    await new Promise(resolve => setImmediate(resolve))
+    start = to.transactionSync(() => copyStep(from, to, start))
+  } while (start !== undefined)
+}
+
+/** @returns the first key that is left */
+function copyStep(from: Values, to: Values, start: Buffer | undefined): Buffer | undefined {
+  const copied = { bytes: 0, entries: 0 }
+  for (const { key, value } of from.getRange({ start: start ?? Buffer.alloc(1) })) {
+    if (copied.bytes >= STEP.bytes || copied.entries++ >= STEP.entries) return Buffer.from(key)
+    to.putSync(key, value)
+    copied.bytes += value.length
+  }
+  return undefined
+}
+
+function openValues(folder: string): Values {
+  mkdirSync(folder, { recursive: true, mode: 0o700 })
+  const file = join(folder, DATA_FILE)
+  const fault = faultOfLmdbFile(file)
+  if (fault !== undefined) throw new Error(`${DATA_FILE}: ${fault}`)
+  if (existsSync(file)) flushFile(file)
+  // Commits must not go to a copy whose name a power cut could undo.
+  flushFolder(folder)
+  assertFilesFree(folder)
+  return openWithLockInMemory(folder, path => {
+    // Without `noSubdir`, a folder whose name holds a dot would be taken for a file.
+    const options = {
+      path,
+      noSubdir: false,
+      encoding: 'binary',
+      keyEncoding: 'binary',
+      overlappingSync: false,
+    } as const
+    const opened: Values = open<Buffer, Buffer>(options)
+    for (const name of [DATA_FILE, LOCK_FILE]) makePrivate(join(path, name))
+    return opened
+  })
+}
+
+/** LMDB creates files that everybody may read. Those of another user keep what that one has chosen. */
+function makePrivate(path: string): void {
+  const { mode, uid } = statSync(path)
+  if ((mode & 0o077) !== 0 && uid === process.getuid?.()) chmodSync(path, 0o600)
+}
+
+/**
+ * LMDB crashes the process when it runs out of file descriptors for the second time, so it is not called while there
+ * are too few.
+ */
+function assertFilesFree(folder: string): void {
+  const taken: number[] = []
+  try {
+    while (taken.length < LMDB_FILES) taken.push(openSync(folder, 'r'))
+  } finally {
+    for (const file of taken) closeSync(file)
+  }
+}
+
+/** The most that a small transaction needs: LMDB writes changed pages to new places. */
+const COMMIT_FREE_BYTES_MIN = 262_144
+
+/** LMDB prints a message to the terminal when a commit finds no space, so it is not called then. */
+export function assertSpaceFree(folder: string, bytes = 0): void {
+  if (availableBytes(statfsSync(folder)) < bytes + COMMIT_FREE_BYTES_MIN) throw new Error('no space left on the disk')
+}
+
+function flushFile(path: string): void {
+  const file = openSync(path, 'r+')
+  try {
+    fdatasyncSync(file)
+  } finally {
+    closeSync(file)
+  }
+}
+
+function flushFolder(path: string): void {
+  if (process.platform === 'win32') return
+  const folder = openSync(path, 'r')
+  try {
+    fsyncSync(folder)
+  } finally {
+    closeSync(folder)
+  }
+}

@@ -1,0 +1,15 @@
+/** An erasing tombstone is a marked frame with one record. Folds keep the frame whole, so they need no list of erasures. */
+
+import { crc32, encodeRecordSet, type Frame, framePayload, recordSetIndex } from '@millrace/record'
+import { erasureMark, isErasure } from '../../partition/frame-marks.ts'
+import type { AppendBatch } from '../../partition/partition.ts'
+
+export function erasingTombstone(key: Uint8Array, timeMs: number): AppendBatch {
+  const { bytes: payload, count, codec } = encodeRecordSet([{ key, value: null, createTime: timeMs }])
+  return { payload, payloadCrc: crc32(payload), count, codec, mark: erasureMark(timeMs) }
+}
+
+/** A copy of the key; undefined for any other frame. */
+export function erasedKeyOf(frame: Frame): Buffer | undefined {
+  return isErasure(frame.header) ? Buffer.from(recordSetIndex(framePayload(frame)).keys) : undefined
+}

@@ -1,0 +1,158 @@
+/**
+ * Finishes the purges of a node. When a replica has folded and trimmed its log, this class deletes the other copies of its records:
+ * in the trash, the journal, old snapshots and the freed pages of the state store.
+ *
+ * Progress is not stored, so a node repeats these steps after each start.
+ */
+
+import type { LogStore } from '@millrace/log-store'
+import type { PurgeRow } from '@millrace/proto'
+import type { Clock, NodeEvent } from '@millrace/raft-node'
+import type { StateStore } from '../../checkpoints/state-store.ts'
+import type { HostedReplica } from '../hosted-replica.ts'
+
+export interface PurgedStores {
+  readonly logStore: Pick<LogStore, 'purge'>
+  readonly stateStore: Pick<StateStore, 'purge' | 'drop'>
+}
+
+export interface PurgerOptions extends PurgedStores {
+  readonly clock: Pick<Clock, 'setTimer' | 'monotonicMs'>
+  readonly replicas: () => readonly HostedReplica[]
+  readonly foldProblem: (replica: HostedReplica) => string | undefined
+  readonly trimLog: (replica: HostedReplica) => void
+  readonly log: (event: NodeEvent) => void
+}
+
+export interface PendingPurge {
+  /** The replica has purged all erasures from before this time. */
+  readonly sinceMs: number
+  readonly reason: string
+}
+
+const INTERVAL_MS = 1_000
+const RETRY_MS = 10_000
+/** Dropped replicas share one purge of the state store in this time, which is how long the trash keeps their logs by default. */
+const DROP_PURGE_MS = 600_000
+
+export class Purger {
+  readonly #options: PurgerOptions
+  #isStopped = false
+  #hasDroppedState = false
+  #nextDropPurgeMs = Number.NEGATIVE_INFINITY
+  /** The entry of the last purge that each replica has finished. */
+  readonly #finished = new WeakMap<HostedReplica, bigint>()
+  readonly #failures = new WeakMap<HostedReplica, { readonly message: string; readonly retryAtMs: number }>()
+  #timer: { cancel(): void } | undefined
+
+  constructor(options: PurgerOptions) {
+    this.#options = options
+  }
+
+  /** Checkpoints wait while the state store is purged, so each round is followed by a pause of its own length. */
+  start(pauseMs = 0): void {
+    const { clock } = this.#options
+    if (this.#isStopped) return
+    this.#timer = clock.setTimer(INTERVAL_MS + pauseMs, () => {
+      const startMs = clock.monotonicMs()
+      void this.#round().then(() => this.start(clock.monotonicMs() - startMs))
+    })
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    this.#timer?.cancel()
+    // The next process would not know of the dropped replicas.
+    if (this.#hasDroppedState) await this.#purgeDropped()
+  }
+
+  /** A replica that is moved or deleted takes no part in later purges, so its state must leave no bytes here. */
+  async drop(group: number): Promise<void> {
+    await this.#options.stateStore.drop(group)
+    this.#hasDroppedState = true
+  }
+
+  /** Undefined if the replica has purged all erasures that it has applied. */
+  pending(replica: HostedReplica): PendingPurge | undefined {
+    const { waiting } = replica.machine.erasures.purge
+    const unfinished = this.#unfinished(replica)
+    const [oldest] = unfinished
+    if (oldest === undefined) return waiting && { sinceMs: Number(waiting.time), reason: 'the purge has not begun' }
+    const times = [...unfinished.map(({ since }) => since), waiting?.time ?? oldest.since]
+    return {
+      sinceMs: (this.#finished.get(replica) ?? 0n) < oldest.previousIndex ? 0 : Math.min(...times.map(Number)),
+      reason: this.#obstacle(replica, oldest) ?? this.#failures.get(replica)?.message ?? 'old files are being deleted',
+    }
+  }
+
+  #unfinished(replica: HostedReplica): readonly PurgeRow[] {
+    return replica.machine.erasures.recentPurges.filter(({ index }) => index > (this.#finished.get(replica) ?? 0n))
+  }
+
+  async #round(): Promise<void> {
+    const { replicas, trimLog, clock } = this.#options
+    const due = replicas().filter(
+      replica =>
+        this.#unfinished(replica).length > 0 &&
+        replica.readRefusal === undefined &&
+        (this.#failures.get(replica)?.retryAtMs ?? 0) <= clock.monotonicMs(),
+    )
+    for (const replica of due) trimLog(replica)
+    await Promise.all(due.map(replica => this.#finish(replica)))
+    if (this.#hasDroppedState && !this.#isStopped && clock.monotonicMs() >= this.#nextDropPurgeMs)
+      await this.#purgeDropped()
+  }
+
+  async #purgeDropped(): Promise<void> {
+    const { stateStore, clock, log } = this.#options
+    this.#hasDroppedState = false
+    this.#nextDropPurgeMs = clock.monotonicMs() + DROP_PURGE_MS
+    try {
+      await stateStore.purge?.()
+    } catch (error) {
+      this.#hasDroppedState = true
+      log({ level: 'warn', message: `the state of dropped replicas is not purged yet: ${String(error)}` })
+    }
+  }
+
+  #obstacle(replica: HostedReplica, { index, offset, purgedBelow }: PurgeRow): string | undefined {
+    const { kept, handle } = replica
+    if (kept.settled.end < offset || kept.settled.purgedBelow < purgedBelow)
+      return this.#options.foldProblem(replica) ?? `the fold is at offset ${kept.coveredBelow} of ${offset}`
+    return handle.log.base.index < index ? 'the log is not trimmed yet' : undefined
+  }
+
+  async #finish(replica: HostedReplica): Promise<void> {
+    const { logStore, stateStore } = this.#options
+    const { machine, group } = replica
+    const index = this.#unfinished(replica).findLast(purge => this.#obstacle(replica, purge) === undefined)?.index
+    if (index === undefined) return
+    const steps = [
+      () => machine.snapshots?.store.purge?.(Number(index)),
+      () => logStore.purge?.(group, Number(index)),
+      () => machine.checkpoint(),
+      () => stateStore.purge?.(),
+    ]
+    try {
+      for (const step of steps) {
+        if (this.#isStopped || replica.readRefusal !== undefined) return
+        await step()
+      }
+      this.#finished.set(replica, index)
+      this.#failures.delete(replica)
+    } catch (error) {
+      if (replica.usable) this.#failed(replica, error instanceof Error ? error.message : String(error))
+    }
+  }
+
+  #failed(replica: HostedReplica, message: string): void {
+    const { clock, log } = this.#options
+    if (this.#failures.get(replica)?.message !== message)
+      log({
+        level: 'warn',
+        group: replica.group,
+        message: `partition ${replica.name}: a purge has failed, and is retried: ${message}`,
+      })
+    this.#failures.set(replica, { message, retryAtMs: clock.monotonicMs() + RETRY_MS })
+  }
+}

@@ -1,0 +1,17 @@
+import { encodeStoredCommand, type NewPartitionCommand } from '@millrace/proto'
+import { FrameKind } from '@millrace/record'
+import { submitEntry } from '../base/leader-entries.ts'
+import type { CoreReplica } from './core-replica.ts'
+
+/** Resolves when the command is applied. @throws MillraceError as `submitEntry`; UNSUPPORTED below its feature level */
+export function proposeCommand(
+  { handle, name, level }: CoreReplica,
+  command: NewPartitionCommand,
+  kind: FrameKind = FrameKind.command,
+): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const payload = level.encode(current => encodeStoredCommand(command, current))
+    const entry = { kind, payload, effect: `have stored the command ${command.case}` }
+    submitEntry(handle, name, entry, error => (error === undefined ? resolve() : reject(error)))
+  })
+}
