@@ -1,8 +1,11 @@
 /** The features, and what a cell of the table can say. */
+
 import type { ClusterOptions, TestCluster } from '../end-to-end/testkit.ts'
 import type { Allowance } from './base/findings.ts'
 import type { ClusterEvent, Question } from './base/parts.ts'
 import { appends } from './programs/appends.ts'
+import { compaction } from './programs/compaction.ts'
+import { erasing } from './programs/erasing.ts'
 import { flows } from './programs/flows.ts'
 import { groups } from './programs/groups.ts'
 import { ids } from './programs/ids.ts'
@@ -13,7 +16,20 @@ import { schedules } from './programs/schedules.ts'
 import { streams } from './programs/streams.ts'
 import { tokens } from './programs/tokens.ts'
 
-export const FEATURES = { appends, ids, groups, kafka, schedules, results, flows, keys, streams, tokens }
+export const FEATURES = {
+  appends,
+  ids,
+  groups,
+  kafka,
+  schedules,
+  results,
+  flows,
+  keys,
+  streams,
+  tokens,
+  compaction,
+  erasing,
+}
 
 export type FeatureName = keyof typeof FEATURES
 

@@ -12,7 +12,7 @@ import { smallHeap } from './events/memory.ts'
 import { anotherReads, otherWayIn, standsStill } from './events/neighbours.ts'
 import { fromSnapshot, nodeBehind, nodeRemoved } from './events/replicas.ts'
 import { allKilled, leaderChanges, nodeStaysDown, orderlyStop } from './events/restarts.ts'
-import { madeAgain, morePartitions, movedBack, recordsRemoved } from './events/topics.ts'
+import { compacted, keyErased, madeAgain, morePartitions, movedBack, recordsRemoved } from './events/topics.ts'
 import { EARLIER_IS_MISSING, startEarlierCluster, upgrade } from './events/upgrade.ts'
 import * as jobs from './questions/jobs.ts'
 import * as keys from './questions/keys.ts'
@@ -23,6 +23,7 @@ const WORKER_DELETED: readonly Allowance[] = [...DELETED, 'GROUP_DELETED', 'RECO
 
 const NO_GROUP = 'its program has no consumer group'
 const HAS_KEYS = 'a topic with keys gets no more partitions'
+const NEEDS_KEYS = 'a topic that has got more partitions cannot have keys'
 
 /** When old records are removed. A job that is removed counts as ended, so its flow may end before it is handled. */
 const REMOVAL: Row['cells'] = {
@@ -36,6 +37,8 @@ const REMOVAL: Row['cells'] = {
   keys: runs('lost'),
   streams: runs('lost', 'missing', 'STREAM_GONE', 'UNKNOWN_STREAM'),
   tokens: runs('lost'),
+  compaction: runs('lost'),
+  erasing: runs('lost'),
 }
 
 /** When the cluster goes back to an earlier moment. */
@@ -50,6 +53,8 @@ const ROLLBACK: Row['cells'] = {
   keys: runs('lost', 'PRODUCER_UNKNOWN'),
   streams: runs('lost', 'missing', 'UNKNOWN_STREAM'),
   tokens: runs('lost', 'PRODUCER_UNKNOWN'),
+  compaction: runs('lost', 'PRODUCER_UNKNOWN'),
+  erasing: runs('lost', 'PRODUCER_UNKNOWN'),
 }
 
 /** When nodes end and come back. */
@@ -64,6 +69,8 @@ const OUTAGE: Row['cells'] = {
   keys: runs(),
   streams: runs(),
   tokens: runs(),
+  compaction: runs(),
+  erasing: runs(),
 }
 
 export const TABLE: Readonly<Record<string, Row>> = {
@@ -81,6 +88,8 @@ export const TABLE: Readonly<Record<string, Row>> = {
       keys: cannotOccur(HAS_KEYS, keys.refusesPartitions('accounts')),
       streams: cannotOccur(HAS_KEYS, keys.refusesPartitions('chats')),
       tokens: runs(),
+      compaction: cannotOccur(HAS_KEYS, keys.refusesPartitions('compacted')),
+      erasing: cannotOccur(HAS_KEYS, keys.refusesPartitions('people')),
     },
   },
   'the topic is deleted and made again': {
@@ -96,6 +105,8 @@ export const TABLE: Readonly<Record<string, Row>> = {
       keys: runs(...DELETED),
       streams: asks(keys.oldWriterIsRefused, ...DELETED, 'missing', 'UNKNOWN_STREAM'),
       tokens: runs(...DELETED),
+      compaction: runs(...DELETED),
+      erasing: runs(...DELETED),
     },
   },
   'a group is moved back': {
@@ -112,6 +123,23 @@ export const TABLE: Readonly<Record<string, Row>> = {
       keys: cannotOccur(NO_GROUP),
       streams: cannotOccur(NO_GROUP),
       tokens: cannotOccur(NO_GROUP),
+      compaction: cannotOccur(NO_GROUP),
+      erasing: cannotOccur(NO_GROUP),
+    },
+  },
+  'another key is erased': { event: keyErased, notDrawn: NEEDS_KEYS, cells: OUTAGE },
+  'the topic is compacted': {
+    event: compacted,
+    notDrawn: NEEDS_KEYS,
+    // Streams are never compacted, and the last three programs give each record a key of its own.
+    cells: {
+      ...REMOVAL,
+      appends: runs('lost'),
+      kafka: runs('lost'),
+      streams: runs(),
+      tokens: runs(),
+      compaction: runs(),
+      erasing: runs(),
     },
   },
   'the leader changes again and again': { event: leaderChanges, cells: OUTAGE },
@@ -155,11 +183,18 @@ export const TABLE: Readonly<Record<string, Row>> = {
       keys: asks(keys.newerKeysAreFound, 'lost'),
       streams: runs('lost'),
       tokens: runs('lost'),
+      compaction: runs('lost'),
+      erasing: runs('lost'),
     },
   },
   'the disk is at its reserve': {
     event: diskAtReserve,
-    cells: { ...OUTAGE, appends: asks(records.appendsAreRefusedAndTrimsWork), groups: asks(jobs.workersEmptyTheQueue) },
+    cells: {
+      ...OUTAGE,
+      appends: asks(records.appendsAreRefusedAndTrimsWork),
+      groups: asks(jobs.workersEmptyTheQueue),
+      erasing: asks(keys.erasingGoesOn),
+    },
   },
   'a small heap is full': { event: smallHeap, notDrawn: 'the nodes keep their small heap', cells: OUTAGE },
   'one key, group or target stands still': {
@@ -181,6 +216,8 @@ export const TABLE: Readonly<Record<string, Row>> = {
       keys: asks(keys.conditionSeesOtherPartitions),
       streams: asks(keys.closedStreamRefusesHttp),
       tokens: asks(records.everyWayNeedsThePermission),
+      compaction: runs(),
+      erasing: asks(keys.erasingNeedsItsPermission),
     },
   },
   'another feature reads what this one writes': {
@@ -197,6 +234,10 @@ export const TABLE: Readonly<Record<string, Row>> = {
     notDrawn: 'it needs nodes of an earlier version',
     startCluster: startEarlierCluster,
     lacks: EARLIER_IS_MISSING,
-    cells: OUTAGE,
+    cells: {
+      ...OUTAGE,
+      compaction: asks(keys.compactionWaitsForTheUpgrade),
+      erasing: asks(keys.erasingWaitsForTheUpgrade),
+    },
   },
 }

@@ -79,7 +79,8 @@ export class Program {
     this.groups.push([topic.name, group])
     const onFailure = (error: unknown): void => this.noteError(error, Date.now())
     const options = { group, backoffMinMs: 100, backoffMaxMs: 500 }
-    this.keepRunning(() => topic.consume(options).run(handler, { concurrency: 8, onFailure }).finished)
+    const handleValue: typeof handler = (record, ...rest) => (record.isTombstone ? undefined : handler(record, ...rest))
+    this.keepRunning(() => topic.consume(options).run(handleValue, { concurrency: 8, onFailure }).finished)
   }
 
   /** Makes a call that writes the value of this name, and notes the answer in the ledger. */

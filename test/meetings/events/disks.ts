@@ -76,7 +76,7 @@ async function trimDamaged(stage: Stage, topic: string): Promise<void> {
 
 function damage(dataDir: string, names: readonly string[]): void {
   const undamaged = new Set(names)
-  for (const file of globSync(join(dataDir, 'log/groups/**')).filter(path => statSync(path).isFile())) {
+  for (const file of globSync(join(dataDir, '{log/groups,kept}/**')).filter(path => statSync(path).isFile())) {
     // Every copy, since schedules and results are in a log twice.
     const bytes = readFileSync(file, 'latin1')
     const found = names.filter(name => bytes.includes(`<${name}>`))

@@ -32,7 +32,7 @@ export const anotherReads: ClusterEvent = async (stage, programs) => {
     const seen = new Set<string>()
     const worker = topicOf(stage.client, topic)
       .consume({ group: 'audit' })
-      .run(({ value }) => void seen.add(value.name), { concurrency: 8 })
+      .run(record => void (record.isTombstone || seen.add(record.value.name)), { concurrency: 8 })
     const stored = await until(`a record in ${topic}`, async () => {
       const names = await readNames(stage.client, topic)
       return names.length > 0 && names

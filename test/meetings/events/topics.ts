@@ -1,10 +1,14 @@
 /** Events that change the topics and groups of the programs. */
+
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { TopicDescription } from '@millrace/client'
+import { json, nullable } from '@millrace/client'
 import type { Span } from '../base/findings.ts'
 import type { ClusterEvent } from '../base/parts.ts'
 import { type Stage, until } from '../base/stage.ts'
 
 const RETENTION_MS = 3_000
+const POLL_MS = 1_000
 
 /** Every record that exists is trimmed away by hand, and then retention removes newer ones. */
 export const recordsRemoved: ClusterEvent = async (stage, programs) => {
@@ -60,6 +64,35 @@ export const madeAgain: ClusterEvent = async (stage, programs) => {
   await Promise.all([...stage.topics.keys()].map(name => stage.client.topics.delete(name)))
   await Promise.all([...stage.topics].map(([name, config]) => stage.client.topics.create(name, config)))
   await programs.progress(1)
+  return { fromMs: 0, toMs: Date.now() }
+}
+
+/** A stranger's key is erased in every partition, which moves all other records into kept files. Then their leaders change. */
+export const keyErased: ClusterEvent = async (stage, programs) => {
+  const eraseIn = async ({ name, partitions }: TopicDescription): Promise<void> => {
+    const topic = stage.client.topic(name, { value: nullable(json()) })
+    await stage.client.topics.alter(name, { keys: true })
+    await topic.appendMany(partitions.map(({ partition }) => ({ partition, key: 'stranger', value: null })))
+    await topic.erase('stranger', { now: true })
+    await until(`the purge of ${name}`, async () => {
+      await sleep(POLL_MS)
+      const { pending } = await topic.erasure('stranger')
+      if (pending.length > 0) throw new Error(JSON.stringify(pending))
+      return true
+    })
+  }
+  await Promise.all((await describeTopics(stage)).map(eraseIn))
+  await stage.victim.crash()
+  await programs.progress(1)
+  await stage.victim.restart()
+}
+
+/** All topics are compacted for a while. The erasure ends their open segments, so that folds take all of their records. */
+export const compacted: ClusterEvent = async (stage, programs) => {
+  const names = (await describeTopics(stage)).flatMap(({ name, config }) => (config.keep === 'latest' ? [] : name))
+  await Promise.all(names.map(name => stage.client.topics.alter(name, { keys: true, keep: 'latest' })))
+  await keyErased(stage, programs)
+  await Promise.all(names.map(name => stage.client.topics.alter(name, { keep: 'all' })))
   return { fromMs: 0, toMs: Date.now() }
 }
 

@@ -10,7 +10,7 @@ import {
 import type { ClusterEvent } from '../base/parts.ts'
 import { until } from '../base/stage.ts'
 
-/** It has all features, at feature level 13. */
+/** It has all features but compaction and erasing, at feature level 13. */
 const EARLIER = '81f12d35'
 
 export const EARLIER_IS_MISSING = hasCommit(EARLIER) ? undefined : `commit ${EARLIER}`
@@ -24,6 +24,10 @@ class EarlierCluster extends TestCluster {
 
 export function runsEarlierVersion(cluster: TestCluster, node: number): boolean {
   return cluster instanceof EarlierCluster && node > cluster.lastUpgraded
+}
+
+export function isUpgraded(cluster: TestCluster): boolean {
+  return !runsEarlierVersion(cluster, cluster.nodes.length)
 }
 
 export async function startEarlierCluster(options: ClusterOptions): Promise<TestCluster> {
@@ -54,5 +58,6 @@ export const upgrade: ClusterEvent = async ({ cluster }, programs) => {
     cluster.lastUpgraded = at + 1
     await cluster.nodes[at]!.restart()
     await programs.progress()
+    if (at === 0) await programs.ask()
   }
 }

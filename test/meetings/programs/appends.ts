@@ -1,8 +1,9 @@
 /** Appends by the SDK and over HTTP, a live reader, and reads over HTTP that must have what was acknowledged before them. */
+
 import { Deliveries } from '../base/deliveries.ts'
 import { finding } from '../base/findings.ts'
 import type { Feature } from '../base/program.ts'
-import { named, type Place, type Value } from '../base/records.ts'
+import { hasValue, named, type Place, type Value } from '../base/records.ts'
 
 const RECORDS = '/v1/topics/appends/records'
 
@@ -21,8 +22,8 @@ export const appends: Feature = async program => {
     const name = ledger.acknowledged().findLast(name => name.startsWith('sdk'))
     if (name === undefined) return
     const from = new Date(ledger.spanOf(name).fromMs - 1_000).toISOString()
-    const read = await stage.http<{ value: Value }>(node, `${RECORDS}?from=${from}`, { signal })
-    if (!read.some(({ value }) => value.name === name))
+    const read = await stage.http<{ value?: Value }>(node, `${RECORDS}?from=${from}`, { signal })
+    if (!read.some(({ value }) => value?.name === name))
       program.findings.push(finding('lost', `a read at node ${node} lacks ${name}`, ledger.spanOf(name)))
   })
 
@@ -31,7 +32,7 @@ export const appends: Feature = async program => {
   program.keepRunning(async () => {
     reader = new Deliveries()
     for await (const { records } of topic.read({ from: 'earliest', live: true }))
-      for (const record of records) reader.note(record)
+      for (const record of [...records].filter(hasValue)) reader.note(record)
   })
 
   return async () => {

@@ -53,6 +53,7 @@ export const kafka: Feature = async program => {
     await consumer.run({
       autoCommit: false,
       async eachMessage({ partition, message }) {
+        if (message.value === null) return
         const { name }: Value = JSON.parse(String(message.value))
         const [fromMs, commit] = [Date.now(), committed.get(name)]
         positionTimes.set(partition, fromMs)

@@ -1,7 +1,9 @@
 /** Questions about keys and streams. */
+
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
-import { defaultPartitioner } from '@millrace/client'
+import { connect, defaultPartitioner } from '@millrace/client'
+import { tokenOf } from '../base/identities.ts'
 import type { Question } from '../base/parts.ts'
 import { named, topicOf } from '../base/records.ts'
 import { until } from '../base/stage.ts'
@@ -67,6 +69,42 @@ export const closedStreamRefusesHttp: Question = async stage => {
     async during() {
       const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '"late"' }
       assert.equal((await stage.cluster.fetch('/v1/streams/ended/chat', request)).status, 409)
+    },
+  }
+}
+
+/** Other errors pass when the restarted node has found the leaders. */
+function untilRefused(call: () => Promise<unknown>): Promise<unknown> {
+  return until('the refusal', () => assert.rejects(call, { code: 'UNSUPPORTED', message: /upgrade/ }).then(() => true))
+}
+
+/** The first node runs this version, and the others an earlier one. */
+export const erasingWaitsForTheUpgrade: Question = async stage => ({
+  async during() {
+    await untilRefused(() => stage.http(1, '/v1/topics/people/erase?key=k', { method: 'POST' }))
+    await using client = connect(stage.cluster.urls[2]!, stage.cluster.access)
+    await untilRefused(() => topicOf(client, 'people').erase('k'))
+  },
+})
+
+export const compactionWaitsForTheUpgrade: Question = async stage => ({
+  during: async () => void (await untilRefused(() => stage.client.topics.alter('compacted', { keep: 'latest' }))),
+})
+
+export const erasingNeedsItsPermission: Question = async stage => ({
+  async during() {
+    const request = { method: 'POST', token: tokenOf('shop') }
+    assert.equal(await codeOf(stage.http(1, '/v1/topics/guarded/erase?key=k', request)), 'PERMISSION_DENIED')
+  },
+})
+
+export const erasingGoesOn: Question = async stage => {
+  const topic = await newTopic(stage, 'erased-when-full', { keys: true })
+  await topic.append({ key: 'k', value: named('erased') })
+  return {
+    async during() {
+      await until('the erasure', () => topic.erase('k').then(() => true))
+      assert.equal((await topic.latest('k'))?.isTombstone, true)
     },
   }
 }
