@@ -52,6 +52,7 @@ test('every measure is zero on an empty node, and grows when its feature is used
 
   await node.call('POST', '', { name: 'chats', partitions: 1, keys: true })
   await context.features.streams.create(await context.features.streams.find('chats', 'a'), {})
+  await node.call('POST', '/chats/erase?key=b')
   await node.call('POST', '/reports/records?id=empty&after=orders/work:0', 'report')
   await node.call('POST', '/reports/records?id=cancelled&after=orders/work:1', 'report')
   await context.call(FlowService.method.endFlow, { topic: 'reports', id: 'cancelled', cancelJobs: true })
