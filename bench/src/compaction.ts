@@ -1,6 +1,4 @@
 /** Appends changes of many keys at a fixed rate, without compaction and then with it, and compares latency and disk space. */
-import { readdir, stat } from 'node:fs/promises'
-import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { Histogram } from '@millrace/cli/bench'
@@ -10,6 +8,7 @@ import { builtCli } from './built-program.ts'
 import { mebibytes } from './catch-up/promises.ts'
 import { describeMachine } from './peers/report.ts'
 import { grouped } from './statistics.ts'
+import { storedBytes } from './stored-files.ts'
 import { untilInterrupted } from './until-interrupted.ts'
 
 const TOPIC = 'state'
@@ -118,13 +117,6 @@ async function readBack(topic: Topic<string>, { keys, changes }: Load): Promise<
   }
   if (current.size !== keys) throw new Error(`only ${current.size} of ${keys} keys have their newest value`)
   print(`  read back: ${grouped(count)} records in ${((performance.now() - startMs) / 1_000).toFixed(1)} s`)
-}
-
-/** Leaves out trash and journal, and files that are deleted meanwhile. */
-async function storedBytes(dataDir: string): Promise<number> {
-  const names = (await readdir(dataDir, { recursive: true })).filter(name => /^(kept|keys|log.groups)/.test(name))
-  const files = await Promise.allSettled(names.map(name => stat(join(dataDir, name))))
-  return files.reduce((sum, file) => sum + (file.status === 'fulfilled' ? file.value.size : 0), 0)
 }
 
 function keyOf(number: number): string {

@@ -1,7 +1,8 @@
 /** kcat, the command line of librdkafka, copies files through a topic. */
-import { spawn } from 'node:child_process'
+import { execFile, spawn } from 'node:child_process'
 import { createReadStream, createWriteStream } from 'node:fs'
 import { pipeline } from 'node:stream/promises'
+import { promisify } from 'node:util'
 
 export const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
 
@@ -20,6 +21,17 @@ export async function appendLines(
 /** Writes the records of partition 0 to a file, a line each. */
 export async function readLines(brokers: readonly string[], topic: string, file: string): Promise<void> {
   await run(brokers, ['-C', '-t', topic, '-p', '0', '-o', 'beginning', '-e', '-q'], file)
+}
+
+/** Offset, time, key, length of the value and headers of each record in partition 0. */
+export async function listRecords(
+  brokers: readonly string[],
+  topic: string,
+  offset: number,
+): Promise<readonly string[]> {
+  const args = ['-C', '-t', topic, '-p', '0', '-o', String(offset), '-e', '-q', '-f', '%o %T %k %S %h\n']
+  const { stdout } = await promisify(execFile)('kcat', ['-b', brokers.join(), ...args])
+  return stdout.split('\n').slice(0, -1)
 }
 
 async function run(brokers: readonly string[], args: readonly string[], output?: string): Promise<void> {

@@ -8,9 +8,11 @@ import { homedir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { sleep } from '@millrace/record/real-timers'
 import type { NotRun } from '../../bench/src/peers/cluster.ts'
+import { onPath } from '../../bench/src/peers/server-process.ts'
 import { startKafkaCluster } from '../../bench/src/peers/servers/kafka.ts'
 import { startCluster, type TestCluster, temporaryFolder } from '../../packages/testkit/src/index.ts'
 import { scriptArguments } from '../script-arguments.ts'
+import { SEGMENT_BYTES } from './comparison/compacted-reads.ts'
 import { answersOf, compare, type Shared } from './comparison/compare.ts'
 import type { Answers } from './comparison/conversation.ts'
 import { connectJars } from './connect/connect-jars.ts'
@@ -21,6 +23,7 @@ import { restartUnderThreeServices } from './restarts.ts'
 const SHARED = resolve(process.env.SHARED ?? '../shared')
 const PEERS = process.env.PEERS_HOME ?? join(homedir(), '.peers')
 const FRANZ_GO = { module: 'github.com/twmb/franz-go', version: 'v1.22.4' }
+const SMALL_SEGMENTS = { 'storage.segmentBytesMax': SEGMENT_BYTES }
 
 interface Result {
   readonly passed: number
@@ -150,15 +153,15 @@ async function restarts(cluster: TestCluster): Promise<Result> {
 }
 
 /** Its nodes create no topics automatically: Connect has to. */
-async function connect(): Promise<Result | NotRun> {
+async function connect(churnMinutes: number): Promise<Result | NotRun> {
   const jars = connectJars()
   if (typeof jars !== 'string') return jars
   await using cluster = await startCluster({
     kafka: true,
     secure: false,
-    settings: { 'kafka.autoCreateTopics': false },
+    settings: { 'kafka.autoCreateTopics': false, ...SMALL_SEGMENTS },
   })
-  return resultOf(await copyFileWithConnect(cluster, jars))
+  return resultOf(await copyFileWithConnect(cluster, jars, churnMinutes))
 }
 
 function resultOf(problems: readonly string[]): Result {
@@ -168,10 +171,11 @@ function resultOf(problems: readonly string[]): Result {
 
 /** @returns why it cannot run here, if that is so */
 async function comparison(): Promise<Result | NotRun> {
+  if (!onPath('kcat')) return { notRun: 'no kcat on PATH' }
   const shared = { nowMs: Date.now(), kafkaDefaults: new Map<string, string>() }
   const ofKafka = await answersOfKafka(shared)
   if ('notRun' in ofKafka) return ofKafka
-  await using cluster = await startCluster({ nodes: 1, kafka: true, secure: false })
+  await using cluster = await startCluster({ nodes: 1, kafka: true, secure: false, settings: SMALL_SEGMENTS })
   const { passed, equal, problems } = compare(ofKafka, await answersOf(cluster.kafka[0]!, shared))
   for (const problem of problems) process.stdout.write(`FAILED ${problem}\n`)
   process.stdout.write(`${ofKafka.size} requests: ${equal} answers are equal, ${passed - equal} differ as intended\n`)
@@ -204,7 +208,8 @@ const JUDGES: Readonly<Record<string, () => Promise<Result | NotRun>>> = {
   kcat: onThreeNodes(kcat),
   java: onThreeNodes(java),
   restarts: onThreeNodes(restarts),
-  connect,
+  connect: () => connect(1),
+  'connect-long': () => connect(30),
 }
 
 const names = scriptArguments.length > 0 ? scriptArguments : Object.keys(JUDGES)

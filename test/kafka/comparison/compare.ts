@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { APIS } from '../../../packages/kafka/src/index.ts'
 import { askAboutCluster } from './cluster-requests.ts'
+import { askForCompactedRecords } from './compacted-reads.ts'
 import { askAboutCompaction } from './compaction-requests.ts'
 import { type Answers, Conversation } from './conversation.ts'
 import { askAboutGroups } from './group-requests.ts'
@@ -35,6 +36,7 @@ export async function answersOf(address: string, { nowMs, kafkaDefaults }: Share
   await askAboutCompaction(server, nowMs)
   await askAboutGroups(server)
   await askAboutPositions(server)
+  await askForCompactedRecords(server, nowMs)
   return server.answers
 }
 

@@ -21,7 +21,7 @@ export type Answers = ReadonlyMap<string, unknown>
 
 export class Conversation implements Disposable {
   readonly answers = new Map<string, unknown>()
-  readonly #address: string
+  readonly address: string
   readonly #sockets: Socket[] = []
   readonly #normaliser = new Normaliser()
   #client: ProtocolClient | undefined
@@ -29,7 +29,7 @@ export class Conversation implements Disposable {
 
   /** @param address `host:port` of a cluster's only node */
   constructor(address: string) {
-    this.#address = address
+    this.address = address
   }
 
   /** For requests whose answers are not compared. */
@@ -40,7 +40,7 @@ export class Conversation implements Disposable {
 
   /** For a request that waits, while others are sent. */
   newClient(): ProtocolClient {
-    const [host, port] = this.#address.split(':')
+    const [host, port] = this.address.split(':')
     const socket = connect(Number(port), host).setTimeout(WAIT_MS, () => socket.destroy())
     this.#sockets.push(socket)
     return new ProtocolClient(socket)
@@ -70,13 +70,13 @@ export class Conversation implements Disposable {
   async until(what: string, holds: () => Promise<boolean>): Promise<void> {
     const untilMs = performance.now() + WAIT_MS
     while (!(await holds())) {
-      if (performance.now() > untilMs) throw new Error(`${this.#address}: waited in vain until ${what}`)
+      if (performance.now() > untilMs) throw new Error(`${this.address}: waited in vain until ${what}`)
       await sleep(POLL_MS)
     }
   }
 
   untilListening(): Promise<void> {
-    const [host, port] = this.#address.split(':')
+    const [host, port] = this.address.split(':')
     return this.until('it listens', async () => {
       const socket = connect(Number(port), host)
       const [outcome] = await Promise.allSettled([once(socket, 'connect')])

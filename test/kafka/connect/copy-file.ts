@@ -1,13 +1,16 @@
 /**
  * Two workers of Kafka Connect copy a growing file through a topic into another file, while every node is restarted. Each line
- * has to arrive, in order; Connect may repeat lines. Then the workers are restarted, and have to go on exactly where they were.
+ * has to arrive, in order; Connect may repeat lines. Then the workers are restarted, and have to go on exactly where they were,
+ * with the configurations that compaction has left.
  */
 import { appendFileSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { devNull } from 'node:os'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type { Client } from '@millrace/client'
 import { clearInterval, setInterval } from '@millrace/record/real-timers'
 import { freePorts, type TestCluster, temporaryFolder, waitFor } from '../../../packages/testkit/src/index.ts'
+import { churn } from './churn.ts'
 import { ConnectWorker, OWN_TOPICS } from './connect-worker.ts'
 
 const TOPIC = 'lines'
@@ -46,7 +49,11 @@ class Files {
 }
 
 /** @returns what is wrong, a line each */
-export async function copyFileWithConnect(cluster: TestCluster, jars: string): Promise<readonly string[]> {
+export async function copyFileWithConnect(
+  cluster: TestCluster,
+  jars: string,
+  churnMinutes: number,
+): Promise<readonly string[]> {
   using folder = temporaryFolder('connect')
   await using client = cluster.connect()
   const files = new Files(folder.path)
@@ -58,6 +65,11 @@ export async function copyFileWithConnect(cluster: TestCluster, jars: string): P
     problems.push(...(await ownTopicProblems(client)))
     files.writeLines()
     await addConnectors(workers[0]!, cluster, files)
+    await churn(cluster, churnMinutes, padding => {
+      files.writeLines()
+      const settings = { 'connector.class': 'FileStreamSink', file: devNull, topics: TOPIC, padding }
+      return putConnector(workers[0]!, 'changing', settings)
+    })
     await restartNodes(cluster, files)
     problems.push(...orderProblems(files.copied))
     problems.push(...(await restartWorkers(workers, client, files)))
@@ -92,10 +104,12 @@ async function ownTopicProblems(client: Client): Promise<readonly string[]> {
   return problems
 }
 
+function putConnector(worker: ConnectWorker, name: string, settings: object): Promise<unknown> {
+  return until(`the connector ${name}`, () => worker.call(`/connectors/${name}/config`, settings))
+}
+
 async function addConnectors(worker: ConnectWorker, cluster: TestCluster, files: Files): Promise<void> {
-  const add = (name: string, settings: object) =>
-    until(`the connector ${name}`, () => worker.call(`/connectors/${name}/config`, settings))
-  await add('source', {
+  await putConnector(worker, 'source', {
     'connector.class': 'FileStreamSource',
     file: files.source,
     topic: TOPIC,
@@ -103,7 +117,7 @@ async function addConnectors(worker: ConnectWorker, cluster: TestCluster, files:
     'topic.creation.default.replication.factor': -1,
   })
   await until(`the topic ${TOPIC}`, () => cluster.leaders(TOPIC))
-  await add('sink', { 'connector.class': 'FileStreamSink', file: files.sink, topics: TOPIC })
+  await putConnector(worker, 'sink', { 'connector.class': 'FileStreamSink', file: files.sink, topics: TOPIC })
   await files.untilCopied()
 }
 
@@ -160,7 +174,7 @@ async function restartWorkers(
   const lines = files.copied.slice(copiedBefore)
   const expected = Array.from({ length: LINES_AT_A_TIME }, (_, at) => first + at)
   return [
-    ...(connectors === 'sink,source' ? [] : [`a restarted worker has the connectors "${connectors}"`]),
+    ...(connectors === 'changing,sink,source' ? [] : [`a restarted worker has the connectors "${connectors}"`]),
     ...(isDeepStrictEqual(lines, expected)
       ? []
       : [`a restarted worker has copied ${lines.length} lines from ${lines[0]} on, not only those from ${first} on`]),
