@@ -3,6 +3,7 @@ import { setFlagsFromString } from 'node:v8'
 import { benchCatchUp } from './catch-up.ts'
 import { benchCompaction } from './compaction.ts'
 import { benchCounts } from './counts.ts'
+import { benchErasure } from './erasure.ts'
 import { benchFailover } from './failover.ts'
 import { benchKeys } from './keys.ts'
 import { benchMembership } from './membership.ts'
@@ -62,6 +63,11 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
         what: 'disk space and latency of a million changing keys, with and without compaction (70 min; --changes N, --quick)',
         options: ['--changes', '--quick'],
         run: benchCompaction,
+      },
+      '--erase': {
+        what: 'time, disk space and rewritten files when two keys of a 10 GB partition are erased (10 min; --quick)',
+        options: ['--quick'],
+        run: benchErasure,
       },
       '--resources': {
         what: 'time to the first append, processor and memory when idle (5 min; --quick)',
