@@ -204,15 +204,19 @@ test('erasing a stream ends its readers and its lease, and frees its name', LONG
 })
 
 test('the status names a copy that a trim has left in a segment', LONG, async () => {
-  await client.appendAll([topic('jobs').record(ofBob()), topic().record({ key: 'cy', value: randomBytes(10) })])
-  await topic().erase('cy')
-  const { offset } = await topic('jobs').append(ofBob())
-  await millrace('topics', 'trim', 'jobs', '--partition', '0', '--before', `${offset + 1}`, '--force')
+  for (const name of ['sender', 'target']) await client.topics.create(name, { partitions: 1, keys: true })
+  await client.appendAll([
+    topic('sender').record(ofBob()),
+    topic('target').record({ key: 'cy', value: randomBytes(10) }),
+  ])
+  await topic('target').erase('cy', { now: true })
+  const { offset } = await topic('sender').append(ofBob())
+  await millrace('topics', 'trim', 'sender', '--partition', '0', '--before', `${offset + 1}`, '--force')
   await expect
-    .poll(async () => (await client.topics.describe('jobs')).partitions[0]!.logStartOffset, WAIT)
+    .poll(async () => (await client.topics.describe('sender')).partitions[0]!.logStartOffset, WAIT)
     .toBe(offset + 1)
-  await purged('shop', 'cy')
-  expect((await topic().erasure('cy')).copies).toEqual(['jobs'])
+  await purged('target', 'cy')
+  expect((await topic('target').erasure('cy')).copies).toEqual(['sender'])
 })
 
 test('deleting a topic before its purge leaves nothing in the state store', LONG, async () => {
