@@ -40,9 +40,9 @@ export function violationsIn(verdicts: Verdicts): string[] {
 }
 
 /** Runs one row of the table, with its questions, on a new cluster. */
-export async function meet(row: Row): Promise<Verdicts> {
+export async function meet(row: Row, features: readonly FeatureName[] = FEATURE_NAMES): Promise<Verdicts> {
   await using cluster = await (row.startCluster ?? startCluster)(CLUSTER)
-  await using meeting = await Meeting.start(cluster)
+  await using meeting = await Meeting.start(cluster, features)
   await meeting.undergo(row, true)
   return await meeting.judge()
 }
@@ -55,14 +55,14 @@ export class Meeting implements AsyncDisposable {
     this.stage = stage
   }
 
-  static async start(cluster: TestCluster): Promise<Meeting> {
+  static async start(cluster: TestCluster, features: readonly FeatureName[] = FEATURE_NAMES): Promise<Meeting> {
     await using onFailure = new AsyncDisposableStack()
     const meeting = onFailure.use(new Meeting(new Stage(cluster)))
     const start = async (feature: FeatureName): Promise<void> => {
       const program = new Program(meeting.stage)
       meeting.#running.push({ feature, program, check: await FEATURES[feature](program), excuses: [], violations: [] })
     }
-    await Promise.all(FEATURE_NAMES.map(start))
+    await Promise.all(features.map(start))
     await meeting.#progress(ROUNDS)
     onFailure.move()
     return meeting

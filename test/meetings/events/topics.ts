@@ -1,8 +1,7 @@
 /** Events that change the topics and groups of the programs. */
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { TopicDescription } from '@millrace/client'
-import { json, nullable } from '@millrace/client'
+import { json, nullable, type TopicDescription } from '@millrace/client'
 import type { Span } from '../base/findings.ts'
 import type { ClusterEvent } from '../base/parts.ts'
 import { type Stage, until } from '../base/stage.ts'
