@@ -211,11 +211,15 @@ test('the status names a copy that a trim has left in a segment', LONG, async ()
   ])
   await topic('target').erase('cy', { now: true })
   const { offset } = await topic('sender').append(ofBob())
-  await millrace('topics', 'trim', 'sender', '--partition', '0', '--before', `${offset + 1}`, '--force')
-  await expect
-    .poll(async () => (await client.topics.describe('sender')).partitions[0]!.logStartOffset, WAIT)
-    .toBe(offset + 1)
   await purged('target', 'cy')
+  const trimmed = async ({ layout }: TestCluster['nodes'][number]) => {
+    const page = await (await fetch(`${layout.adminUrl}/metrics`)).text()
+    return Number(/^millrace_trimmed_records_total\S* (\d+)$/m.exec(page)![1])
+  }
+  const before = await Promise.all(cluster.nodes.map(trimmed))
+  await millrace('topics', 'trim', 'sender', '--partition', '0', '--before', `${offset + 1}`, '--force')
+  for (const [i, node] of cluster.nodes.entries())
+    await expect.poll(() => trimmed(node), WAIT).toBeGreaterThan(before[i]! + offset)
   expect((await topic('target').erasure('cy')).copies).toEqual(['sender'])
 })
 

@@ -16,7 +16,7 @@ import type { HoleRepair } from './hole-repair.ts'
 /** Of one read. */
 const ATTEMPTS_MAX = 16
 
-export class RepairedLog implements GroupLog {
+export class RepairedLog implements Required<GroupLog> {
   readonly #log: GroupLog
   readonly #repair: HoleRepair
 
@@ -35,6 +35,10 @@ export class RepairedLog implements GroupLog {
 
   get base(): BaseRecord {
     return this.#log.base
+  }
+
+  get storedBase(): LogPosition | undefined {
+    return this.#log.storedBase
   }
 
   get end(): LogPosition {
