@@ -15,7 +15,7 @@ import { BIRTH_INDEX } from '../group/initial-record.ts'
 import type { MachineSnapshots } from '../group/machine-snapshots.ts'
 import type { AppliedPosition } from '../group/state-machine.ts'
 import type { IncomingSnapshot, SnapshotAnswer, SnapshotOffer } from '../peers/snapshot-calls.ts'
-import { ConfigurationTrail, type DatedConfiguration } from '../snapshots/configuration-trail.ts'
+import { ConfigurationTrail, configurationAt, type DatedConfiguration } from '../snapshots/configuration-trail.ts'
 import { baseAt, LogTrimmer } from '../snapshots/log-trimmer.ts'
 import { contentOf, snapshotId, writeSnapshot } from '../snapshots/snapshot-content.ts'
 import { isInitial, SnapshotReceiver } from '../snapshots/snapshot-receiver.ts'
@@ -43,7 +43,7 @@ export class GroupSnapshots {
     this.#machine = machine
     this.#trail = new ConfigurationTrail({
       baseIndex: log.base.index,
-      base: datedAt(log.base),
+      base: configurationAt(log.base),
       newest: { index: opening.configurationIndex, configuration: opening.configuration },
       applied: opening.initial.applied,
     })
@@ -179,7 +179,7 @@ export class GroupSnapshots {
       throw error
     }
     if (this.#replica.halted !== undefined) return
-    const { configuration, index } = datedAt(log.base)
+    const { configuration, index } = configurationAt(log.base)
     this.#replica.stateReplaced(configuration, index)
   }
 
@@ -204,7 +204,7 @@ export class GroupSnapshots {
     const { log, services } = this.#replica
     const { contentBytes: _bytes, contentChecksum: _checksum, ...head } = info
     await log.reset({ ...head, voidBelow: 0 })
-    this.#trail.restart(info.index, datedAt(info))
+    this.#trail.restart(info.index, configurationAt(info))
     for (const index of this.#delivered.keys()) if (index <= info.index) this.#delivered.delete(index)
     services.snapshots.traffic.installed += 1
     this.#replica.report('info', `installed a snapshot at index ${info.index}`)
@@ -320,10 +320,6 @@ function initialReader({ group, base }: GroupLog): SnapshotReader {
     read: () => Promise.resolve(new Uint8Array(0)),
     close: () => Promise.resolve(),
   }
-}
-
-function datedAt(head: SnapshotHead): DatedConfiguration {
-  return { index: head.configurationIndex, configuration: decodeGroupConfiguration(head.configuration) }
 }
 
 function metaOf({ index, term, configuration, configurationIndex }: SnapshotHead): SnapshotMeta<EntryPayload> {

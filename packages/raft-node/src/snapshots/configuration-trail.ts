@@ -4,13 +4,19 @@
  * After a start, configurations between the log's base and the applied index are not read again, except the newest. The trail
  * does not guess across that gap.
  */
+import type { SnapshotHead } from '@millrace/log-store'
 import type { LogIndex } from '@millrace/raft-core'
+import { decodeGroupConfiguration } from '../group/configuration-codec.ts'
 import type { GroupConfiguration } from '../group/group-handle.ts'
 
 export interface DatedConfiguration {
   /** Index at which it took effect. */
   readonly index: LogIndex
   readonly configuration: GroupConfiguration
+}
+
+export function configurationAt(head: SnapshotHead): DatedConfiguration {
+  return { index: head.configurationIndex, configuration: decodeGroupConfiguration(head.configuration) }
 }
 
 export interface TrailStart {

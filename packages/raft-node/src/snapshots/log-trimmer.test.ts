@@ -1,7 +1,9 @@
 import type { GroupLog } from '@millrace/log-store'
 import { MemoryLogStore } from '@millrace/log-store/memory'
+import { FrameKind, sealFrame } from '@millrace/record'
 import { expect, test } from 'vitest'
-import { decodeGroupConfiguration } from '../group/configuration-codec.ts'
+import { decodeGroupConfiguration, encodeGroupConfiguration } from '../group/configuration-codec.ts'
+import { plainBody } from '../group/entry-frame.ts'
 import { ManualTimers } from '../testing/manual-timers.ts'
 import { framesAfter, INITIAL_RECORD } from '../testing/scripted-leader.ts'
 import { SNAPSHOT_GROUP } from '../testing/snapshot-cluster.ts'
@@ -20,7 +22,8 @@ interface Bench {
   readonly matches: Map<number, number>
 }
 
-async function bench(): Promise<Bench> {
+/** @param newest the configuration that recovery has found */
+async function bench(newest = { index: 1, configuration: CONFIGURATION }): Promise<Bench> {
   const store = new MemoryLogStore()
   const log = await store.create(SNAPSHOT_GROUP, { replicaId: replicaOn(1), base: INITIAL_RECORD })
   const frames = framesAfter(
@@ -30,7 +33,7 @@ async function bench(): Promise<Bench> {
   )
   await new Promise<void>(resolve => log.write({ frames, commit: 21 }, resolve))
   const dated = { index: 1, configuration: CONFIGURATION }
-  const trail = new ConfigurationTrail({ baseIndex: 1, base: dated, newest: dated, applied: 21 })
+  const trail = new ConfigurationTrail({ baseIndex: 1, base: dated, newest, applied: 21 })
   const timers = new ManualTimers()
   const told: number[] = []
   const trimmed = ({ index }: { index: number }): void => void told.push(index)
@@ -47,6 +50,29 @@ test('the base has the position of the log and the configuration in force', asyn
   const { base } = log
   expect(base).toMatchObject({ index: 15, term: 3, chain: frame!.header.chain, configurationIndex: 1 })
   expect([decodeGroupConfiguration(base.configuration), told]).toEqual([CONFIGURATION, [15]])
+})
+
+test('after a restart, a trim below the newest configuration reads the earlier ones from the log', async () => {
+  const { log, trimmer } = await bench({ index: 26, configuration: configurationOf([1]) })
+  for (const nodes of [[1, 2], [1]]) {
+    const { index, term, chain: previousChain, nextOffset: baseOffset, timestamp } = log.end
+    const body = plainBody(FrameKind.configuration, encodeGroupConfiguration(configurationOf(nodes)))
+    const place = { group: log.group, index: index + 1, term, previousChain, baseOffset, timestamp }
+    log.write({ frames: [sealFrame(body, place)], commit: index }, () => {})
+    await new Promise<void>(resolve =>
+      log.write({ frames: framesAfter(log.end, term, [1, 2, 3]), commit: index }, resolve),
+    )
+  }
+  for (const [index, configurationIndex, nodes] of [
+    [10, 1, [1, 2, 3]],
+    [23, 22, [1, 2]],
+    [25, 22, [1, 2]],
+    [27, 26, [1]],
+  ] as const) {
+    await trimmer.trimTo(index)
+    expect(log.base).toMatchObject({ index, configurationIndex })
+    expect(decodeGroupConfiguration(log.base.configuration)).toEqual(configurationOf(nodes))
+  }
 })
 
 test('the base never moves back, nor beyond the end of the log', async () => {

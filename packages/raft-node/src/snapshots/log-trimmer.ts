@@ -2,12 +2,12 @@
  * Trims the log of one replica: only entries that its state machine holds durably, and none that a follower still needs after
  * a snapshot that is being sent to it, or has just arrived.
  */
-import type { BaseRecord, GroupLog } from '@millrace/log-store'
+import { type BaseRecord, type GroupLog, LogDamaged } from '@millrace/log-store'
 import type { LogIndex, ReplicaId } from '@millrace/raft-core'
-import { nextOffsetAfter } from '@millrace/record'
+import { FrameKind, framePayload, nextOffsetAfter } from '@millrace/record'
 import type { Clock } from '../base/clock.ts'
-import { encodeGroupConfiguration } from '../group/configuration-codec.ts'
-import type { ConfigurationTrail } from './configuration-trail.ts'
+import { decodeGroupConfiguration, encodeGroupConfiguration } from '../group/configuration-codec.ts'
+import { type ConfigurationTrail, configurationAt, type DatedConfiguration } from './configuration-trail.ts'
 
 export interface LogTrimmerOptions {
   readonly log: GroupLog
@@ -37,6 +37,15 @@ interface PinState {
   /** Entries between `index` and the index that the last trim asked for. */
   behind: number
 }
+
+interface TrimPoint {
+  readonly index: LogIndex
+  readonly inForce: DatedConfiguration
+}
+
+const READ_BYTES = 1_048_576
+/** Bounds the search for a configuration, because a shutdown waits for running trims. */
+const READS_PER_TRIM = 512
 
 export class LogTrimmer {
   readonly #options: LogTrimmerOptions
@@ -70,7 +79,7 @@ export class LogTrimmer {
   }
 
   /**
-   * Drops entries up to `index`, or fewer where they are pinned. All of them must be in a durable state.
+   * Drops entries up to `index`, or fewer where they are pinned or have to be read first. All of them must be in a durable state.
    *
    * @returns index of the log's base afterwards
    */
@@ -84,13 +93,34 @@ export class LogTrimmer {
   async #trim(index: LogIndex): Promise<LogIndex> {
     const { log, trail, trimmed } = this.#options
     const to = Math.min(index, this.#pinnedAt(index), log.durable.index)
-    const inForce = to > log.base.index ? trail.at(to) : undefined
-    if (inForce === undefined) return log.base.index
-    const base = await baseAt(log, to, inForce)
-    await log.trimPrefix(base)
-    trail.restart(to, inForce)
+    if (to <= log.base.index) return log.base.index
+    const known = trail.at(to)
+    const point = known === undefined ? await this.#readUpTo(to) : { index: to, inForce: known }
+    if (point.index <= log.base.index) return log.base.index
+    await log.trimPrefix(await baseAt(log, point.index, point.inForce))
+    trail.restart(point.index, point.inForce)
     trimmed(log.base)
     return log.base.index
+  }
+
+  /** Reads the configurations that the trail lacks. The result is below `to` if the log is long or damaged. */
+  async #readUpTo(to: LogIndex): Promise<TrimPoint> {
+    const { log } = this.#options
+    let { index } = log.base
+    let inForce = configurationAt(log.base)
+    try {
+      for (let reads = 0; index < to && reads < READS_PER_TRIM; reads++) {
+        for (const frame of await log.read(index + 1, to + 1, READ_BYTES)) {
+          index = frame.header.index
+          if (frame.header.kind === FrameKind.configuration)
+            inForce = { index, configuration: decodeGroupConfiguration(framePayload(frame)) }
+        }
+      }
+    } catch (error) {
+      // The damaged range may hold a configuration, and the log has reported it for repair.
+      if (!(error instanceof LogDamaged)) throw error
+    }
+    return { index, inForce }
   }
 
   /** @param wanted index that the log would be trimmed to */
@@ -117,11 +147,7 @@ export class LogTrimmer {
 }
 
 /** The base record of a log that begins after `index`, which is an entry of it or its base. @throws LogError */
-export async function baseAt(
-  log: GroupLog,
-  index: LogIndex,
-  inForce: NonNullable<ReturnType<ConfigurationTrail['at']>>,
-): Promise<BaseRecord> {
+export async function baseAt(log: GroupLog, index: LogIndex, inForce: DatedConfiguration): Promise<BaseRecord> {
   if (index === log.base.index) return log.base
   const [frame] = await log.read(index, index + 1, 1)
   if (frame === undefined) throw new Error(`the log of group ${log.group} has no entry ${index}`)
