@@ -1,5 +1,6 @@
 /** Programs that change, delete and erase the keys of a partition, and readers on all of its replicas. */
 
+import { recordCount } from '@millrace/record'
 import { CompactionChecks } from '../checks/compaction-checks.ts'
 import type { SimCluster } from '../cluster/sim-cluster.ts'
 import { ignoreRefusal } from '../cluster/sim-network.ts'
@@ -26,7 +27,9 @@ export class CompactedKeys implements Workload {
 
   unfinished(): string | undefined {
     const left = this.#cluster.nodes.filter(({ id }) => !this.#checkedNodes.has(id))
-    return left.length === 0 ? undefined : `node ${left[0]!.id} does not serve the newest fold, or has not purged`
+    return left.length === 0
+      ? undefined
+      : `node ${left[0]!.id} does not serve the newest fold, has not purged, or miscounts`
   }
 
   #start(partition: SimPartition): void {
@@ -101,6 +104,8 @@ export class CompactedKeys implements Workload {
     if (!isCurrent || commit !== partition.commit) return
     checks.checkCompacted(offsets)
     const isPurged = on.replica.erasures.pending === undefined && machine.erasures.size === 0
-    if (!this.#cluster.world.hasFaults && isPurged) this.#checkedNodes.add(process.id)
+    const { logStartOffset, highWatermark } = on.replica
+    const count = recordCount({ logStartOffset, highWatermark, compaction: process.features.compaction.status(group) })
+    if (!this.#cluster.world.hasFaults && isPurged && count === offsets.length) this.#checkedNodes.add(process.id)
   }
 }

@@ -124,10 +124,10 @@ export class Compaction {
   status(group: number): CompactionStatus | undefined {
     const found = this.#replicas.get(group)
     if (found?.replica.kept.isActive !== true) return undefined
-    const { manifest, bytes } = found.replica.kept
+    const { manifest, records, bytes } = found.replica.kept
     return {
       endOffset: manifest.end,
-      records: manifest.files.reduce((sum, { records }) => sum + records, 0),
+      records,
       bytes,
       isFolding: !satisfies(manifest, found.replica.machine.fold),
       problem: found.compactor.problem,

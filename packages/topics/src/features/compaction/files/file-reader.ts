@@ -3,6 +3,7 @@
 import { crc32, decodeFrame, type Frame, FrameRecords, firstWhere, nextOffsetAfter } from '@millrace/record'
 import { keyHashOf } from '../../keys/key-hash.ts'
 import { DamagedTable, KeyTable } from '../../keys/key-table.ts'
+import { COMPACTION_LIMITS } from '../compaction-limits.ts'
 import { DIRECTORY_ENTRY_BYTES } from './file-builder.ts'
 import type { KeptStore } from './kept-store.ts'
 import { fileName, KeptDamage, type KeptFile } from './manifest.ts'
@@ -60,6 +61,21 @@ export class FileReader {
     if (frames.length > 0) return frames
     const message = `${fileName(this.file)} has a damaged frame`
     throw new DamagedRange(message, this.file, next, this.#field(first, 'endOffset'))
+  }
+
+  /** The number of records from `from` on. */
+  async countFrom(from: number): Promise<number> {
+    const { first, end, records } = this.file
+    if (records === end - first) return end - from
+    let count = 0
+    for (let offset = from; offset < end; ) {
+      for (const frame of await this.frames(offset, COMPACTION_LIMITS.readBytes)) {
+        const stored = new FrameRecords(frame)
+        count += stored.count - stored.indexFrom(offset)
+        offset = stored.end
+      }
+    }
+    return count
   }
 
   /** The first record that was appended at or after `timeMs`, or the end of the file. */

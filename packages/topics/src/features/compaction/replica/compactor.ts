@@ -115,11 +115,18 @@ export class Compactor {
     if (manifest.files.some(({ end }) => end <= kept.removedBelow)) return () => this.#applyRetention()
     if (machine.fold.end > 0 && kept.trimOffset < manifest.end) return () => this.#allowTrim()
     if (kept.settled !== manifest && manifest.end > 0) return () => this.#install(manifest)
-    const isFoldDue = !satisfies(manifest, machine.fold) && handle.status().commit >= machine.restoredIndex
+    return this.#nextReadingTask()
+  }
+
+  /** The tasks that read the files come after those that complete or delete them. */
+  #nextReadingTask(): (() => Promise<void>) | undefined {
+    const { kept, machine, handle } = this.#replica
+    const isFoldDue = !satisfies(kept.manifest, machine.fold) && handle.status().commit >= machine.restoredIndex
     // Failed repairs alternate with folds, which may not need the damaged range: an operator can trim it away.
     const repairsNow = kept.damagedFiles.length > 0 && !(isFoldDue && this.#failures % 2 === 1)
     if (repairsNow) return () => this.#repair(kept.damagedFiles[0]!)
-    return isFoldDue ? () => this.#fold() : undefined
+    if (isFoldDue) return () => this.#fold()
+    return kept.isCountStale ? () => abortable(kept.recount(), this.#closing.signal) : undefined
   }
 
   /** Only the rule tells the receiver of a snapshot that files precede the log. So it must be durable before the first trim. */

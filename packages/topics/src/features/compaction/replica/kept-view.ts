@@ -28,6 +28,8 @@ export class KeptView implements KeptRecords {
   readonly #store: KeptStore
   readonly #partition: KeptPartition
   readonly #readers = new WeakMap<KeptFile, FileReader>()
+  /** The records that a trim has left in the first file. */
+  #remainder: { readonly file: KeptFile; readonly from: number; readonly records: number } | undefined
 
   constructor(store: KeptStore, partition: KeptPartition) {
     this.#store = store
@@ -68,6 +70,18 @@ export class KeptView implements KeptRecords {
 
   get bytes(): number {
     return keptBytes(this.manifest)
+  }
+
+  /** Too high while {@link isCountStale}. */
+  get records(): number {
+    const remainder = this.#remainder
+    return this.manifest.files.reduce((sum, file) => sum + (file === remainder?.file ? remainder : file).records, 0)
+  }
+
+  get isCountStale(): boolean {
+    const [file] = this.manifest.files
+    const from = this.removedBelow
+    return file !== undefined && file.first < from && (this.#remainder?.file !== file || this.#remainder.from !== from)
   }
 
   get memoryBytes(): number {
@@ -131,6 +145,16 @@ export class KeptView implements KeptRecords {
     return (
       ((await this.#reader(file).search(key, (table, hash) => table.newest(hash, file.first, file.end))) ?? -1) >= 0
     )
+  }
+
+  /** The first file must end after the log start. @throws MillraceError */
+  async recount(): Promise<void> {
+    const [file, from] = [this.manifest.files[0]!, this.removedBelow]
+    try {
+      this.#remainder = { file, from, records: await this.#reader(file).countFrom(from) }
+    } catch (error) {
+      throw this.readError(error)
+    }
   }
 
   /** Repeats `read` until it has seen one set of files from its start to its end. */
