@@ -14,9 +14,14 @@ export class RateLimit {
 
   /** Calls `run` when `bytes` may be sent, after all earlier requests. @returns a handle that cancels the request */
   after(bytes: number, run: () => void): { cancel(): void } {
+    return this.#clock.setTimer(this.reserve(bytes), run)
+  }
+
+  /** @returns how many milliseconds the caller has to wait before it may send `bytes` */
+  reserve(bytes: number): number {
     const nowMs = this.#clock.monotonicMs()
     const startMs = Math.max(nowMs, this.#freeAtMs)
     this.#freeAtMs = startMs + (bytes / this.#bytesPerSecondMax) * 1_000
-    return this.#clock.setTimer(startMs - nowMs, run)
+    return startMs - nowMs
   }
 }

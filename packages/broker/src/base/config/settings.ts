@@ -264,7 +264,7 @@ export const SETTINGS: readonly Setting[] = [
     'size',
     size(65_536),
     16 * MIB,
-    'Of snapshots, and of stored records for replicas that are new on another node, sent by this node in a second.',
+    'The rate at which this node sends snapshots and the logs of new replicas, and at which it fetches compacted files.',
   ),
   row('snapshots.sendsMax', 'number', integer(1, 1_000), 4, 'Snapshots sent at once; to one node it is one at a time.'),
   row(

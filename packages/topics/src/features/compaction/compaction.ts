@@ -1,5 +1,6 @@
 /** Compaction on one node: leaders propose folds, and every replica carries them out. See docs/internals/compaction.md. */
 
+import { RateLimit } from '@millrace/raft-node'
 import { FrameKind, MillraceError, Semaphore } from '@millrace/record'
 import type { KeptBackup } from '../../backup/group-backup.ts'
 import type { TopicInfo } from '../../base/topic-config.ts'
@@ -23,6 +24,8 @@ export interface CompactionResources extends Pick<CompactorOptions, 'store' | 'h
   readonly foldThread?: URL | undefined
   /** The rate of the background check of kept files. Default 0: no check. */
   readonly checkBytesPerSecondMax?: number | undefined
+  /** The rate at which the node copies kept files from others. Default: no limit. */
+  readonly fetchBytesPerSecondMax?: number | undefined
 }
 
 export interface CompactionOptions
@@ -60,11 +63,13 @@ export class Compaction {
   readonly #proposing = new WeakSet<HostedReplica>()
   readonly #folds = new Semaphore(1)
   readonly #fetches = new Semaphore(FETCHES_MAX)
+  readonly #fetchRate: RateLimit
   readonly #scrubber: Scrubber
   #timer: { cancel(): void } | undefined
 
   constructor(options: CompactionOptions) {
     this.#options = options
+    this.#fetchRate = new RateLimit(options.clock, options.fetchBytesPerSecondMax ?? Number.POSITIVE_INFINITY)
     this.#scrubber = new Scrubber(options.clock, options.checkBytesPerSecondMax ?? 0, options.log)
   }
 
@@ -96,6 +101,7 @@ export class Compaction {
           : new ThreadFoldEngine(foldThread, plan),
       folds: this.#folds,
       fetches: this.#fetches,
+      fetchRate: this.#fetchRate,
       trimLog: () => trimLog(replica),
       counters: this.counters,
     })

@@ -6,6 +6,7 @@
  */
 
 import { type Hole, LogDamaged, type SnapshotInfo } from '@millrace/log-store'
+import type { RateLimit } from '@millrace/raft-node'
 import { type Clock, isGivenUp, type NodeEvent } from '@millrace/raft-node'
 import { abortable, type Semaphore } from '@millrace/record'
 import type { StoredState } from '../../../checkpoints/state-store.ts'
@@ -31,6 +32,8 @@ export interface CompactorOptions {
   /** Limit the folds and the transfers of the whole node. */
   readonly folds: Semaphore
   readonly fetches: Semaphore
+  /** The receiver keeps the rate, since a sender's delay could exceed the timeout of a call. */
+  readonly fetchRate: RateLimit
   /** False at the disk's reserve, where transfers stop. */
   readonly hasSpace: () => boolean
   /** False when the disk's reserve is nearly used up. Folds may use the reserve, because they free space. */
@@ -227,13 +230,17 @@ export class Compactor {
   }
 
   #fetchIo(): FetchIo {
-    const { nodes, peers, store, hasSpace } = this.#options
+    const { nodes, peers, store, hasSpace, fetchRate } = this.#options
     const { group, kept } = this.#replica
     return {
       group,
       prune: wanted => store.install(group, kept.manifest, wanted),
       nodes: nodes(),
-      ask: (node, request) => abortable(peers.readKept(node, request), this.#closing.signal),
+      ask: async (node, request) => {
+        const waitMs = fetchRate.reserve(request.length)
+        if (waitMs > 0) await this.#sleep(waitMs)
+        return await abortable(peers.readKept(node, request), this.#closing.signal)
+      },
       hasIntact: file => this.isIntact(file),
       write: (file, chunks) => this.#write(file, chunks, hasSpace()),
     }

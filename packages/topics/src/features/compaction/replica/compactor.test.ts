@@ -1,0 +1,46 @@
+import { setImmediate as turn } from 'node:timers/promises'
+import { RateLimit } from '@millrace/raft-node'
+import { ManualTimers } from '@millrace/raft-node/testing'
+import { Semaphore } from '@millrace/record'
+import { expect, test } from 'vitest'
+import { foldFrames, framesOf } from '../../../testing/folds.ts'
+import { encodeManifest } from '../files/manifest.ts'
+import { MemoryKeptStore } from '../files/memory-kept-store.ts'
+import { Compactor, type CompactorOptions } from './compactor.ts'
+import { KeptView } from './kept-view.ts'
+
+test('a replica that has lost its files copies them at the rate of its node', async () => {
+  const source = await foldFrames(framesOf([...'abc'].map(key => [`${key}=${'x'.repeat(900_000)}`])))
+  const [clock, store] = [new ManualTimers(), new MemoryKeptStore()]
+  const log = { group: 5, base: { nextOffset: 3 } }
+  const machine = { fold: source.manifest, logStartOffset: 0, checkpoint: async () => {} }
+  const kept = new KeptView(store, { machine, log } as never)
+  const startMs = clock.monotonicMs()
+  const chunkTimes: number[] = []
+  const options: Partial<CompactorOptions> = {
+    clock,
+    store,
+    nodes: () => [2],
+    peers: {
+      readKept: async (_, { group, file, position, length }) => {
+        if (file === '') return encodeManifest(source.manifest)
+        chunkTimes.push(clock.monotonicMs() - startMs)
+        return await source.store.read(group, file, position, length)
+      },
+    },
+    fetches: new Semaphore(1),
+    fetchRate: new RateLimit(clock, 1_048_576),
+    hasSpace: () => true,
+    trimLog: () => {},
+    counters: { folds: 0, bytesWritten: 0 },
+    log: () => {},
+  }
+  const replica = { group: 5, usable: true, kept, machine, handle: { log } }
+  new Compactor(replica as never, options as CompactorOptions).poll()
+  for (let step = 0; step < 6; step++) {
+    await turn()
+    clock.advance(500)
+  }
+  expect(chunkTimes).toEqual([0, 1_000, 2_000])
+  expect(kept.manifest).toEqual(source.manifest)
+})
