@@ -1,7 +1,7 @@
 /** Erases keys on three durable nodes, and searches every byte of their folders. The tests build on each other. */
 
 import { randomBytes } from 'node:crypto'
-import { readdirSync } from 'node:fs'
+import { globSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { createBackup, loadConfig, restoreBackup, startBroker } from '@millrace/broker'
 import { bytes, type Client, connect, nullable, text } from '@millrace/client'
@@ -253,4 +253,23 @@ test('a second erasure rewrites only the files that hold its key', LONG, async (
   const first = await filesAfterErasing('key-0')
   expect(first.size).toBe(3)
   expect(first.difference(await filesAfterErasing('key-40')).size).toBe(1)
+})
+
+test('the status lists a former replica while its log is in the trash', LONG, async () => {
+  await client.topics.create('moved', { partitions: 1, keys: true })
+  await topic('moved').append({ key: KEY, value: randomBytes(10) })
+  // Only a replica that runs and has caught up is not pending.
+  await expect.poll(() => topic('moved').erasure(KEY), WAIT).toMatchObject({ pending: [] })
+  const trashed = () => new Set(globSync(dataDirs().map(folder => join(folder, 'log/trash/*-group-*'))))
+  const earlier = trashed()
+  await client.topics.alter('moved', { replication: 1 })
+  await expect.poll(() => trashed().difference(earlier).size, WAIT).toBe(2)
+  await topic('moved').erase(KEY, { now: true })
+  await cluster.processes.crash()
+  await cluster.processes.start()
+  await expect
+    .poll(async () => (await topic('moved').erasure(KEY)).pending.map(({ reason }) => reason), WAIT)
+    .toEqual(Array(2).fill('the files of a former replica are not deleted yet'))
+  for (const path of trashed()) rmSync(path, { recursive: true })
+  await purged('moved')
 })

@@ -295,6 +295,8 @@ export interface LogStore {
    * @throws LogError `IO` if a file with such entries is left
    */
   purge?(group: number, index: number): Promise<void>
+  /** The groups whose dropped logs are still in the trash. Absent in stores without files. */
+  trashedGroups?(): Promise<readonly number[]>
   stats(): LogStoreStats
   /** Finishes queued writes, writes the mark and closes all files. */
   close(): Promise<void>

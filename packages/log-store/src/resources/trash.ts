@@ -91,6 +91,11 @@ export class Trash {
     })
   }
 
+  /** The groups whose folders are here. */
+  async groups(): Promise<readonly number[]> {
+    return (await this.#list()).flatMap(({ name }) => /-group-(\d+)$/.exec(name)?.[1] ?? []).map(Number)
+  }
+
   /** Durably deletes the files and the folder of a group. */
   purge(group: number): Promise<void> {
     const isOfGroup = new RegExp(`^\\d+-\\d+-(${group}-|group-${group}$)`)

@@ -148,6 +148,10 @@ class SegmentedLogStore implements LogStore {
     await this.#context.faults.unlessHalted(purgeGroup(this.#context, this.#dir, group, index))
   }
 
+  trashedGroups(): Promise<readonly number[]> {
+    return this.#context.trash.groups()
+  }
+
   stats(): LogStoreStats {
     const { faults, counters, scheduler, journal } = this.#context
     const { fsyncs, fsyncMsTotal } = faults.syncStats

@@ -77,9 +77,9 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
   readonly schedules: Schedules
   readonly results: Results
   readonly compaction: Compaction
+  readonly purger: Purger
   readonly retention: Retention<HostedReplica>
   readonly #keys: NodeKeys
-  readonly #purger: Purger
   readonly #memory: MemoryAccount
   readonly #options: NodeFeaturesOptions
 
@@ -140,11 +140,12 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
       whenCatalogueCurrent: options.whenCatalogueCurrent ?? (done => done()),
       trimLog: replica => this.retention.trimSoon(replica),
     })
-    this.#purger = new Purger({
+    this.purger = new Purger({
       ...options.stores,
       clock,
       replicas,
       log,
+      groups: options.retention.groups,
       foldProblem: ({ group }) => this.compaction.status(group)?.problem,
       trimLog: replica => this.retention.trimSoon(replica),
     })
@@ -154,11 +155,12 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
   start(): void {
     this.retention.start()
     this.compaction.start()
-    this.#purger.start()
+    this.purger.start()
   }
 
   async stop(): Promise<void> {
-    await Promise.all([this.#purger.stop(), this.compaction.stop(), this.retention.stop()])
+    this.purger.stop()
+    await Promise.all([this.compaction.stop(), this.retention.stop()])
   }
 
   newMachine(options: PartitionMachineOptions): PartitionMachine {
@@ -195,7 +197,7 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
       consumers,
       schedules,
       results,
-      purger: this.#purger,
+      purger: this.purger,
     })
     this.#indexKeys(replica)
     this.compaction.open(replica)
@@ -205,7 +207,7 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
   async dropFiles(group: number): Promise<void> {
     await this.compaction.drop(group)
     await this.#keys.store.drop(group)
-    await this.#purger.drop(group)
+    await this.purger.drop(group)
   }
 
   /** Must be called when the catalogue has changed, after the replicas of deleted topics were closed. */

@@ -67,12 +67,17 @@ export const describeErasure: Handler<typeof LogService.method.describeErasure> 
 }
 
 export const listPurges: Handler<typeof ErasureService.method.listPurges> = async (context, request) => {
-  const { name, id } = await findTopic(context, request.topic, request.topicId)
+  const { name, id, partitions } = await findTopic(context, request.topic, request.topicId)
+  const stored = await context.topics.purger.storedGroups()
   const { own = [], others = [] } = Object.groupBy(localPartitions(context.topics), ({ topic }) =>
     topic === name ? 'own' : 'others',
   )
+  const former = partitions
+    .filter(({ group, replicas }) => stored.has(group) && !replicas.some(({ node }) => node === context.nodeId))
+    .filter(({ partition }) => context.topics.partition(name, partition) === undefined)
+    .map(({ partition }) => inDoubt(partition, 'the files of a former replica are not deleted yet'))
   return {
-    replicas: await Promise.all(own.map(replica => purgeOf(replica, request.key))),
+    replicas: [...former, ...(await Promise.all(own.map(replica => purgeOf(replica, request.key))))],
     senders: others.flatMap(({ topic, erasures }) => {
       const sinceMs = erasures.copiesSinceMs(id)
       return sinceMs === undefined ? [] : { topic, startTime: BigInt(sinceMs) }

@@ -12,13 +12,15 @@ import type { StateStore } from '../../checkpoints/state-store.ts'
 import type { HostedReplica } from '../hosted-replica.ts'
 
 export interface PurgedStores {
-  readonly logStore: Pick<LogStore, 'purge'>
+  readonly logStore: Pick<LogStore, 'purge' | 'trashedGroups'>
   readonly stateStore: Pick<StateStore, 'purge' | 'drop'>
 }
 
 export interface PurgerOptions extends PurgedStores {
   readonly clock: Pick<Clock, 'setTimer' | 'monotonicMs'>
   readonly replicas: () => readonly HostedReplica[]
+  /** The groups that have a log on this node, whether or not their replicas run. */
+  readonly groups: () => Iterable<number>
   readonly foldProblem: (replica: HostedReplica) => string | undefined
   readonly trimLog: (replica: HostedReplica) => void
   readonly log: (event: NodeEvent) => void
@@ -32,13 +34,14 @@ export interface PendingPurge {
 
 const INTERVAL_MS = 1_000
 const RETRY_MS = 10_000
-/** Dropped replicas share one purge of the state store in this time, which is how long the trash keeps their logs by default. */
-const DROP_PURGE_MS = 600_000
+/** Dropped replicas share one purge of the state store in this time. The trash keeps their logs longer, as a reminder after a restart. */
+const DROP_PURGE_MS = 300_000
 
 export class Purger {
   readonly #options: PurgerOptions
   #isStopped = false
-  #hasDroppedState = false
+  /** The groups whose dropped state may be left in the freed pages of the state store, once for each drop. */
+  readonly #dropped: number[] = []
   #nextDropPurgeMs = Number.NEGATIVE_INFINITY
   /** The entry of the last purge that each replica has finished. */
   readonly #finished = new WeakMap<HostedReplica, bigint>()
@@ -49,27 +52,29 @@ export class Purger {
     this.#options = options
   }
 
-  /** Checkpoints wait while the state store is purged, so each round is followed by a pause of its own length. */
-  start(pauseMs = 0): void {
-    const { clock } = this.#options
-    if (this.#isStopped) return
-    this.#timer = clock.setTimer(INTERVAL_MS + pauseMs, () => {
-      const startMs = clock.monotonicMs()
-      void this.#round().then(() => this.start(clock.monotonicMs() - startMs))
-    })
+  start(): void {
+    // The previous process may have ended between a drop and its purge.
+    this.#trashedGroups().then(
+      groups => this.#dropped.push(...groups),
+      (error: unknown) => this.#options.log({ level: 'warn', message: `cannot list the trash: ${String(error)}` }),
+    )
+    this.#schedule(0)
   }
 
-  async stop(): Promise<void> {
+  stop(): void {
     this.#isStopped = true
     this.#timer?.cancel()
-    // The next process would not know of the dropped replicas.
-    if (this.#hasDroppedState) await this.#purgeDropped()
   }
 
   /** A replica that is moved or deleted takes no part in later purges, so its state must leave no bytes here. */
   async drop(group: number): Promise<void> {
     await this.#options.stateStore.drop(group)
-    this.#hasDroppedState = true
+    this.#dropped.push(group)
+  }
+
+  /** The groups of which this node may have bytes, including those of dropped replicas. */
+  async storedGroups(): Promise<ReadonlySet<number>> {
+    return new Set([...this.#options.groups(), ...this.#dropped, ...(await this.#trashedGroups())])
   }
 
   /** Undefined if the replica has purged all erasures that it has applied. */
@@ -83,6 +88,20 @@ export class Purger {
       sinceMs: (this.#finished.get(replica) ?? 0n) < oldest.previousIndex ? 0 : Math.min(...times.map(Number)),
       reason: this.#obstacle(replica, oldest) ?? this.#failures.get(replica)?.message ?? 'old files are being deleted',
     }
+  }
+
+  async #trashedGroups(): Promise<readonly number[]> {
+    return (await this.#options.logStore.trashedGroups?.()) ?? []
+  }
+
+  /** Checkpoints wait while the state store is purged, so each round is followed by a pause of its own length. */
+  #schedule(pauseMs: number): void {
+    const { clock } = this.#options
+    if (this.#isStopped) return
+    this.#timer = clock.setTimer(INTERVAL_MS + pauseMs, () => {
+      const startMs = clock.monotonicMs()
+      void this.#round().then(() => this.#schedule(clock.monotonicMs() - startMs))
+    })
   }
 
   #unfinished(replica: HostedReplica): readonly PurgeRow[] {
@@ -99,18 +118,18 @@ export class Purger {
     )
     for (const replica of due) trimLog(replica)
     await Promise.all(due.map(replica => this.#finish(replica)))
-    if (this.#hasDroppedState && !this.#isStopped && clock.monotonicMs() >= this.#nextDropPurgeMs)
+    if (this.#dropped.length > 0 && !this.#isStopped && clock.monotonicMs() >= this.#nextDropPurgeMs)
       await this.#purgeDropped()
   }
 
   async #purgeDropped(): Promise<void> {
     const { stateStore, clock, log } = this.#options
-    this.#hasDroppedState = false
+    const { length } = this.#dropped
     this.#nextDropPurgeMs = clock.monotonicMs() + DROP_PURGE_MS
     try {
       await stateStore.purge?.()
+      this.#dropped.splice(0, length)
     } catch (error) {
-      this.#hasDroppedState = true
       log({ level: 'warn', message: `the state of dropped replicas is not purged yet: ${String(error)}` })
     }
   }
