@@ -1,6 +1,6 @@
 /** A compacted topic on three durable nodes, by every way of reading it. The tests build on each other. */
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, relative } from 'node:path'
 import { createBackup, loadConfig, recoverNode, restoreBackup, startBroker, verifyBackup } from '@millrace/broker'
 import { type Client, connect, nullable, text } from '@millrace/client'
 import { CompressionTypes, Kafka, logLevel, Partitioners } from 'kafkajs'
@@ -268,6 +268,27 @@ test('a backup and a recovered node have the compacted records', LONG, async () 
   const file = `groups/${groups.find(({ topic }) => topic === 'state')!.group}.kept`
   rmSync(join(out, file))
   expect((await verifyBackup(out)).damage).toEqual([{ file, what: 'the file is missing' }])
+})
+
+test('log dump lists the kept files, and reports a damaged one', LONG, async () => {
+  const files = keptFiles(1).map(path => relative(dataDir(1), path))
+  const dump = (...flags: string[]) => runMillrace(['log', 'dump', dataDir(1), ...flags])
+  const items = (await dump('--json')).stdout
+    .trim()
+    .split('\n')
+    .map(line => JSON.parse(line))
+  const kept = items.filter(({ type }) => type === 'kept')
+  expect(kept).toHaveLength(2)
+  expect(files).toEqual(expect.arrayContaining(kept.map(({ file }) => file)))
+  const path = join(dataDir(1), kept[0].file)
+  const intact = readFileSync(path)
+  onTestFinished(() => writeFileSync(path, intact))
+  writeFileSync(path, intact.subarray(1))
+  expect(await dump()).toMatchObject({
+    exitCode: 1,
+    stdout: expect.stringContaining(`# ${kept[1].file}: offsets 0-`),
+    stderr: expect.stringContaining(`damaged: ${kept[0].file}`),
+  })
 })
 
 test('log verify notices that all kept files are lost', LONG, async () => {

@@ -1,5 +1,7 @@
 /** What `millrace log dump` shows: one line per entry, for people or as JSON. Waits for the reader of its output. */
+
 import type { DumpedFrame, DumpItem, DumpOptions } from '@millrace/log-store/offline'
+import type { KeptItem } from '@millrace/topics/offline'
 import type { Terminal } from '../terminal/terminal.ts'
 
 const CHUNK_CHARACTERS = 65_536
@@ -20,11 +22,10 @@ export async function printDump(
   { rounds, json }: DumpForm,
 ): Promise<boolean> {
   // Loaded only here: the other commands start without it.
-  const { dumpLog } = await import('@millrace/log-store/offline')
   const { markText } = await import('@millrace/topics/offline')
   let isWhole = true
   let chunk = json ? '' : `${TITLES}\n`
-  for await (const item of dumpLog(dir, options)) {
+  for await (const item of itemsOf(dir, options)) {
     if (item.type === 'damage') isWhole = false
     if ((item.type === 'segment' || item.type === 'round') && !rounds) continue
     const mark = item.type === 'frame' ? markText(item.header) : undefined
@@ -37,6 +38,14 @@ export async function printDump(
   }
   await terminal.write(chunk)
   return isWhole
+}
+
+async function* itemsOf(dir: string, options: DumpOptions): AsyncGenerator<DumpItem | KeptItem> {
+  const { dumpLog } = await import('@millrace/log-store/offline')
+  const { dumpKept } = await import('@millrace/topics/offline')
+  yield* dumpLog(dir, options)
+  // Kept files have no entries that an index could select.
+  if (options.from === undefined) yield* dumpKept(dir, options.group)
 }
 
 /** @param mark of a frame of results, which stands in place of its producer */
@@ -58,7 +67,7 @@ const COLUMNS: readonly (readonly [title: string, width: number, cell: Cell])[] 
 
 const TITLES = COLUMNS.map(([title, width]) => pad(title.toUpperCase(), width)).join(' ')
 
-function itemLine(item: DumpItem, mark: string | undefined): string {
+function itemLine(item: DumpItem | KeptItem, mark: string | undefined): string {
   switch (item.type) {
     case 'frame':
       return COLUMNS.map(([, width, cell]) => pad(cell(item, mark), width))
@@ -73,6 +82,8 @@ function itemLine(item: DumpItem, mark: string | undefined): string {
       const { number, position, framesLength, frameCount, term, vote, commit } = item.record
       return `# round ${number} at byte ${position}: ${frameCount} entries, ${framesLength} bytes; term ${term}, vote ${vote}, commit ${commit}`
     }
+    case 'kept':
+      return `# ${item.file}: offsets ${item.first}-${item.end - 1}, ${item.records} records, ${item.bytes} bytes`
     case 'damage':
       return `damaged: ${item.file}, byte ${item.position}: ${item.what}`
     case 'repaired':
@@ -82,7 +93,7 @@ function itemLine(item: DumpItem, mark: string | undefined): string {
   }
 }
 
-function itemJson(item: DumpItem): object {
+function itemJson(item: DumpItem | KeptItem): object {
   switch (item.type) {
     case 'frame': {
       const { type, file, position, bytes, kind, header } = item
@@ -104,6 +115,7 @@ function itemJson(item: DumpItem): object {
       const chains = { chainBefore: hex(record.chainBefore), chainAfter: hex(record.chainAfter) }
       return { type, file, ...record, ...chains, salt: bytesHex(record.salt) }
     }
+    case 'kept':
     case 'damage':
     case 'repaired':
     case 'incomplete':

@@ -24,5 +24,5 @@ export {
   reconcileResults,
   reconcileSchedules,
 } from './reconcile-partition.ts'
-export { ExpectedKept, verifyKept } from './verify-kept.ts'
+export { dumpKept, ExpectedKept, type KeptItem, verifyKept } from './verify-kept.ts'
 export { type LogExtent, STATE_FOLDER, type StateDamage, type StateReport, verifyState } from './verify-state.ts'
