@@ -7,6 +7,7 @@ import { startCluster } from '@millrace/testkit'
 import { builtCli } from './built-program.ts'
 import { mebibytes } from './catch-up/promises.ts'
 import { describeMachine } from './peers/report.ts'
+import { print } from './print.ts'
 import { grouped } from './statistics.ts'
 import { storedBytes } from './stored-files.ts'
 import { untilInterrupted } from './until-interrupted.ts'
@@ -130,8 +131,4 @@ function valueIn(round: number): string {
 function percentiles(latencies: Histogram): string {
   const { p50Ms, p99Ms } = latencies.summary()
   return `p50 ${p50Ms.toFixed(1)} ms, p99 ${p99Ms.toFixed(1)} ms`
-}
-
-function print(line: string): void {
-  process.stdout.write(`${line}\n`)
 }

@@ -5,6 +5,7 @@ import { startCluster } from '@millrace/testkit'
 import { builtCli } from './built-program.ts'
 import { mebibytes } from './catch-up/promises.ts'
 import { describeMachine } from './peers/report.ts'
+import { print } from './print.ts'
 import { grouped } from './statistics.ts'
 import { storedBytes, storedFiles } from './stored-files.ts'
 import { untilInterrupted } from './until-interrupted.ts'
@@ -73,8 +74,4 @@ async function assertValues(topic: Topic<string>, expected: number, signal: Abor
     count += [...records].filter(({ isTombstone }) => !isTombstone).length
   if (count !== expected) throw new Error(`${count} records are left instead of ${expected}`)
   print(`read back: ${grouped(count)} records`)
-}
-
-function print(line: string): void {
-  process.stdout.write(`${line}\n`)
 }

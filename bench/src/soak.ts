@@ -14,6 +14,7 @@ import { AskedProcess } from './catch-up/asked-process.ts'
 import type { LoadCount, LoadRequest, LoadSetup } from './catch-up/load-process.ts'
 import { mebibytes } from './catch-up/promises.ts'
 import { describeMachine } from './peers/report.ts'
+import { print } from './print.ts'
 import { residentBytes } from './resident-memory.ts'
 import { describeLeadership, type LeaderChange, Leaderships } from './soak/leaderships.ts'
 import { MachineUse } from './soak/machine-use.ts'
@@ -231,8 +232,4 @@ function signed(bytes: number): string {
 
 function seconds(ms: number): string {
   return `${(ms / 1_000).toFixed(0)} s`
-}
-
-function print(line: string): void {
-  process.stdout.write(`${line}\n`)
 }

@@ -4,6 +4,7 @@ import { describeFaults } from '@millrace/cli/bench'
 import { figure } from '../catch-up/promises.ts'
 import { DiskProbe } from '../peers/disk-probe.ts'
 import { cpuMsOf } from '../peers/process-figures.ts'
+import { print } from '../print.ts'
 import { grouped, percentile, threeDigits } from '../statistics.ts'
 import { ACTIVE_SESSIONS, ChunkPlan } from './chunk-plan.ts'
 import { type Delivered, runLoad } from './load.ts'
@@ -108,8 +109,4 @@ function hasFaults({ faults }: Delivered): boolean {
 
 function percentiles(samplesMs: number[]): string {
   return `p50 ${threeDigits(percentile(samplesMs, 0.5))} ms, p99 ${threeDigits(percentile(samplesMs, 0.99))} ms`
-}
-
-function print(text: string): void {
-  process.stdout.write(`${text}\n`)
 }

@@ -21,6 +21,14 @@ export function entryOfRow([key, value]: Row): StateEntry {
   return { key: Buffer.from(key), value }
 }
 
+export function entryChanges({ puts, deletes, retain }: RowChanges): {
+  puts: StateEntry[]
+  deletes: Uint8Array[]
+  retain(): void
+} {
+  return { puts: puts.map(entryOfRow), deletes: deletes.map(key => Buffer.from(key)), retain }
+}
+
 export function rowOfEntry({ key, value }: StateEntry): Row {
   return [Buffer.from(key).toString(), value]
 }

@@ -11,7 +11,7 @@ import {
   PurgeRowSchema,
 } from '@millrace/proto'
 import type { Frame, FrameHeader } from '@millrace/record'
-import { entryOfRow, messageCodec, RowTable, rowOfEntry } from '../../checkpoints/row-table.ts'
+import { entryChanges, entryOfRow, messageCodec, RowTable, rowOfEntry } from '../../checkpoints/row-table.ts'
 import type { StateEntry } from '../../checkpoints/state-store.ts'
 import type { StatePart } from '../../partition/feature-state.ts'
 import { readMark } from '../../partition/frame-marks.ts'
@@ -98,12 +98,8 @@ export class ErasureState implements StatePart {
   }
 
   takeChanges(): ReturnType<StatePart['takeChanges']> {
-    const { puts, deletes, retain } = this.#keys.takeChanges()
-    return {
-      puts: [...puts, ...this.#purge.rows()].map(entryOfRow),
-      deletes: deletes.map(key => Buffer.from(key)),
-      retain,
-    }
+    const changes = this.#keys.takeChanges()
+    return entryChanges({ ...changes, puts: [...changes.puts, ...this.#purge.rows()] })
   }
 }
 

@@ -7,7 +7,14 @@ import { create } from '@bufbuild/protobuf'
 import { LeaseRowSchema } from '@millrace/proto'
 import type { Frame } from '@millrace/record'
 import { MEMORY_SIZES } from '../../base/memory-sizes.ts'
-import { entryOfRow, messageCodec, type RowCodec, RowTable, rowOfEntry } from '../../checkpoints/row-table.ts'
+import {
+  entryChanges,
+  entryOfRow,
+  messageCodec,
+  type RowCodec,
+  RowTable,
+  rowOfEntry,
+} from '../../checkpoints/row-table.ts'
 import type { StateEntry } from '../../checkpoints/state-store.ts'
 import type { StatePart } from '../../partition/feature-state.ts'
 import { erasedKeyOf } from '../erasure/erasing-tombstone.ts'
@@ -78,8 +85,7 @@ export class OpenLeases implements StatePart {
   }
 
   takeChanges(): ReturnType<StatePart['takeChanges']> {
-    const { puts, deletes, retain } = this.#table.takeChanges()
-    return { puts: puts.map(entryOfRow), deletes: deletes.map(key => Buffer.from(key)), retain }
+    return entryChanges(this.#table.takeChanges())
   }
 
   #remove(name: string): void {
