@@ -7,5 +7,9 @@ import { setFlagsFromString } from 'node:v8'
 setFlagsFromString('--no-turbofan')
 
 const option = `--import=${import.meta.url}`
-const { NODE_OPTIONS = '' } = process.env
-if (!NODE_OPTIONS.includes(option)) process.env.NODE_OPTIONS = `${NODE_OPTIONS} ${option}`
+const { NODE_OPTIONS = '', NODE_COMPILE_CACHE } = process.env
+if (!NODE_OPTIONS.includes(option)) {
+  process.env.NODE_OPTIONS = `${NODE_OPTIONS} ${option}`
+  // V8 rejects code that was cached under other flags, so these processes and those of other tests would keep replacing it.
+  if (NODE_COMPILE_CACHE) process.env.NODE_COMPILE_CACHE = `${NODE_COMPILE_CACHE}/without-turbofan`
+}
