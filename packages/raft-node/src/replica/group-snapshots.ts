@@ -46,6 +46,10 @@ export class GroupSnapshots {
       base: configurationAt(log.base),
       newest: { index: opening.configurationIndex, configuration: opening.configuration },
       applied: opening.initial.applied,
+      unread: () => {
+        const { hidesConfiguration, holes } = stepper.status()
+        return hidesConfiguration ? holes : []
+      },
     })
     this.#trimmer = new LogTrimmer({
       log,

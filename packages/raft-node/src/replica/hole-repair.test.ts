@@ -298,7 +298,7 @@ async function memoryCluster(options: TestClusterOptions = {}): Promise<{
   return { c, damage, silent }
 }
 
-test('a replica with a configuration in a hole does not campaign until that is repaired', async () => {
+test('a replica with a configuration in a hole neither campaigns nor trims past it until it is repaired', async () => {
   const { c, damage, silent } = await memoryCluster()
   await c.append('a')
   const leader = await c.leader()
@@ -325,6 +325,7 @@ test('a replica with a configuration in a hole does not campaign until that is r
   await c.append('c')
   const status = (): GroupStatus => c.handle(node).status()
   expect(status()).toMatchObject({ configuration: { learners: [] }, damage: { entriesMissing: 1 } })
+  expect(await c.handle(node).trimLog(index + 1)).toBe(index - 1)
   silent.clear()
   await c.kill(leader)
   await c.startNode(leader)
@@ -335,6 +336,8 @@ test('a replica with a configuration in a hole does not campaign until that is r
   expect(left).toMatchObject({ entriesMissing: 0, framesRepaired: 1 })
   const again = c.handle(node) as RaftGroupHandle
   await until('the core knows it', () => again.replica.status().configurationIndex === index)
+  await again.trimLog(index + 1)
+  expect(again.log.base).toMatchObject({ index: index + 1, configurationIndex: index })
 })
 
 test('at a start of all nodes an undamaged replica campaigns first', async () => {

@@ -2,10 +2,10 @@
  * Remembers which configuration was in force at which index: the base of a trimmed log, and a snapshot, contain it.
  *
  * After a start, configurations between the log's base and the applied index are not read again, except the newest. The trail
- * does not guess across that gap.
+ * does not guess across that gap, or across damage.
  */
 import type { SnapshotHead } from '@millrace/log-store'
-import type { LogIndex } from '@millrace/raft-core'
+import type { HoleRange, LogIndex } from '@millrace/raft-core'
 import { decodeGroupConfiguration } from '../group/configuration-codec.ts'
 import type { GroupConfiguration } from '../group/group-handle.ts'
 
@@ -27,6 +27,8 @@ export interface TrailStart {
   readonly newest: DatedConfiguration
   /** Applied index of the state at the start. */
   readonly applied: LogIndex
+  /** The damaged ranges that may hold a configuration which the replica has not read. Default: none. */
+  readonly unread?: () => readonly HoleRange[]
 }
 
 export class ConfigurationTrail {
@@ -35,8 +37,10 @@ export class ConfigurationTrail {
   #baseIndex: LogIndex
   /** From here on nothing is missing. */
   #completeFrom: LogIndex
+  readonly #unread: () => readonly HoleRange[]
 
-  constructor({ baseIndex, base, newest, applied }: TrailStart) {
+  constructor({ baseIndex, base, newest, applied, unread = () => [] }: TrailStart) {
+    this.#unread = unread
     this.#known = base.index === newest.index ? [newest] : [base, newest]
     this.#baseIndex = baseIndex
     this.#completeFrom = base.index === newest.index || applied <= baseIndex ? baseIndex : newest.index
@@ -57,7 +61,9 @@ export class ConfigurationTrail {
   /** The configuration in force at an applied index; undefined where it is not known, or the log does not reach back. */
   at(index: LogIndex): DatedConfiguration | undefined {
     if (index < this.#completeFrom && index !== this.#baseIndex) return undefined
-    return this.#known.findLast(known => known.index <= index)
+    const newest = this.#known.findLast(known => known.index <= index)
+    const mayBeReplaced = this.#unread().some(({ first, last }) => first <= index && last > (newest?.index ?? 0))
+    return mayBeReplaced ? undefined : newest
   }
 
   /** The log begins after `index` now, where `configuration` was in force. */
