@@ -16,7 +16,7 @@ import type { HoleRepair } from './hole-repair.ts'
 /** Of one read. */
 const ATTEMPTS_MAX = 16
 
-export class RepairedLog implements Required<GroupLog> {
+export class RepairedLog implements GroupLog, Record<keyof GroupLog, unknown> {
   readonly #log: GroupLog
   readonly #repair: HoleRepair
 
