@@ -255,7 +255,7 @@ test('a second erasure rewrites only the files that hold its key', LONG, async (
   expect(first.difference(await filesAfterErasing('key-40')).size).toBe(1)
 })
 
-test('the status lists a former replica while its log is in the trash', LONG, async () => {
+test('the status lists a former replica while its log is in the trash, or its node is down', LONG, async () => {
   await client.topics.create('moved', { partitions: 1, keys: true })
   await topic('moved').append({ key: KEY, value: randomBytes(10) })
   // Only a replica that runs and has caught up is not pending.
@@ -270,6 +270,9 @@ test('the status lists a former replica while its log is in the trash', LONG, as
   await expect
     .poll(async () => (await topic('moved').erasure(KEY)).pending.map(({ reason }) => reason), WAIT)
     .toEqual(Array(2).fill('the files of a former replica are not deleted yet'))
+  const { node } = (await topic('moved').erasure(KEY)).pending[0]!
   for (const path of trashed()) rmSync(path, { recursive: true })
   await purged('moved')
+  await cluster.nodes[node - 1]!.crash()
+  expect((await topic('moved').erasure(KEY)).pending).toMatchObject([{ node }])
 })

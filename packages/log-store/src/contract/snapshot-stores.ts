@@ -19,6 +19,8 @@ export interface SnapshotStores {
    * @throws LogError `IO`
    */
   drop(group: number): Promise<void>
+  /** Durably deletes the group's snapshots in the trash. Absent in stores without files. @throws LogError `IO` */
+  purge?(group: number): Promise<void>
   /** Stops background work. Open stores must not be used any more. */
   close(): Promise<void>
 }

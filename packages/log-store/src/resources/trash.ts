@@ -98,7 +98,7 @@ export class Trash {
 
   /** Durably deletes the files and the folder of a group. */
   purge(group: number): Promise<void> {
-    const isOfGroup = new RegExp(`^\\d+-\\d+-(${group}-|group-${group}$)`)
+    const isOfGroup = new RegExp(`^\\d+-\\d+-(${group}-|(group|snapshots)-${group}$)`)
     return this.#afterOthers(async () => {
       for (const { name } of await this.#list()) if (isOfGroup.test(name)) await this.#remove(`${this.#folder}/${name}`)
       await this.#options.disk.syncFolder(this.#folder)

@@ -94,6 +94,16 @@ test('dropped snapshots stay dropped after a power loss', async () => {
   }
 })
 
+test('a purge durably deletes the removed snapshots of one group', async () => {
+  const { disk, stores } = await openOn(newDisk())
+  for (const group of [3, 33]) {
+    await takeSnapshot(await stores.open(group), 10)
+    await stores.drop(group)
+  }
+  await stores.purge!(3)
+  expect(disk.losePower().files()).toEqual([expect.stringContaining('snapshots-33/')])
+})
+
 test('removed snapshots stay in the trash for a while', async () => {
   const { disk, stores, clock } = await openOn(newDisk())
   await takeSnapshot(await stores.open(3), 10)

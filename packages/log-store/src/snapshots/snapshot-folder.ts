@@ -89,6 +89,14 @@ class SnapshotFolder implements SnapshotStores {
     }
   }
 
+  async purge(group: number): Promise<void> {
+    try {
+      await this.#trash.purge(group)
+    } catch (error) {
+      throw ioError(`deleting the removed snapshots of group ${group} from ${this.#dir}`, error)
+    }
+  }
+
   async close(): Promise<void> {
     this.#trash.stop()
   }

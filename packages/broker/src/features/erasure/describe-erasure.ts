@@ -39,9 +39,11 @@ export const describeErasure: Handler<typeof LogService.method.describeErasure> 
       return { node, replicas: [...replicas, ...missing], senders }
     } catch (error) {
       const reason = `the node does not answer: ${toMillraceError(error).message}`
+      // A member may have former replicas of any partition.
+      const isMember = context.members.nodes().some(member => member.node === node && !member.removed)
       return {
         node,
-        replicas: placed.map(({ partition }) => inDoubt(partition, reason)),
+        replicas: (isMember ? partitions : placed).map(({ partition }) => inDoubt(partition, reason)),
         senders: placed.length > 0 ? [] : [create(SenderLogSchema)],
       }
     }

@@ -10,6 +10,7 @@ function startPurger(trashed: readonly number[]) {
     clock,
     logStore: { trashedGroups: async () => trashed },
     stateStore: { purge, drop: async () => {} },
+    snapshots: {},
     groups: () => [],
     replicas: () => [],
     foldProblem: () => undefined,

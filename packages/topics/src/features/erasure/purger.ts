@@ -5,7 +5,7 @@
  * Progress is not stored, so a node repeats these steps after each start.
  */
 
-import type { LogStore } from '@millrace/log-store'
+import type { LogStore, SnapshotStores } from '@millrace/log-store'
 import type { PurgeRow } from '@millrace/proto'
 import type { Clock, NodeEvent } from '@millrace/raft-node'
 import type { StateStore } from '../../checkpoints/state-store.ts'
@@ -14,6 +14,7 @@ import type { HostedReplica } from '../hosted-replica.ts'
 export interface PurgedStores {
   readonly logStore: Pick<LogStore, 'purge' | 'trashedGroups'>
   readonly stateStore: Pick<StateStore, 'purge' | 'drop'>
+  readonly snapshots: Pick<SnapshotStores, 'purge'>
 }
 
 export interface PurgerOptions extends PurgedStores {
@@ -138,16 +139,20 @@ export class Purger {
     const { kept, handle } = replica
     if (kept.settled.end < offset || kept.settled.purgedBelow < purgedBelow)
       return this.#options.foldProblem(replica) ?? `the fold is at offset ${kept.coveredBelow} of ${offset}`
-    return handle.log.base.index < index ? 'the log is not trimmed yet' : undefined
+    if (handle.log.base.index >= index) return undefined
+    // The damage may hide a configuration. A new purge lies after the newest one, which the replica knows.
+    if (handle.log.holes.length > 0) return 'the log is damaged and not trimmed yet; if that lasts, erase the key again'
+    return 'the log is not trimmed yet'
   }
 
   async #finish(replica: HostedReplica): Promise<void> {
-    const { logStore, stateStore } = this.#options
+    const { logStore, stateStore, snapshots } = this.#options
     const { machine, group } = replica
     const index = this.#unfinished(replica).findLast(purge => this.#obstacle(replica, purge) === undefined)?.index
     if (index === undefined) return
     const steps = [
       () => machine.snapshots?.store.purge?.(Number(index)),
+      () => snapshots.purge?.(group),
       () => logStore.purge?.(group, Number(index)),
       () => machine.checkpoint(),
       () => stateStore.purge?.(),
