@@ -52,6 +52,8 @@ export interface CompactionStatus {
 }
 
 const FETCHES_MAX = 2
+/** At a lower rate, the sender's lease would end between two chunks of a transfer. */
+const FETCH_BYTES_PER_SECOND_MIN = 262_144
 /** Starting a thread costs more than folding a smaller partition. */
 const THREAD_BYTES_MIN = 4 * 1_048_576
 
@@ -69,7 +71,8 @@ export class Compaction {
 
   constructor(options: CompactionOptions) {
     this.#options = options
-    this.#fetchRate = new RateLimit(options.clock, options.fetchBytesPerSecondMax ?? Number.POSITIVE_INFINITY)
+    const { fetchBytesPerSecondMax = Number.POSITIVE_INFINITY } = options
+    this.#fetchRate = new RateLimit(options.clock, Math.max(fetchBytesPerSecondMax, FETCH_BYTES_PER_SECOND_MIN))
     this.#scrubber = new Scrubber(options.clock, options.checkBytesPerSecondMax ?? 0, options.log)
   }
 
