@@ -22,16 +22,17 @@ const LOOK_UPS = 1_000
 const KEY_STEP = 7_919
 
 interface Load {
+  readonly nodes: number
   readonly keys: number
   readonly changes: number
   readonly segmentBytesMax: string
 }
 
-/** `pnpm bench soak --compact [--changes 100] [--quick]` */
+/** `pnpm bench soak --compact [--changes 100] [--one-node] [--quick]` */
 export async function benchCompaction(args: readonly string[]): Promise<void> {
   const { values } = parseArgs({
     args: [...args],
-    options: { changes: { type: 'string' }, quick: { type: 'boolean' } },
+    options: { changes: { type: 'string' }, 'one-node': { type: 'boolean' }, quick: { type: 'boolean' } },
   })
   const changes = Number(values.changes ?? (values.quick ? 10 : 100))
   if (!Number.isSafeInteger(changes) || changes < 1) {
@@ -40,16 +41,19 @@ export async function benchCompaction(args: readonly string[]): Promise<void> {
     return
   }
   const size = values.quick ? { keys: 20_000, segmentBytesMax: '2MiB' } : { keys: 1_000_000, segmentBytesMax: '128MiB' }
+  const nodes = values['one-node'] ? 1 : 3
   print(describeMachine())
-  print(`${grouped(size.keys)} keys change ${changes} times, at ${grouped(RECORDS_PER_SECOND)} records/s`)
+  print(
+    `${grouped(size.keys)} keys change ${changes} times, at ${grouped(RECORDS_PER_SECOND)} records/s, with replication ${nodes}`,
+  )
   await untilInterrupted(async signal => {
-    for (const keep of ['all', 'latest'] as const) await measure(keep, { ...size, changes }, signal)
+    for (const keep of ['all', 'latest'] as const) await measure(keep, { ...size, changes, nodes }, signal)
   })
 }
 
 async function measure(keep: 'all' | 'latest', load: Load, signal: AbortSignal): Promise<void> {
   const settings = { 'storage.segmentBytesMax': load.segmentBytesMax }
-  await using cluster = await startCluster({ processes: (await builtCli()).LocalCluster, settings })
+  await using cluster = await startCluster({ nodes: load.nodes, processes: (await builtCli()).LocalCluster, settings })
   await using client = cluster.connect()
   const liveBytes = load.keys * (KEY_BYTES + VALUE_BYTES)
   // Without compaction, retention keeps the disk from filling up.

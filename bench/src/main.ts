@@ -60,8 +60,8 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
     run: benchSoak,
     instead: {
       '--compact': {
-        what: 'disk space and latency of a million changing keys, with and without compaction (70 min; --changes N, --quick)',
-        options: ['--changes', '--quick'],
+        what: 'disk space and latency of a million changing keys, with and without compaction (70 min; --changes N, --one-node, --quick)',
+        options: ['--changes', '--one-node', '--quick'],
         run: benchCompaction,
       },
       '--erase': {
