@@ -9,6 +9,7 @@ import { LocalCluster } from '@millrace/testkit'
 import { ClientHandle } from '../peers/client-handle.ts'
 import type { Cluster } from '../peers/cluster.ts'
 import { contestsOf, type Entry } from '../peers/contests.ts'
+import { limitDisk } from '../peers/disk-limit.ts'
 import type { Measured, Order, WindowEdge } from '../peers/orders.ts'
 import { asCluster } from '../peers/servers/millrace.ts'
 import type { HotPathOptions } from './options.ts'
@@ -93,13 +94,14 @@ export class HotPath implements AsyncDisposable {
   readonly probes: Probes
   readonly #cluster: Cluster
   readonly #client: ClientHandle
+  readonly #folder: string
   readonly #stack: AsyncDisposableStack
   readonly #durationMs: number
   readonly #signal: AbortSignal
 
   private constructor(
     probes: Probes,
-    processes: { readonly cluster: Cluster; readonly client: ClientHandle },
+    processes: { readonly cluster: Cluster; readonly client: ClientHandle; readonly folder: string },
     stack: AsyncDisposableStack,
     durationMs: number,
     signal: AbortSignal,
@@ -107,6 +109,7 @@ export class HotPath implements AsyncDisposable {
     this.probes = probes
     this.#cluster = processes.cluster
     this.#client = processes.client
+    this.#folder = processes.folder
     this.#stack = stack
     this.#durationMs = durationMs
     this.#signal = signal
@@ -124,7 +127,7 @@ export class HotPath implements AsyncDisposable {
     stack.use(cluster)
     const client = await ClientHandle.start(cluster.client, () => undefined, signal)
     stack.defer(() => client.end())
-    return new HotPath(probes, { cluster, client }, stack.move(), durationMs, signal)
+    return new HotPath(probes, { cluster, client, folder }, stack.move(), durationMs, signal)
   }
 
   /** Of the nodes. */
@@ -154,6 +157,8 @@ export class HotPath implements AsyncDisposable {
       if (leader !== led) process.stdout.write(`node ${led} led when this began, node ${leader} when it ended\n`)
     }
     const metered = { servers: this.#cluster.pids(), others: [] }
+    const { diskWritesMax } = entry
+    using _limit = diskWritesMax === undefined ? undefined : limitDisk(metered.servers, this.#folder, diskWritesMax)
     const order = lengthened(entry.order, this.#durationMs)
     const measured = await this.#client.carryOut(order, metered, this.#signal, { window })
     if (Object.values(measured.faults).some(count => count > 0)) process.exitCode = EXIT_FAILED
