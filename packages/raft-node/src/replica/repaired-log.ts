@@ -16,6 +16,7 @@ import type { HoleRepair } from './hole-repair.ts'
 /** Of one read. */
 const ATTEMPTS_MAX = 16
 
+// The second type makes the compiler require the optional members too.
 export class RepairedLog implements GroupLog, Record<keyof GroupLog, unknown> {
   readonly #log: GroupLog
   readonly #repair: HoleRepair
