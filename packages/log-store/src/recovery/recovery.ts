@@ -198,13 +198,16 @@ function assertNewestIsKnown(opened: readonly OpenedSegment[], mark: MarkEntry |
   )
 }
 
-/** Whether the last round may be a checkpoint that is only in the page cache. The mark's index does not tell. */
+/**
+ * Whether the last round may be a checkpoint that is only in the page cache. The mark must cover both its index and its position:
+ * the index may count entries of the journal, and the position may belong to an earlier segment.
+ */
 function mayBeUnsynced(
   { isJournaled }: Redo,
   mark: MarkEntry | undefined,
-  { generation, position }: EndEvidence,
+  { generation, position, lastIndex }: EndEvidence,
 ): boolean {
-  return isJournaled && (mark?.generation !== generation || mark.position !== position)
+  return isJournaled && (mark?.generation !== generation || mark.position !== position || mark.lastIndex < lastIndex)
 }
 
 function uncertainEndOf({ uncertainIndex, uncertainTerm }: VoteSlot): { index: number; term: number } | null {

@@ -69,6 +69,30 @@ test('a large write bypasses the journal, and is answered after the small one be
   await expectRecovered(at)
 })
 
+test.for([1, 2, 3, 4])(
+  'an unsynced checkpoint is rewritten if it ends at the position of an older mark (%d)',
+  async seed => {
+    const at = await JournaledStore.open({}, seed)
+    const log = at.logs[0]!
+    const checkpoint = () => at.store.purge!(0, 0)
+    await at.append(0, 1, 2)
+    await checkpoint()
+    await at.advance(1_000)
+    // The second segment gets two rounds of the same sizes, before the next mark.
+    log.limitSegmentAge(1)
+    await at.append(0)
+    await at.append(0, 1, 2)
+    const syncing = Promise.withResolvers<void>()
+    at.disk.faults.delay = (operation, path) =>
+      operation === 'datasync' && path.includes('groups/0') ? new Promise(() => syncing.resolve()) : undefined
+    void checkpoint()
+    await syncing.promise
+    const disk = at.disk.kill()
+    await openOn(disk)
+    await expectRecovered(at, disk.losePower())
+  },
+)
+
 test('appends go on during a checkpoint, and the old file stays until its end', async () => {
   const at = await JournaledStore.open({ tailCacheBytesMax: 0 })
   await at.append(0, 1, 2)
