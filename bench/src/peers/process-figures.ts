@@ -1,5 +1,7 @@
 /** What Linux says about processes: processor time and memory. */
+
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
 
 /** USER_HZ, which is 100 on every architecture that Node runs on. */
 const TICKS_PER_SECOND = 100
@@ -76,5 +78,19 @@ function read(path: string): string | undefined {
     const { code } = error as NodeJS.ErrnoException
     if (code === 'ENOENT' || code === 'ESRCH') return undefined
     throw error
+  }
+}
+
+/** Below so many cores the servers of other systems count as idle; longer than the limit no turn waits for that. */
+const CALM_CORES = 0.1
+const CALM_LOOK_MS = 500
+const CALM_LIMIT_MS = 5_000
+
+/** Lets the servers of the turn before finish what that left them to do, such as removing a topic. */
+export async function untilCalm(pids: readonly number[], signal: AbortSignal): Promise<void> {
+  for (let waitedMs = 0; waitedMs < CALM_LIMIT_MS; waitedMs += CALM_LOOK_MS) {
+    const before = cpuMsOf(pids)
+    await sleep(CALM_LOOK_MS, undefined, { signal })
+    if (cpuMsOf(pids) - before < CALM_CORES * CALM_LOOK_MS) return
   }
 }

@@ -11,6 +11,7 @@ import type { Cluster } from '../peers/cluster.ts'
 import { contestsOf, type Entry } from '../peers/contests.ts'
 import { limitDisk } from '../peers/disk-limit.ts'
 import type { Measured, Order, WindowEdge } from '../peers/orders.ts'
+import { untilCalm } from '../peers/process-figures.ts'
 import { asCluster } from '../peers/servers/millrace.ts'
 import type { HotPathOptions } from './options.ts'
 import { Probes } from './probes.ts'
@@ -144,8 +145,14 @@ export class HotPath implements AsyncDisposable {
     process.stderr.write(`${title}: ${entry.way}\n`)
     let watched: readonly Watched[] = []
     let [startedMs, ms, led] = [0, 0, 0]
+    const metered = { servers: this.#cluster.pids(), others: [] }
+    using limit = new DisposableStack()
     const window = async ({ edge, leader }: WindowEdge): Promise<void> => {
       if (edge === 'begin') {
+        if (entry.diskWritesMax !== undefined) {
+          await untilCalm(metered.servers, this.#signal)
+          limit.use(limitDisk(metered.servers, this.#folder, entry.diskWritesMax))
+        }
         led = leader
         watched = this.#watched(leader)
         await watch.begin(watched)
@@ -153,12 +160,10 @@ export class HotPath implements AsyncDisposable {
         return
       }
       ms = performance.now() - startedMs
+      limit.dispose()
       await watch.end(watched)
       if (leader !== led) process.stdout.write(`node ${led} led when this began, node ${leader} when it ended\n`)
     }
-    const metered = { servers: this.#cluster.pids(), others: [] }
-    const { diskWritesMax } = entry
-    using _limit = diskWritesMax === undefined ? undefined : limitDisk(metered.servers, this.#folder, diskWritesMax)
     const order = lengthened(entry.order, this.#durationMs)
     const measured = await this.#client.carryOut(order, metered, this.#signal, { window })
     if (Object.values(measured.faults).some(count => count > 0)) process.exitCode = EXIT_FAILED
