@@ -6,7 +6,7 @@
  */
 
 import { type Hole, LogDamaged, type SnapshotInfo } from '@millrace/log-store'
-import { type Clock, isGivenUp, type NodeEvent, RateLimit } from '@millrace/raft-node'
+import { type Clock, isGivenUp, type NodeEvent, type RateLimit } from '@millrace/raft-node'
 import { abortable, type Semaphore } from '@millrace/record'
 import type { StoredState } from '../../../checkpoints/state-store.ts'
 import type { PartitionPeers } from '../../partition-peers.ts'
