@@ -65,7 +65,7 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
         run: benchCompaction,
       },
       '--erase': {
-        what: 'time, disk space and rewritten files when two keys of a 10 GB partition are erased (10 min; --quick)',
+        what: 'time, disk space and rewritten files when two keys of a 10 GB partition are erased (--quick)',
         options: ['--quick'],
         run: benchErasure,
       },
