@@ -44,3 +44,22 @@ test('a replica that has lost its files copies them at the rate of its node', as
   expect(chunkTimes).toEqual([0, 1_000, 2_000])
   expect(kept.manifest).toEqual(source.manifest)
 })
+
+test.for([
+  { name: 'with gaps', batch: ['a=1', 'b=1', 'c=1', 'b=2', 'c=2'], counts: [3, 2, 2, 2, 1] },
+  { name: 'without gaps', batch: ['a=1', 'b=1', 'c=1'], counts: [3, 2, 1] },
+])('the count follows trims into a file $name', async ({ batch, counts }) => {
+  const { store, manifest } = await foldFrames(framesOf([batch]))
+  await store.install(5, manifest)
+  const log = { group: 5, base: { nextOffset: manifest.end } }
+  const machine = { fold: manifest, logStartOffset: 0, checkpoint: async () => {} }
+  const kept = new KeptView(store, { machine, log } as never)
+  const replica = { group: 5, usable: true, kept, machine, handle: { log } }
+  const compactor = new Compactor(replica as never, { clock: new ManualTimers(), store, trimLog: () => {} } as never)
+  for (const [offset, count] of counts.entries()) {
+    machine.logStartOffset = offset
+    compactor.poll()
+    await turn()
+    expect(kept.records).toBe(count)
+  }
+})
