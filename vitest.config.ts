@@ -17,8 +17,11 @@ const UNIT_TESTS = globSync('**/*.test.ts', {
   exclude: ['**/node_modules', '**/dist', ...END_TO_END_TESTS, ...KEYCLOAK_TESTS],
 })
 
-/** What replaces a module has to come before everything that imports it: such files have a process of their own. */
-const replacing = UNIT_TESTS.filter(file => /vi\.(mock|hoisted)\(/.test(readFileSync(file, 'utf8')))
+/**
+ * These files have a process of their own. A mock must precede every import of its module, and a measurement of the heap must not
+ * see the memory that earlier files release.
+ */
+const isolated = UNIT_TESTS.filter(file => /vi\.(mock|hoisted)\(|memoryUsage\(/.test(readFileSync(file, 'utf8')))
 
 /** Other files share processes, and what was loaded and compiled there: a third less processor time than with one for each. */
 function unitTests(name: string, include: string[], isolate: boolean) {
@@ -107,10 +110,10 @@ export default defineConfig({
     projects: [
       unitTests(
         'unit',
-        UNIT_TESTS.filter(file => !replacing.includes(file)),
+        UNIT_TESTS.filter(file => !isolated.includes(file)),
         false,
       ),
-      unitTests('unit-replacing', replacing, true),
+      unitTests('unit-isolated', isolated, true),
       {
         test: {
           name: 'end-to-end',

@@ -6,6 +6,8 @@ import { runInNewContext } from 'node:vm'
 /** Frees everything that nothing refers to. The target of a WeakRef lives until the end of the job that made or read it. */
 export async function collectGarbage(): Promise<void> {
   setFlagsFromString('--expose-gc')
+  // Otherwise V8 may drop the code of idle functions between two measurements of the heap.
+  setFlagsFromString('--no-flush-bytecode')
   const collect = runInNewContext('gc') as () => void
   await sleep(0)
   collect()
