@@ -7,16 +7,18 @@ import {
   fsyncSync,
   mkdirSync,
   openSync,
+  readdirSync,
   renameSync,
   rmSync,
   statfsSync,
   statSync,
+  writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
 import { availableBytes } from '@millrace/log-store'
 import { open, type RootDatabase } from 'lmdb'
 import { faultOfLmdbFile } from './lmdb-file-check.ts'
-import { COPY_FOLDER, DATA_FILE, LOCK_FILE, openWithLockInMemory } from './lmdb-lock-file.ts'
+import { COPY_FOLDER, DATA_FILE, DROP_MARKER, LOCK_FILE, openWithLockInMemory } from './lmdb-lock-file.ts'
 
 export type Values = RootDatabase<Buffer, Buffer>
 
@@ -27,6 +29,7 @@ const STEP = { bytes: 1_048_576, entries: 2_000 }
 
 export class LmdbEnvironment {
   readonly folder: string
+  readonly #dropped: Set<number>
   #values: Values | undefined
   #isClosed = false
 
@@ -34,6 +37,22 @@ export class LmdbEnvironment {
     this.folder = folder
     this.#values = openValues(folder)
     this.#removeCopy()
+    this.#dropped = new Set(readdirSync(folder).flatMap(name => DROP_MARKER.exec(name)?.slice(1).map(Number) ?? []))
+  }
+
+  /** The groups that were marked since the last rewrite, also by earlier processes. */
+  get dropped(): ReadonlySet<number> {
+    return this.#dropped
+  }
+
+  /** Must precede the removal of the groups' entries, so that a crash cannot lose the marker. */
+  markDropped(groups: readonly number[]): void {
+    if (groups.length === 0) return
+    for (const group of groups) {
+      writeFileSync(this.#markerOf(group), '', { mode: 0o600 })
+      this.#dropped.add(group)
+    }
+    flushFolder(this.folder)
   }
 
   /** The first use after a rewrite opens the new file. So a lack of file descriptors fails only that use. */
@@ -60,6 +79,8 @@ export class LmdbEnvironment {
       renameSync(join(folder, COPY_FOLDER, DATA_FILE), join(folder, DATA_FILE))
       flushFolder(folder)
       await closed
+      for (const group of this.#dropped) rmSync(this.#markerOf(group), { force: true })
+      this.#dropped.clear()
     } finally {
       this.#removeCopy()
     }
@@ -68,6 +89,10 @@ export class LmdbEnvironment {
   async close(): Promise<void> {
     this.#isClosed = true
     await this.#values?.close()
+  }
+
+  #markerOf(group: number): string {
+    return join(this.folder, `dropped-${group}`)
   }
 
   #removeCopy(): void {

@@ -12,6 +12,8 @@ export const DATA_FILE = 'data.mdb'
 export const LOCK_FILE = 'lock.mdb'
 /** Holds the new data file during a purge. */
 export const COPY_FOLDER = 'copy'
+/** The empty file `dropped-<group>` says that freed pages may have entries of that group. */
+export const DROP_MARKER: RegExp = /^dropped-(\d+)$/
 
 const SHARED_MEMORY = '/dev/shm'
 /** More than LMDB needs for its default of 126 readers. */

@@ -40,6 +40,7 @@ interface Change {
   readonly group: number
   /** Approximate number of entries that it writes or removes. */
   readonly entries: number
+  readonly isDrop?: true
   /** Runs within a transaction, and a second time in another one if the first failed. */
   readonly apply: (values: GroupValues) => void
   readonly done: () => void
@@ -67,7 +68,7 @@ class LmdbStateStore implements StateStore {
 
   commit(group: number, checkpoint: Checkpoint): Promise<void> {
     const entries = 1 + checkpoint.puts.length + checkpoint.deletes.length
-    return this.#change(group, entries, values => writeCheckpoint(values, group, checkpoint))
+    return this.#change({ group, entries, apply: values => writeCheckpoint(values, group, checkpoint) })
   }
 
   async flush(): Promise<void> {
@@ -78,9 +79,14 @@ class LmdbStateStore implements StateStore {
     const isWaiting = this.#waiting.some(change => change.group === group)
     // Every new replica calls this, and most have nothing to remove.
     if (!isWaiting && isEmpty(groupValues(this.#environment.values, group).all())) return Promise.resolve()
-    return this.#change(group, 1, values => {
+    const apply = (values: GroupValues): void => {
       for (const { key } of [...values.all()]) values.remove(key)
-    })
+    }
+    return this.#change({ group, entries: 1, isDrop: true, apply })
+  }
+
+  unpurgedGroups(): ReadonlySet<number> {
+    return this.#environment.dropped
   }
 
   purge(): Promise<void> {
@@ -110,9 +116,9 @@ class LmdbStateStore implements StateStore {
     await this.#environment.close()
   }
 
-  #change(group: number, entries: number, apply: Change['apply']): Promise<void> {
+  #change(change: Omit<Change, 'done' | 'failed'>): Promise<void> {
     return new Promise((done, failed) => {
-      this.#waiting.push({ group, entries, apply, done, failed })
+      this.#waiting.push({ ...change, done, failed })
       if (this.#waiting.length === 1) setImmediate(() => this.#commitWaiting())
     })
   }
@@ -143,6 +149,7 @@ class LmdbStateStore implements StateStore {
   #commit(changes: readonly Change[]): boolean {
     try {
       assertSpaceFree(this.#environment.folder)
+      this.#environment.markDropped(changes.flatMap(({ group, isDrop }) => (isDrop ? group : [])))
       // Not the asynchronous one: when a commit fails (a full disk), lmdb 3.5.6 also rejects a second promise that no
       // caller can reach, which would end the process.
       this.#environment.values.transactionSync(() => {

@@ -55,6 +55,8 @@ export interface StateStore {
    * @throws StateStoreError IO
    */
   purge?(): Promise<void>
+  /** The groups that were dropped since the last purge, also before a restart. */
+  unpurgedGroups?(): ReadonlySet<number>
   close(): Promise<void>
 }
 

@@ -207,7 +207,6 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
   async dropFiles(group: number): Promise<void> {
     await this.compaction.drop(group)
     await this.#keys.store.drop(group)
-    await this.purger.drop(group)
   }
 
   /** Must be called when the catalogue has changed, after the replicas of deleted topics were closed. */

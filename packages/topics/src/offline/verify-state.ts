@@ -10,7 +10,7 @@ import type { AppliedPosition } from '@millrace/raft-node'
 import { BIRTH_INDEX } from '@millrace/raft-node'
 import { CHECKSUM_BYTES, CheckpointCheck } from '../checkpoints/checkpoint-entries.ts'
 import { GROUP_BYTES, groupOfKey } from '../checkpoints/lmdb-keys.ts'
-import { COPY_FOLDER, DATA_FILE, LOCK_FILE } from '../checkpoints/lmdb-lock-file.ts'
+import { COPY_FOLDER, DATA_FILE, DROP_MARKER, LOCK_FILE } from '../checkpoints/lmdb-lock-file.ts'
 import type { StateEntry } from '../checkpoints/state-store.ts'
 import { StateStoreError } from '../checkpoints/state-store.ts'
 import { verifyLmdbFile } from './verify-lmdb.ts'
@@ -80,7 +80,7 @@ class StateVerification {
   run(): StateReport {
     const names = namesIn(join(this.#dataFolder, STATE_FOLDER))
     for (const name of names ?? [])
-      if (name !== DATA_FILE && name !== LOCK_FILE && name !== COPY_FOLDER)
+      if (name !== DATA_FILE && name !== LOCK_FILE && name !== COPY_FOLDER && !DROP_MARKER.test(name))
         this.#notChecked.push({ file: `${STATE_FOLDER}/${name}`, what: 'not a file of the checkpoints' })
     const isFile = names?.includes(DATA_FILE) === true
     const isUsed = isFile && this.#verifyFile()

@@ -120,7 +120,7 @@ export class SimProcess {
         store: this.disk.kept(host.keptStore),
         hasReserve: () => world.nowMs >= this.disk.withoutReserveUntilMs,
       },
-      stores: { logStore: {}, snapshots: {}, stateStore: { drop: async () => undefined } },
+      stores: { logStore: {}, snapshots: {}, stateStore: {} },
       peers: this.#partitionPeers(),
       replicas: () => this.#replicas,
       hasSpace: () => this.hasSpace,

@@ -3,13 +3,14 @@ import { ManualTimers } from '@millrace/raft-node/testing'
 import { expect, test, vi } from 'vitest'
 import { Purger } from './purger.ts'
 
-function startPurger(trashed: readonly number[]) {
+function startPurger(dropped: readonly number[]) {
   const clock = new ManualTimers()
-  const purge = vi.fn(async () => {})
+  const unpurged = new Set(dropped)
+  const purge = vi.fn(async () => unpurged.clear())
   const purger = new Purger({
     clock,
-    logStore: { trashedGroups: async () => trashed },
-    stateStore: { purge, drop: async () => {} },
+    logStore: { trashedGroups: async () => [9] },
+    stateStore: { purge, unpurgedGroups: () => unpurged },
     snapshots: {},
     groups: () => [],
     replicas: () => [],
@@ -19,27 +20,25 @@ function startPurger(trashed: readonly number[]) {
   })
   purger.start()
   const advance = async (ms: number) => {
-    await turn()
     clock.advance(ms)
     await turn()
   }
   return { purger, purge, advance }
 }
 
-test('a node purges its state store at a start only if the trash has a dropped log', async () => {
-  for (const trashed of [[], [7]]) {
-    const { purge, advance } = startPurger(trashed)
+test('a node purges its state store at a start only if it has dropped a group', async () => {
+  for (const dropped of [[], [7]]) {
+    const { purge, advance } = startPurger(dropped)
     await advance(1_000)
-    expect(purge).toHaveBeenCalledTimes(trashed.length)
+    expect(purge).toHaveBeenCalledTimes(dropped.length)
   }
 })
 
-test('a dropped group stays listed until a purge that began after its drop has succeeded', async () => {
-  const { purger, purge, advance } = startPurger([])
-  purge.mockRejectedValueOnce(new Error('the disk is full')).mockImplementationOnce(() => purger.drop(8))
-  await purger.drop(7)
+test('a dropped group stays listed until a purge has succeeded', async () => {
+  const { purger, purge, advance } = startPurger([7])
+  purge.mockRejectedValueOnce(new Error('the disk is full'))
   await advance(1_000)
-  expect(await purger.storedGroups()).toEqual(new Set([7]))
+  expect(await purger.storedGroups()).toEqual(new Set([7, 9]))
   await advance(300_000)
-  expect(await purger.storedGroups()).toEqual(new Set([8]))
+  expect(await purger.storedGroups()).toEqual(new Set([9]))
 })

@@ -13,7 +13,7 @@ import type { HostedReplica } from '../hosted-replica.ts'
 
 export interface PurgedStores {
   readonly logStore: Pick<LogStore, 'purge' | 'trashedGroups'>
-  readonly stateStore: Pick<StateStore, 'purge' | 'drop'>
+  readonly stateStore: Pick<StateStore, 'purge' | 'unpurgedGroups'>
   readonly snapshots: Pick<SnapshotStores, 'purge'>
 }
 
@@ -35,14 +35,12 @@ export interface PendingPurge {
 
 const INTERVAL_MS = 1_000
 const RETRY_MS = 10_000
-/** Dropped replicas share one purge of the state store in this time. The trash keeps their logs longer, as a reminder after a restart. */
+/** Dropped replicas share one purge of the state store in this time. */
 const DROP_PURGE_MS = 300_000
 
 export class Purger {
   readonly #options: PurgerOptions
   #isStopped = false
-  /** The groups whose dropped state may be left in the freed pages of the state store, once for each drop. */
-  readonly #dropped: number[] = []
   #nextDropPurgeMs = Number.NEGATIVE_INFINITY
   /** The entry of the last purge that each replica has finished. */
   readonly #finished = new WeakMap<HostedReplica, bigint>()
@@ -54,11 +52,6 @@ export class Purger {
   }
 
   start(): void {
-    // The previous process may have ended between a drop and its purge.
-    this.#trashedGroups().then(
-      groups => this.#dropped.push(...groups),
-      (error: unknown) => this.#options.log({ level: 'warn', message: `cannot list the trash: ${String(error)}` }),
-    )
     this.#schedule(0)
   }
 
@@ -67,15 +60,14 @@ export class Purger {
     this.#timer?.cancel()
   }
 
-  /** A replica that is moved or deleted takes no part in later purges, so its state must leave no bytes here. */
-  async drop(group: number): Promise<void> {
-    await this.#options.stateStore.drop(group)
-    this.#dropped.push(group)
-  }
-
   /** The groups of which this node may have bytes, including those of dropped replicas. */
   async storedGroups(): Promise<ReadonlySet<number>> {
-    return new Set([...this.#options.groups(), ...this.#dropped, ...(await this.#trashedGroups())])
+    const { groups, stateStore, logStore } = this.#options
+    return new Set([
+      ...groups(),
+      ...(stateStore.unpurgedGroups?.() ?? []),
+      ...((await logStore.trashedGroups?.()) ?? []),
+    ])
   }
 
   /** Undefined if the replica has purged all erasures that it has applied. */
@@ -89,10 +81,6 @@ export class Purger {
       sinceMs: (this.#finished.get(replica) ?? 0n) < oldest.previousIndex ? 0 : Math.min(...times.map(Number)),
       reason: this.#obstacle(replica, oldest) ?? this.#failures.get(replica)?.message ?? 'old files are being deleted',
     }
-  }
-
-  async #trashedGroups(): Promise<readonly number[]> {
-    return (await this.#options.logStore.trashedGroups?.()) ?? []
   }
 
   /** Checkpoints wait while the state store is purged, so each round is followed by a pause of its own length. */
@@ -119,17 +107,16 @@ export class Purger {
     )
     for (const replica of due) trimLog(replica)
     await Promise.all(due.map(replica => this.#finish(replica)))
-    if (this.#dropped.length > 0 && !this.#isStopped && clock.monotonicMs() >= this.#nextDropPurgeMs)
-      await this.#purgeDropped()
+    if (!this.#isStopped && clock.monotonicMs() >= this.#nextDropPurgeMs) await this.#purgeDropped()
   }
 
+  /** A replica that is moved or deleted takes no part in later purges, so its state must leave no bytes here. */
   async #purgeDropped(): Promise<void> {
     const { stateStore, clock, log } = this.#options
-    const { length } = this.#dropped
+    if (!stateStore.unpurgedGroups?.().size) return
     this.#nextDropPurgeMs = clock.monotonicMs() + DROP_PURGE_MS
     try {
       await stateStore.purge?.()
-      this.#dropped.splice(0, length)
     } catch (error) {
       log({ level: 'warn', message: `the state of dropped replicas is not purged yet: ${String(error)}` })
     }
