@@ -8,6 +8,8 @@ export interface KeptRecords {
   readonly startOffset: number | undefined
   /** Reads below this offset must not use the log. */
   readonly endOffset: number
+  /** As `Partition.successorsBelow`. */
+  readonly successorsBelow: number
   /** The log may be trimmed up to this offset. */
   readonly trimOffset: number
   readonly bytes: number

@@ -10,7 +10,7 @@ import {
   sealFrame,
 } from '@millrace/record'
 import { FileReader } from '../features/compaction/files/file-reader.ts'
-import { fileName, type Manifest, NOT_FOLDED } from '../features/compaction/files/manifest.ts'
+import { fileName, type KeptFile, type Manifest, NOT_FOLDED } from '../features/compaction/files/manifest.ts'
 import { MemoryKeptStore } from '../features/compaction/files/memory-kept-store.ts'
 import { type FoldPlan, LocalFoldEngine } from '../features/compaction/fold/fold-engine.ts'
 import { type FoldIo, foldPass } from '../features/compaction/fold/fold-pass.ts'
@@ -45,6 +45,7 @@ export async function foldFrames(
   input: readonly Frame[],
   rule: Partial<FoldPlan> = {},
   io: Partial<FoldIo> = {},
+  oldFiles: readonly KeptFile[] = [],
 ): Promise<Folded> {
   const end = nextOffsetAfter(input.at(-1)!.header)
   const { logFrom = 0 } = rule
@@ -61,12 +62,12 @@ export async function foldFrames(
     ...rule,
   }
   const store = new MemoryKeptStore()
-  const manifest = await foldPass(plan, [], new LocalFoldEngine(plan), {
+  const manifest = await foldPass(plan, oldFiles, new LocalFoldEngine(plan), {
     read: async offset => input.filter(({ header }) => nextOffsetAfter(header) > offset),
     isGivenUp: async () => false,
     write: async ({ file, bytes }) => void store.filesOf(GROUP).set(fileName(file), bytes),
     mayHave: async () => true,
-    install: async () => undefined,
+    replace: async () => undefined,
     pause: async () => undefined,
     ...io,
   })
@@ -74,4 +75,14 @@ export async function foldFrames(
   for (const file of manifest.files)
     frames.push(...(await new FileReader(store, GROUP, file).frames(file.first, file.bytes)))
   return { store, manifest, frames }
+}
+
+/** Folds the result of an earlier fold together with the log after it. */
+export function foldAgain(
+  { frames, manifest }: Folded,
+  log: readonly Frame[],
+  rule: Partial<FoldPlan> = {},
+  io: Partial<FoldIo> = {},
+): Promise<Folded> {
+  return foldFrames([...frames, ...log], { logFrom: manifest.end, ...rule }, io, manifest.files)
 }

@@ -131,12 +131,11 @@ async function readRecords(
   }
   // A reader that stalls must not keep the batches of its records in memory.
   const copies = records.map(({ offset, timestamp, data }) => ({ offset, timestamp, data: copyOf(data, key) }))
-  const { compactedBelow } = partition
   return {
     type: 'records',
     records: copies,
     nextOffset,
     highWatermark,
-    ...(offset < compactedBelow && { compactedBelow }),
+    ...(offset < partition.compactedBelow && { compactedBelow: partition.successorsBelow }),
   }
 }

@@ -143,7 +143,9 @@ async function* batch(
       )
     }
     const stored: FramesEvent = { type: 'frames', frames, nextOffset, highWatermark }
-    const read: BatchEvent = frames.some(isSparse) ? compactedRecords(stored, offset, partition.compactedBelow) : stored
+    const read: BatchEvent = frames.some(isSparse)
+      ? compactedRecords(stored, offset, partition.successorsBelow)
+      : stored
     if (room !== undefined) {
       hold?.resize(room.bytesOf(read))
       hold ??= room.hold(read)

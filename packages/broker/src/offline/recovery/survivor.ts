@@ -8,7 +8,7 @@ import { type AppliedPosition, decodeGroupConfiguration, type GroupConfiguration
 import { type Frame, framePayload, nextOffsetAfter } from '@millrace/record'
 import { StateStoreError } from '@millrace/topics'
 import { MemoryStateStore } from '@millrace/topics/memory'
-import { type CatalogueContents, catalogueAtEnd, isReplayable } from '@millrace/topics/offline'
+import { type CatalogueContents, catalogueAtEnd, isReplayable, neededLogEnd } from '@millrace/topics/offline'
 import { StartError } from '../../base/support/start-error.ts'
 import type { Storage } from '../../core/storage/node-storage.ts'
 import { RESTORE_GROUP } from '../../core/storage/restored.ts'
@@ -143,7 +143,7 @@ async function survivingLog(log: GroupLog, storage: Storage): Promise<SurvivingL
   const { applied, ahead } = await checkpointOf(log, storage)
   if (ahead && !isReplayable(base)) return { state: 'refused', reason: AHEAD }
   const kept = storage.kept.manifest(log.group)
-  if (kept.end > end.nextOffset) return { state: 'refused', reason: KEPT_AHEAD }
+  if (neededLogEnd(kept) > end.nextOffset) return { state: 'refused', reason: KEPT_AHEAD }
   // A checkpoint includes committed entries only, and may be newer than the commit index in the log.
   const committed = Math.max(recovered.commit, applied)
   return {

@@ -8,7 +8,9 @@ export const COMPACTION_LIMITS = {
   frameOffsets: 1_073_741_824,
   /** The memory for the keys of one pass of a fold. */
   keyMapBytes: 67_108_864,
-  /** Unless it compacts, a fold installs its files after this many bytes, and so frees what they replace. */
+  /** A pass frees its old files each time it has rewritten this many bytes of them. */
+  runBytes: 25_165_824,
+  /** A pass moves at most this much log that it does not compact. The replica then trims its log. */
   passBytes: 1_073_741_824,
   /** The frames that one step of a fold takes. */
   stepBytes: 1_048_576,

@@ -31,6 +31,8 @@ const BOUNDS = Object.keys(NOT_FOLDED) as readonly (keyof FoldBounds)[]
 export interface Manifest extends FoldBounds {
   /** The files cover the offsets [start, end). The first one may begin earlier. */
   readonly start: number
+  /** An unfinished fold has removed records from the files in favour of newer ones in the log, below this offset. */
+  readonly successorsBelow?: number
   readonly files: readonly KeptFile[]
 }
 
@@ -50,6 +52,11 @@ export function fileName({ first, end, sha256 }: KeptFile): string {
 
 export function keptBytes({ files }: Pick<Manifest, 'files'>): number {
   return files.reduce((sum, { bytes }) => sum + bytes, 0)
+}
+
+/** The files are valid only together with a log that reaches this offset. */
+export function neededLogEnd({ end, successorsBelow = 0 }: Manifest): number {
+  return Math.max(end, successorsBelow)
 }
 
 export function satisfies(bounds: FoldBounds, wanted: FoldBounds): boolean {

@@ -9,10 +9,12 @@ import {
   recordInputs,
   withKafkaCompression,
 } from '@millrace/record'
-import { expect, test } from 'vitest'
-import { foldFrames, framesOf } from '../../../testing/folds.ts'
+import { expect, onTestFinished, test } from 'vitest'
+import { foldAgain, foldFrames, framesOf } from '../../../testing/folds.ts'
+import { COMPACTION_LIMITS } from '../compaction-limits.ts'
 import { DamagedRange, FileReader } from '../files/file-reader.ts'
-import { fileName } from '../files/manifest.ts'
+import { fileName, keptBytes } from '../files/manifest.ts'
+import type { FoldIo } from './fold-pass.ts'
 
 const bytes = (text: string) => new TextEncoder().encode(text)
 
@@ -46,12 +48,35 @@ test('a kept record has all its parts, and stays compressed', async () => {
 test('the files do not depend on how many folds have led to them', async () => {
   const log = framesOf([['a=1', 'b=1', 'c=1'], ['a=2', 'b'], ['c=2']])
   const first = await foldFrames(log.slice(0, 2))
-  const second = await foldFrames([...first.frames, log[2]!], { logFrom: 5, tombstonesBelow: 5 })
+  const second = await foldAgain(first, log.slice(2), { tombstonesBelow: 5 })
   expect([offsetsIn(first), offsetsIn(second)]).toEqual([
     [2, 3, 4],
     [3, 5],
   ])
   expect(second.manifest).toEqual((await foldFrames(log, { tombstonesBelow: 5 })).manifest)
+})
+
+test('a fold frees its old files as it goes, and names the log that their records now need', async () => {
+  const limits = { ...COMPACTION_LIMITS }
+  onTestFinished(() => void Object.assign(COMPACTION_LIMITS, limits))
+  Object.assign(COMPACTION_LIMITS, { frameBytes: 1_500, fileBytes: 1_000, runBytes: 1_000 })
+  const changes = [...'abcd'].map(key => [`${key}=${'x'.repeat(1_000)}`])
+  const log = framesOf([...changes, ...changes])
+  const first = await foldFrames(log.slice(0, 4))
+  const replaced: { records: number[]; successorsBelow: number }[] = []
+  let bytes = keptBytes(first.manifest)
+  const replace: FoldIo['replace'] = async (files, successorsBelow) => {
+    replaced.push({ records: files.map(({ records }) => records), successorsBelow })
+    expect(keptBytes({ files })).toBeLessThan(bytes)
+    bytes = keptBytes({ files })
+  }
+  const second = await foldAgain(first, log.slice(4), {}, { replace })
+  expect(replaced).toEqual([
+    { records: [0, 1, 1, 1], successorsBelow: 8 },
+    { records: [0, 0, 1, 1], successorsBelow: 8 },
+    { records: [0, 0, 0, 1], successorsBelow: 8 },
+  ])
+  expect(offsetsIn(second)).toEqual([4, 5, 6, 7])
 })
 
 test('records of streams stay, and so does a tombstone that hides them', async () => {
@@ -71,7 +96,7 @@ test('a set that cannot be encoded again never brings a deleted key back', async
   odd.bytes[Buffer.from(odd.bytes).indexOf('~~~~')] = 9
   const log = framesOf([odd, ['a'], ['b=2']])
   const first = await foldFrames(log.slice(0, 2))
-  const second = await foldFrames([...first.frames, log[2]!], { logFrom: 3, tombstonesBelow: 3 })
+  const second = await foldAgain(first, log.slice(2), { tombstonesBelow: 3 })
   expect(offsetsIn(second)).toEqual([0, 1, 2, 3])
 })
 

@@ -6,7 +6,7 @@ import { isErasure } from '../../../partition/frame-marks.ts'
 import { erasedKeyOf } from '../../erasure/erasing-tombstone.ts'
 import { COMPACTION_LIMITS } from '../compaction-limits.ts'
 import type { BuiltFile } from '../files/file-builder.ts'
-import type { KeptFile, Manifest } from '../files/manifest.ts'
+import { type KeptFile, keptBytes, type Manifest } from '../files/manifest.ts'
 import { compacts, type FoldEngine, type FoldPlan } from './fold-engine.ts'
 
 export interface FoldIo {
@@ -16,8 +16,8 @@ export interface FoldIo {
   readonly write: (built: BuiltFile) => Promise<void>
   /** False if the old file certainly has no record of the key. */
   readonly mayHave: (file: KeptFile, key: Uint8Array) => Promise<boolean>
-  /** Replaces the old files before the pass has ended, and keeps their bounds. */
-  readonly install: (files: readonly KeptFile[]) => Promise<void>
+  /** May install these files in place of the old ones before the pass has ended, to free disk space. */
+  readonly replace: (files: readonly KeptFile[], successorsBelow: number) => Promise<void>
   /** Called after each step. It throws to abandon the pass. */
   readonly pause: () => Promise<void>
 }
@@ -31,9 +31,6 @@ interface Scanned {
   readonly erasedKeys: readonly Uint8Array[]
 }
 
-/** The last file is merged with the log while it is below this share of a full one. */
-const SMALL_FILE_SHARE = 1 / 8
-
 /** @returns the manifest of the new files. It does not satisfy the plan if the log has too many keys or bytes for one pass */
 export async function foldPass(
   plan: FoldPlan,
@@ -45,20 +42,24 @@ export async function foldPass(
   const scanned = await scan(plan, engine, io)
   const end = Math.max(scanned.end, logFrom)
   const old = oldFiles.filter(file => file.end > start)
-  const last = old.at(-1)
-  const joinsLast = last !== undefined && end > logFrom && last.bytes < SMALL_FILE_SHARE * COMPACTION_LIMITS.fileBytes
-  const from = compacts(plan) ? start : Math.max(start, joinsLast ? last.first : logFrom)
   const files: KeptFile[] = []
-  let replacedBytes = 0
-  for (const [at, file] of old.filter(each => each.end <= from).entries()) {
-    const isStale = await needsRewrite(file, plan, scanned, io)
-    files.push(...(isStale ? await rewrite([Math.max(start, file.first), file.end], [], engine, io) : [file]))
-    replacedBytes += isStale ? file.bytes : 0
-    if (replacedBytes < COMPACTION_LIMITS.passBytes) continue
-    await io.install([...files, ...old.slice(at + 1)])
-    replacedBytes = 0
+  /** The adjacent old files that are rewritten together. */
+  let run: KeptFile[] = []
+  const rewriteRun = async (runEnd: number, holes: readonly Range[]): Promise<void> => {
+    files.push(...(await rewrite([Math.max(start, run[0]?.first ?? logFrom), runEnd], holes, engine, io)))
+    run = []
   }
-  files.push(...(await rewrite([from, end], scanned.holes, engine, io)))
+  for (const [at, file] of old.entries()) {
+    const joinsLog = at === old.length - 1 && end > logFrom && isSmall(file)
+    const isStale = compacts(plan) || joinsLog || (await needsRewrite(file, plan, scanned, io))
+    if (run.length > 0 && (!isStale || keptBytes({ files: run }) >= COMPACTION_LIMITS.runBytes)) {
+      await rewriteRun(file.first, [])
+      await io.replace([...files, ...old.slice(at)], scanned.end)
+    }
+    if (isStale) run.push(file)
+    else files.push(file)
+  }
+  await rewriteRun(end, scanned.holes)
   const latestBelow = Math.max(before.latestBelow, Math.min(plan.latestBelow, scanned.end))
   const tombstonesBelow = Math.min(plan.tombstonesBelow, latestBelow)
   return {
@@ -70,6 +71,10 @@ export async function foldPass(
     purgedBelow,
     files,
   }
+}
+
+function isSmall({ bytes }: KeptFile): boolean {
+  return bytes < COMPACTION_LIMITS.fileBytes / 8
 }
 
 async function needsRewrite(file: KeptFile, plan: FoldPlan, { erasedKeys }: Scanned, io: FoldIo): Promise<boolean> {

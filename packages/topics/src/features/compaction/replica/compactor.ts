@@ -14,7 +14,16 @@ import type { PartitionReplica } from '../../partition-replica.ts'
 import { COMPACTION_LIMITS } from '../compaction-limits.ts'
 import { DamagedRange } from '../files/file-reader.ts'
 import { chunksOf, type KeptStore } from '../files/kept-store.ts'
-import { fileName, furthest, KeptDamage, type KeptFile, type Manifest, satisfies, verify } from '../files/manifest.ts'
+import {
+  fileName,
+  furthest,
+  KeptDamage,
+  type KeptFile,
+  type Manifest,
+  neededLogEnd,
+  satisfies,
+  verify,
+} from '../files/manifest.ts'
 import type { FoldEngine, FoldPlan } from '../fold/fold-engine.ts'
 import { foldPass } from '../fold/fold-pass.ts'
 import { needsKeptFiles } from '../fold-state.ts'
@@ -180,9 +189,14 @@ export class Compactor {
     const engine = newEngine(plan)
     let turnStartMs = clock.monotonicMs()
     try {
-      return await foldPass(plan, files, engine, {
+      const folded = await foldPass(plan, files, engine, {
         mayHave: (file, key) => abortable(kept.mayHave(file, key), signal),
-        install: replaced => this.#install({ ...manifest, start, files: replaced }),
+        replace: async (replaced, scannedEnd) => {
+          const successorsBelow = Math.max(scannedEnd, neededLogEnd(manifest))
+          // A wait for the lease would hold up the folds of all other partitions.
+          if (this.source.leaseLeftMs <= 0)
+            await this.#install({ ...manifest, start, successorsBelow, files: replaced })
+        },
         read: (offset, bytes) =>
           abortable(
             offset < plan.logFrom ? kept.frames(offset, bytes) : this.#replica.framesFrom(offset, bytes),
@@ -201,6 +215,9 @@ export class Compactor {
           turnStartMs = clock.monotonicMs()
         },
       })
+      // An interrupted pass may have scanned further than this one.
+      const successorsBelow = neededLogEnd(manifest)
+      return successorsBelow > folded.end ? { ...folded, successorsBelow } : folded
     } finally {
       await engine.close()
     }

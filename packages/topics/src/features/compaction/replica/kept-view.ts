@@ -10,7 +10,7 @@ import type { PartitionMachine } from '../../partition-machine.ts'
 import { COMPACTION_LIMITS } from '../compaction-limits.ts'
 import { DamagedRange, FileReader } from '../files/file-reader.ts'
 import type { KeptStore } from '../files/kept-store.ts'
-import { fileName, type KeptFile, keptBytes, type Manifest, NO_FILES } from '../files/manifest.ts'
+import { fileName, type KeptFile, keptBytes, type Manifest, NO_FILES, neededLogEnd } from '../files/manifest.ts'
 
 export interface KeptPartition {
   readonly topic: string
@@ -66,6 +66,10 @@ export class KeptView implements KeptRecords {
     const { machine, log } = this.#partition
     const { tombstonesBelow, erasuresBelow } = machine.fold
     return this.isActive ? Math.max(this.manifest.end, log.base.nextOffset, tombstonesBelow, erasuresBelow) : 0
+  }
+
+  get successorsBelow(): number {
+    return Math.max(this.endOffset, neededLogEnd(this.manifest))
   }
 
   get bytes(): number {
@@ -183,7 +187,7 @@ export class KeptView implements KeptRecords {
     if (this.coveredBelow < this.endOffset) throw this.#behind(`lacks its kept files below offset ${this.endOffset}`)
     if (Math.max(this.manifest.latestBelow, this.removedBelow) < this.#partition.machine.fold.tombstonesBelow)
       throw this.#behind('has not finished its compaction')
-    if (this.manifest.end > this.#partition.machine.nextOffset) throw this.#behind('is behind its kept files')
+    if (neededLogEnd(this.manifest) > this.#partition.machine.nextOffset) throw this.#behind('is behind its kept files')
   }
 
   /** Notes damage, and converts an error of a read for clients. */
