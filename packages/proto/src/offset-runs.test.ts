@@ -2,7 +2,7 @@ import { fromBinary, toBinary } from '@bufbuild/protobuf'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { OffsetRunsSchema } from './gen/millrace/v1alpha1/groups_pb.ts'
-import { countOffsets, decodeOffsets, encodeOffsets } from './offset-runs.ts'
+import { countOffsets, decodeOffsets, decodeSpans, encodeOffsets, encodeSpans } from './offset-runs.ts'
 
 test('offsets come back, however far apart they are', () => {
   const offset = fc.oneof(fc.nat(50), fc.maxSafeNat(), fc.constantFrom(2 ** 32 - 1, 2 ** 32, 2 ** 32 + 1, 2 ** 33))
@@ -15,4 +15,16 @@ test('offsets come back, however far apart they are', () => {
       expect(countOffsets(encoded)).toBe(all.length)
     }),
   )
+})
+
+test('spans and the distances between them may exceed 32 bits, and adjacent spans are merged', () => {
+  const encoded = encodeSpans([
+    [3, 5],
+    [5, 2 ** 34],
+    [2 ** 36, 2 ** 36 + 1],
+  ])
+  expect(decodeSpans(fromBinary(OffsetRunsSchema, toBinary(OffsetRunsSchema, encoded)))).toEqual([
+    [3, 2 ** 34],
+    [2 ** 36, 2 ** 36 + 1],
+  ])
 })

@@ -37,6 +37,35 @@ export function decodeOffsets(encoded: OffsetRuns | undefined): readonly number[
   return offsets
 }
 
+/** The offsets [from, to). */
+export type OffsetSpan = readonly [from: number, to: number]
+
+/** @param spans rising, not empty, and without overlaps */
+export function encodeSpans(spans: readonly OffsetSpan[]): OffsetRuns {
+  const runs: number[] = []
+  const push = (length: number): void => {
+    let left = length
+    for (; left > RUN_MAX; left -= RUN_MAX) runs.push(RUN_MAX, 0)
+    runs.push(left)
+  }
+  for (const [at, [from, to]] of spans.entries()) {
+    if (at > 0) push(from - spans[at - 1]![1])
+    push(to - from)
+  }
+  return create(OffsetRunsSchema, { first: BigInt(spans[0]?.[0] ?? 0), runs })
+}
+
+/** Adjacent spans are merged. */
+export function decodeSpans({ first, runs }: OffsetRuns): readonly OffsetSpan[] {
+  const spans: OffsetSpan[] = []
+  let next = Number(first)
+  for (const [at, length] of runs.entries()) {
+    if (at % 2 === 0 && length > 0) spans.push([spans.at(-1)?.[1] === next ? spans.pop()![0] : next, next + length])
+    next += length
+  }
+  return spans
+}
+
 export function countOffsets(encoded: OffsetRuns | undefined): number {
   return (encoded?.runs ?? []).reduce((sum, length, at) => (at % 2 === 0 ? sum + length : sum), 0)
 }

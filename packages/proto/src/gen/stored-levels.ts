@@ -177,6 +177,7 @@ export const STORED_LEVELS: Readonly<Record<string, Readonly<Record<string, numb
     is_unused: 9,
     deadlines: 14,
     name: 16,
+    gaps: 20,
   },
   'millrace.v1alpha1.ConsumerGroupCheckpoint': {
     epoch: 2,

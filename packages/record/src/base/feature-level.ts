@@ -14,7 +14,8 @@
  * partitions, and flows. 13: revoked accounts of OpenID providers. 14: deadlines of hand-outs, and the last use of groups
  * that only Kafka clients have used. 15: timelines, which a restore or recovery begins. 16: jobs that end when their
  * results have arrived, and flows that store their counts. 17: streams with wide ids or leases, and scheduled records that name
- * their partition. 18: the journal of a node. 19: compaction. 20: erasures.
+ * their partition. 18: the journal of a node. 19: compaction. 20: erasures, and gaps that consumer groups cancel as
+ * ranges.
  */
 export const FEATURE_LEVEL = 20
 

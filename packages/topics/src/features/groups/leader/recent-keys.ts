@@ -4,7 +4,15 @@
  *
  * Invariant: the batches in it follow each other without a gap.
  */
-import { Fifo, type Frame, FrameRecords, lastWhere, type RecordSetIndex, recordSetIndex } from '@millrace/record'
+import {
+  Fifo,
+  type Frame,
+  FrameRecords,
+  firstWhere,
+  lastWhere,
+  type RecordSetIndex,
+  recordSetIndex,
+} from '@millrace/record'
 
 /** Records that are kept at most, apart from the last batch. */
 const RECORDS_MAX = 65_536
@@ -19,11 +27,14 @@ function keyHashes(set: RecordSetIndex): Uint32Array {
   return hashes.some(isHidden) ? hashes.map((hash, i) => (isHidden(hash, i) ? 1 : hash)) : hashes
 }
 
-/** The key hashes of records that follow each other. */
+/** The key hashes of the records in [baseOffset, end). */
 export interface KeyBatch {
   readonly baseOffset: number
+  readonly end: number
   readonly hashes: Uint32Array
-  /** Offsets of those that are control records of streams, or gaps. Undefined: there are none. */
+  /** The offset of each record. Undefined: the batch has no gaps. */
+  readonly offsets: readonly number[] | undefined
+  /** Offsets of those that are control records of streams. Undefined: there are none. */
   readonly control: ReadonlySet<number> | undefined
 }
 
@@ -35,31 +46,59 @@ function keyBatchOf(baseOffset: number, payload: Uint8Array): KeyBatch {
     control ??= new Set()
     control.add(baseOffset + i)
   }
-  return { baseOffset, hashes: keyHashes(set), control }
+  return { baseOffset, end: baseOffset + set.count, hashes: keyHashes(set), offsets: undefined, control }
 }
 
-/** The offsets [from, end) of frames that were read. A group ends the offsets in a gap as it ends control records. */
-export function keyBatchIn(frames: readonly Frame[], from: number, end: number): KeyBatch {
-  const hashes = new Uint32Array(end - from)
+/** The records of consecutive frames from the offset `from` on. The batch ends before the record that exceeds `recordsMax`. */
+export function keyBatchIn(frames: readonly Frame[], from: number, recordsMax: number): KeyBatch {
+  const hashes: number[] = []
+  const offsets: number[] = []
   const control = new Set<number>()
+  const upTo = (end: number): KeyBatch => ({
+    baseOffset: from,
+    end,
+    hashes: Uint32Array.from(hashes),
+    offsets: offsets.length === end - from ? undefined : offsets,
+    control: control.size === 0 ? undefined : control,
+  })
+  let end = from
   for (const frame of frames) {
     const records = new FrameRecords(frame)
-    if (records.first >= end) break
     const own = records.count === 0 ? undefined : keyHashes(records.set.index)
-    let i = records.indexFrom(from)
-    for (let offset = Math.max(from, records.first); offset < Math.min(end, records.end); offset++) {
-      const isThere = i < records.count && records.offset(i) === offset
-      if (!isThere || records.set.isControl(i)) control.add(offset)
-      if (isThere) hashes[offset - from] = own![i++]!
+    for (let i = records.indexFrom(from); i < records.count; i++) {
+      const offset = records.offset(i)
+      if (hashes.length === recordsMax) return upTo(offset)
+      hashes.push(own![i]!)
+      offsets.push(offset)
+      if (records.set.isControl(i)) control.add(offset)
     }
+    end = Math.max(end, records.end)
   }
-  return { baseOffset: from, hashes, control: control.size === 0 ? undefined : control }
+  return upTo(end)
 }
 
-/** @returns the batch if it has the record at `offset` */
+/** @returns the batch if it covers `offset` */
 export function batchWith(batch: KeyBatch | undefined, offset: number): KeyBatch | undefined {
-  const isThere = batch !== undefined && offset >= batch.baseOffset && offset < batch.baseOffset + batch.hashes.length
-  return isThere ? batch : undefined
+  return batch !== undefined && offset >= batch.baseOffset && offset < batch.end ? batch : undefined
+}
+
+/** The hashes of at most `countMax` records from `offset` up to the next gap. The result is empty if `offset` is in a gap. */
+export function keysAt(batch: KeyBatch, offset: number, countMax: number): Uint32Array {
+  const { hashes, offsets } = batch
+  const at = indexFrom(batch, offset)
+  if (offsets === undefined) return hashes.subarray(at, at + countMax)
+  let count = 0
+  while (count < countMax && offsets[at + count] === offset + count) count++
+  return hashes.subarray(at, at + count)
+}
+
+/** The offset of the first record at or after `offset`, or the end of the batch. */
+export function nextRecordOffset(batch: KeyBatch, offset: number): number {
+  return batch.offsets === undefined ? offset : (batch.offsets[indexFrom(batch, offset)] ?? batch.end)
+}
+
+function indexFrom({ baseOffset, offsets }: KeyBatch, offset: number): number {
+  return offsets === undefined ? offset - baseOffset : firstWhere(0, offsets.length, i => offsets[i]! >= offset)
 }
 
 export class RecentKeys {
@@ -69,7 +108,7 @@ export class RecentKeys {
   /** @param payload record set of a batch that begins at `baseOffset` */
   add(baseOffset: number, payload: Uint8Array): void {
     const last = this.#batches.last
-    if (last !== undefined && last.baseOffset + last.hashes.length !== baseOffset) this.clear()
+    if (last !== undefined && last.end !== baseOffset) this.clear()
     const batch = keyBatchOf(baseOffset, payload)
     this.#batches.push(batch)
     this.#records += batch.hashes.length

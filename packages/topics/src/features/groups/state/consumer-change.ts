@@ -1,5 +1,5 @@
 /** What an entry of kind `cursor` says about consumer groups, apart from its encoding. */
-import type { AddressedRecords } from '@millrace/proto'
+import type { AddressedRecords, OffsetSpan } from '@millrace/proto'
 import type { KeyMarks } from './key-marks.ts'
 
 /** How a hand-out ends for some of its records. `postponed`: as `returned`, but they wait first. */
@@ -81,6 +81,8 @@ export interface GroupChange {
   readonly releases?: readonly Release[]
   /** Records that are over for the group, wherever they are. */
   readonly cancels?: readonly number[]
+  /** Offsets whose records compaction has removed, rising. Those that are free end as cancelled. */
+  readonly gaps?: readonly OffsetSpan[]
   readonly commit?: GroupCommit | undefined
   readonly starts?: readonly HandOutStart[]
   /** Applied after `starts`. */

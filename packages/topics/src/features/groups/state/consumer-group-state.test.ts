@@ -168,3 +168,31 @@ test('a record keeps the time at which it was parked if its entry says so, until
   apply({ releases: [{ offsets: [1], drop: false }] })
   expect(times(state)).toEqual([undefined, undefined])
 })
+
+test('a gap cancels only free offsets, and leaves held, parked and done records as they are', () => {
+  const fence = handOut({ 2: 1, 4: 2, 6: 3 })
+  apply({
+    ends: [
+      { fence, offsets: [4], outcome: 'parked' },
+      { fence, offsets: [6], outcome: 'done' },
+    ],
+  })
+  const { gaps } = apply({ gaps: [[0, 9]] })
+  expect(gaps).toEqual([
+    [0, 2],
+    [3, 4],
+    [5, 6],
+    [7, 9],
+  ])
+  expect([state.cursor, state.handedOut, state.listed.size, state.unsettledBelow(9)]).toEqual([2, 1, 1, 2])
+})
+
+test('a gap at the cursor ends at the end of the log, and any other gap at the limit of the window', () => {
+  const { offsetsAheadMax } = CONSUMER_LIMITS
+  expect(apply({ gaps: [[1, 900_000]] }).gaps).toEqual([[1, offsetsAheadMax]])
+  expect(apply({ gaps: [[0, 2_000_000]] }).gaps).toEqual([
+    [0, 1],
+    [offsetsAheadMax, 1_000_000],
+  ])
+  expect(state.cursor).toBe(1_000_000)
+})

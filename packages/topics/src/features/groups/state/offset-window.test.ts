@@ -32,6 +32,14 @@ test('it agrees with a set, whatever the order', () => {
         const to = first + random(400)
         window.moveTo(to)
         for (let offset = first; offset < to; offset++) past.add(offset)
+      } else if (random(20) === 0) {
+        const from = first + random(330)
+        const to = from + 1 + random(70)
+        const all = Array.from({ length: to - from }, (_, i) => from + i)
+        expect(window.firstPresent(from, to)).toBe(all.find(offset => past.has(offset)) ?? to)
+        expect(Math.min(window.firstAbsent(from), to)).toBe(all.find(offset => !past.has(offset)) ?? to)
+        window.addRange(from, to)
+        for (const offset of all) past.add(offset)
       } else {
         const offset = first + random(400)
         window.add(offset)

@@ -41,9 +41,33 @@ export class OffsetWindow {
     if (offset >= this.#end) this.#end = offset + 1
   }
 
+  /** Adds [from, to). A range that includes `start` takes no memory, whatever its length. */
+  addRange(from: number, to: number): void {
+    if (from <= this.#start) {
+      this.moveTo(to)
+      return
+    }
+    while (to - this.#start > this.#capacity) this.#grow()
+    this.#fill(from, to, true)
+    if (to > this.#end) this.#end = to
+  }
+
+  /** The first offset in [from, to) that the window has, or `to`. */
+  firstPresent(from: number, to: number): number {
+    if (from < this.#start) return from
+    const end = Math.min(to, this.#end)
+    const found = this.#find(from, end, true)
+    return found < end ? found : to
+  }
+
+  /** The first offset at or after `from` that the window lacks. */
+  firstAbsent(from: number): number {
+    return this.#find(Math.max(from, this.#start), this.#end, false)
+  }
+
   /** Everything below `offset` counts as in it. */
   moveTo(offset: number): void {
-    for (; this.#start < Math.min(offset, this.#end); this.#start++) this.#clear(this.#start)
+    this.#fill(this.#start, Math.min(offset, this.#end), false)
     if (offset > this.#start) this.#start = offset
     if (this.#end < this.#start) this.#end = this.#start
     this.#skip()
@@ -63,13 +87,34 @@ export class OffsetWindow {
     return (this.#words[at >>> 5]! & (1 << (at & 31))) !== 0
   }
 
-  #clear(offset: number): void {
-    const at = offset % this.#capacity
-    this.#words[at >>> 5]! &= ~(1 << (at & 31))
+  /** Sets or clears the bits of [from, to), a word at a time. */
+  #fill(from: number, to: number, isSet: boolean): void {
+    for (let offset = from; offset < to; ) {
+      const at = offset % this.#capacity
+      const count = Math.min(32 - (at & 31), to - offset)
+      const mask = (-1 >>> (32 - count)) << (at & 31)
+      if (isSet) this.#words[at >>> 5]! |= mask
+      else this.#words[at >>> 5]! &= ~mask
+      offset += count
+    }
+  }
+
+  /** The first offset in [from, to) whose bit has this value, or else the higher of `from` and `to`. */
+  #find(from: number, to: number, isSet: boolean): number {
+    for (let offset = from; offset < to; ) {
+      const at = offset % this.#capacity
+      const word = this.#words[at >>> 5]!
+      const matches = (isSet ? word : ~word) >>> (at & 31)
+      if (matches !== 0) return Math.min(to, offset + 31 - Math.clz32(matches & -matches))
+      offset += 32 - (at & 31)
+    }
+    return Math.max(from, to)
   }
 
   #skip(): void {
-    for (; this.#start < this.#end && this.#bit(this.#start); this.#start++) this.#clear(this.#start)
+    const absent = this.firstAbsent(this.#start)
+    this.#fill(this.#start, absent, false)
+    this.#start = absent
   }
 
   #grow(): void {

@@ -152,6 +152,8 @@ export class FlowJobs {
     const skippedFrom = isCommit ? change.commit?.skippedFrom : undefined
     if (skippedFrom !== undefined) this.countSettled(group, skippedFrom, cursor, 'cancelled')
     count(effect.cancelled, isCommit ? 'done' : 'cancelled')
+    for (const [from, to] of effect.gaps ?? [])
+      this.#index.each(from, to, (first, end, flow) => this.#count(group, flow, first, end, 'cancelled'))
     if (isSeek) this.countSettled(group, 0, cursor, 'cancelled')
     else if (change.open !== undefined) this.countSettled(group, 0, cursor, 'removed')
     else if (isCommit) this.countSettled(group, this.#cursors.get(group.id) ?? 0, cursor, 'done')

@@ -135,6 +135,15 @@ describe('the jobs of a flow', () => {
     expect(counts()).toEqual({ done: 2, dropped: 1, cancelled: 2, removed: 1 })
   })
 
+  test('count as cancelled when compaction has removed them', async () => {
+    const { records, change, handOut, counts } = await partition()
+    await records(10, FLOW)
+    await change({ open: 0 })
+    await handOut(3)
+    await change({ gaps: [[1, 8]] })
+    expect(counts()).toEqual({ done: 0, dropped: 0, cancelled: 6, removed: 0 })
+  })
+
   test('count by ranges, without those that are open', async () => {
     const { records, change, handOut, apply, counts } = await partition()
     await records(1_000, FLOW)
