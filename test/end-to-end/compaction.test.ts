@@ -191,6 +191,26 @@ test('reads that a fold overtakes still end with the newest record of a key', LO
   await client.topics.delete('slow')
 })
 
+test('reads of the last records that a fold overtakes go on to the records that replace them', LONG, async () => {
+  await client.topics.create('tail', { partitions: 1, keys: true })
+  const tail = state(client, 'tail')
+  // These records exceed the buffers between the node and a reader.
+  await tail.appendMany(Array.from({ length: 1_500 }, () => ({ key: 'ann', value: PADDING })))
+  const read = tail.read({ from: { last: 1_400 } })
+  await read.next()
+  const answer = await fetch(`${cluster.urls[0]}/v1/topics/tail/records?last=1400`)
+  await tail.append({ key: 'ann', value: 'newest' })
+  await client.topics.alter('tail', { keep: 'latest' })
+  await compact([1, 2, 3], 'tail')
+  const bySdk = (await Array.fromAsync(read)).flatMap(({ records }) => [...records])
+  const byHttp = (await answer.text())
+    .trim()
+    .split('\n')
+    .map(line => JSON.parse(line))
+  expect([quiet(bySdk).at(-1)?.offset, quiet(byHttp).at(-1)?.offset]).toEqual([1_500, 1_500])
+  await client.topics.delete('tail')
+})
+
 test('a node that has missed folds copies the files, and repairs a damaged one', LONG, async () => {
   const node = cluster.nodes[2]!
   await node.crash()

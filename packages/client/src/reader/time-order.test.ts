@@ -7,7 +7,7 @@ import { type BatchSource, inTimeOrder } from './time-order.ts'
 function sourcesOf(log: readonly (readonly number[])[], size: number): BatchSource[] {
   return log.map((times, partition) => {
     const position = { at: 'offset' as const, offset: 0 }
-    const cursor = { partition, position } as unknown as PartitionCursor
+    const cursor = { partition, position, compactedBelow: 0 } as unknown as PartitionCursor
     async function* batches(): AsyncGenerator<PartitionBatch> {
       for (let at = 0; at < times.length; at += size) {
         const own = times.slice(at, at + size)
@@ -61,4 +61,18 @@ test('what comes behind is left to the sources', async () => {
   expect(seen).toEqual([1, 2, 3, 4])
   const rest = await Promise.all(sources.map(({ batches }) => batches.next()))
   expect(rest.map(({ value }) => value?.runs[0]?.timestamp)).toEqual([5, 6])
+})
+
+test('the order extends to the end of a fold that has overtaken the read', async () => {
+  const sources = sourcesOf(
+    [
+      [1, 3, 5],
+      [2, 4, 6],
+    ],
+    1,
+  )
+  const ends = new Map(sources.map(({ cursors }) => [Object.assign(cursors[0]!, { compactedBelow: 3 }), 1]))
+  const times: number[] = []
+  for await (const { runs } of inTimeOrder(sources, ends)) times.push(...runs.map(({ timestamp }) => timestamp))
+  expect(times).toEqual([1, 2, 3, 4, 5, 6])
 })

@@ -14,7 +14,7 @@ export interface BatchSource {
  * Leaves the sources where they stand when it ends; when it is left early, it ends them.
  *
  * @param ends offset of each partition behind the last record that is to be in order; undefined: its high watermark
- *   when the read began. Its cursor must be watched then
+ *   when the read began. Its cursor must be watched then. A fold that overtakes the read extends the order to the fold's end
  */
 export async function* inTimeOrder(
   sources: readonly BatchSource[],
@@ -25,7 +25,8 @@ export async function* inTimeOrder(
   const isMissing = (cursor: PartitionCursor): boolean => {
     const { position } = cursor
     const end = ends.get(cursor) ?? cursor.firstHighWatermark
-    const hasMore = position.at !== 'offset' || end === undefined || position.offset < end
+    const hasMore =
+      position.at !== 'offset' || end === undefined || position.offset < Math.max(end, cursor.compactedBelow)
     return hasMore && (waiting.get(cursor)?.length ?? 0) === 0
   }
   const open = new Set(sources)

@@ -8,7 +8,7 @@ import { wallMs } from '@millrace/record/real-timers'
 import type { TopicInfo } from '@millrace/topics'
 import type { BrokerContext } from '../../../core/cluster/broker-context.ts'
 import type { OpenRead, ReadEvent } from '../../../core/read/read-event.ts'
-import { cutAt } from '../../../core/read/read-event.ts'
+import { cutAt, endAfter } from '../../../core/read/read-event.ts'
 import type { ReadQuery } from '../read-request.ts'
 
 interface Target {
@@ -52,18 +52,24 @@ export async function fromNewest<Q extends ReadQuery>({ context, topic, signal }
   return { ...query, from: partition => ({ type: 'offset', offset: startOf.get(partition)! }), ends }
 }
 
-/** Ends a read at an offset, so that it has no records that were appended after the newest ones were determined. */
+/**
+ * Ends a read at an offset, so that it has no records that were appended after the newest ones were determined. A fold that
+ * overtakes the read moves that offset, as it does for any read.
+ */
 export function endingAt(read: OpenRead, end: number): OpenRead {
-  return { ...read, highWatermark: end, events: until(read.events, end) }
+  return { ...read, highWatermark: end, events: until(read, end) }
 }
 
-/** `end` was a high watermark, so it is also the end of a batch. */
-async function* until(events: AsyncGenerator<ReadEvent>, end: number): AsyncGenerator<ReadEvent> {
+/** `firstEnd` was a high watermark, so it is also the end of a batch. */
+async function* until({ events, startOffset }: OpenRead, firstEnd: number): AsyncGenerator<ReadEvent> {
+  let end = firstEnd
   for await (const event of events) {
     if (event.type === 'idle') {
       yield event
       continue
     }
+    // A partition that has none of the newest records cannot lose any to a fold.
+    if (startOffset < firstEnd) end = endAfter(event, end)
     const wanted = cutAt(event, end)
     if (wanted.type === 'records' || wanted.frames.length > 0) yield wanted
     if (event.nextOffset >= end) return
