@@ -15,12 +15,18 @@ export class CompactionChecks {
   readonly #partition: SimPartition
   /** When a replica first had files up to each end. */
   readonly #foldedAtMs = new Map<number, number>()
+  /** The committed records of each key, in offset order. */
+  readonly #histories = new Map<string, StoredRecord[]>()
   #tombstonesBelow = 0
 
   constructor(cluster: SimCluster, partition: SimPartition) {
     this.#cluster = cluster
     this.#partition = partition
     cluster.world.repeat(WATCH_MS, () => this.#watch())
+    cluster.onCommitted.push(({ records }) => {
+      for (const record of records)
+        if (record.key !== undefined) this.#histories.set(record.key, [...this.#history(record.key), record])
+    })
   }
 
   /** Reads a whole replica. @returns the offsets of its records. @throws MillraceError */
@@ -46,7 +52,7 @@ export class CompactionChecks {
   /** @returns the offset of the key's newest record, or −1. @throws MillraceError */
   async latest({ replica }: SimReplica, key: string): Promise<number> {
     const { records } = this.#partition
-    const known = records.findLast(record => record.key === key && record.offset < replica.highWatermark)
+    const known = this.#history(key).findLast(record => record.offset < replica.highWatermark)
     const { offset = -1 } = (await replica.latest(Buffer.from(key))) ?? {}
     const isRight =
       offset < 0
@@ -92,7 +98,7 @@ export class CompactionChecks {
 
   /** Must be called when a record is committed whose condition was `after`. */
   checkCondition({ key, offset }: StoredRecord, after: number): void {
-    const between = this.#partition.records.slice(after + 1, offset).findLast(record => record.key === key)
+    const between = this.#history(key).findLast(record => record.offset > after && record.offset < offset)
     invariant(between === undefined || this.#mayBeForgotten(between), 'a condition holds', () => `${key} at ${offset}`)
   }
 
@@ -118,38 +124,40 @@ export class CompactionChecks {
     return true
   }
 
+  #history(key: string | undefined): readonly StoredRecord[] {
+    return (key === undefined ? undefined : this.#histories.get(key)) ?? []
+  }
+
   #isRemovable(record: StoredRecord): boolean {
-    const { records, state } = this.#partition
-    const isReplaced = records.slice(record.offset + 1, state.fold.latestBelow).some(({ key }) => key === record.key)
-    return (
-      this.#mayBeForgotten(record) ||
-      this.#isErased(record, state.fold.end) ||
-      (record.key !== undefined && isReplaced && !record.isErasure)
-    )
+    const { key, offset, isErasure } = record
+    const { latestBelow, end } = this.#partition.state.fold
+    const isReplaced =
+      !isErasure && this.#history(key).some(later => later.offset > offset && later.offset < latestBelow)
+    return isReplaced || this.#mayBeForgotten(record) || this.#isErased(record, end)
   }
 
   /** @param below only tombstones below this offset count */
   #isErased({ key, offset }: StoredRecord, below: number): boolean {
-    return this.#partition.records.slice(offset + 1, below).some(later => later.isErasure && later.key === key)
+    return this.#history(key).some(later => later.isErasure && later.offset > offset && later.offset < below)
   }
 
   /** Whether the record may be gone without a successor. */
   #mayBeForgotten(record: StoredRecord): boolean {
     const { key, offset, isErasure } = record
-    const { records, state } = this.#partition
+    const { state } = this.#partition
     const { tombstonesBelow, erasuresBelow } = state.fold
     if (offset < state.logStartOffset || this.#isErased(record, erasuresBelow)) return true
     if (isErasure) return offset < erasuresBelow
-    return (
-      key !== undefined &&
-      records.slice(offset, tombstonesBelow).some(later => later.key === key && later.value === '' && !later.isErasure)
+    return this.#history(key).some(
+      later => later.offset >= offset && later.offset < tombstonesBelow && later.value === '' && !later.isErasure,
     )
   }
 
   #watch(): void {
     const { world, settings } = this.#cluster
     const { replicas, state } = this.#partition
-    for (const [node, { replica, log, hasStoredFold }] of replicas) {
+    for (const [node, on] of replicas) {
+      const { replica, log } = on
       const { end } = replica.kept.manifest
       const start = log.base.nextOffset
       if (!this.#foldedAtMs.has(end)) {
@@ -162,7 +170,7 @@ export class CompactionChecks {
         'a replica always has a complete copy',
         () => `node ${node}: files to ${end}, log from ${start}`,
       )
-      invariant(hasStoredFold, 'a fold is durable before it trims the log', () => `node ${node}`)
+      invariant(on.hasStoredFold, 'a fold is durable before it trims the log', () => `node ${node}`)
     }
     const { tombstonesBelow } = state.fold
     if (tombstonesBelow === this.#tombstonesBelow) return
