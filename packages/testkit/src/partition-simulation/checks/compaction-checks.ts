@@ -77,10 +77,10 @@ export class CompactionChecks {
   }
 
   /** Reads all that a replica without a pending purge stores, also below its log start. */
-  async purged({ replica, log, process }: SimReplica): Promise<void> {
+  async purged({ replica, log, process, awaitsSnapshot }: SimReplica): Promise<void> {
     const { kept, erasures, highWatermark, machine } = replica
     const { records } = this.#partition
-    if (erasures.pending !== undefined || process.id === FAULTY_DISK_NODE) return
+    if (erasures.pending !== undefined || awaitsSnapshot || process.id === FAULTY_DISK_NODE) return
     const { manifest } = kept
     const { purgedBelow } = machine.fold
     const isPurged = (offset: number): boolean =>
@@ -170,7 +170,7 @@ export class CompactionChecks {
         'a replica always has a complete copy',
         () => `node ${node}: files to ${end}, log from ${start}`,
       )
-      invariant(on.hasStoredFold, 'a fold is durable before it trims the log', () => `node ${node}`)
+      invariant(on.awaitsSnapshot || on.hasStoredFold, 'a fold is durable before it trims the log', () => `node ${node}`)
     }
     const { tombstonesBelow } = state.fold
     if (tombstonesBelow === this.#tombstonesBelow) return

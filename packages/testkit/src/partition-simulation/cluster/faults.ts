@@ -66,7 +66,8 @@ export const FAULTS: Readonly<Record<FaultName, (cluster: SimCluster, partition:
   'no room for tables': ({ world, nodes }) => {
     world.random.pick(nodes).process.disk.fullUntilMs = world.nowMs + world.random.int(300)
   },
-  'prepared snapshot': sendPreparedSnapshot,
+  'prepared snapshot': (cluster, partition) =>
+    otherThan(cluster, partition, partition.leader.process.id).offerSnapshot(),
   'no room for folds': ({ world, nodes }) => {
     world.random.pick(nodes).process.disk.withoutReserveUntilMs = world.nowMs + world.random.int(4_000)
   },
@@ -79,7 +80,7 @@ export const FAULTS: Readonly<Record<FaultName, (cluster: SimCluster, partition:
 }
 
 function otherThan({ world }: SimCluster, { replicas }: SimPartition, node: number): SimReplica {
-  return world.random.pick([...replicas.values()].filter(({ process }) => process.id !== node))
+  return world.random.pick([...replicas.values()].filter(each => each.process.id !== node && !each.awaitsSnapshot))
 }
 
 /** Waits a while for a commit that leaves several entries under way. */
@@ -125,21 +126,6 @@ async function sendSnapshot(cluster: SimCluster, partition: SimPartition): Promi
   const { leader } = partition
   const replica = otherThan(cluster, partition, leader.process.id)
   if (leader.leading && replica.isFollower) await replica.restoreFrom(leader)
-}
-
-/** As in raft-node, the follower prepares for the snapshot first, and may refuse it. */
-async function sendPreparedSnapshot(cluster: SimCluster, partition: SimPartition): Promise<void> {
-  const { leader } = partition
-  const replica = otherThan(cluster, partition, leader.process.id)
-  const { base } = leader.log
-  if (!leader.leading) return
-  const info = { ...base, contentBytes: 1, contentChecksum: 0 }
-  const [prepared] = await Promise.allSettled([
-    replica.machine.snapshots!.prepare!(info, leader.machine.snapshots!.view().content()),
-  ])
-  const isCurrent = leader === partition.leader && leader.leading && leader.log.base.index === base.index
-  if (prepared.status === 'rejected') cluster.world.count('refused snapshots')
-  else if (isCurrent && replica.isFollower && replica.process.isUp) await replica.restoreFrom(leader)
 }
 
 function damageKeptFile({ world, nodes }: SimCluster, { group }: SimPartition): void {

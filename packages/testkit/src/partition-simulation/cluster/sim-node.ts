@@ -48,11 +48,12 @@ export class SimNode {
     const { random } = this.#world
     this.process = new SimProcess(this.#world, this, this.#peers)
     for (const partition of partitions) {
-      // The snapshot below is installed at once, and could not wait for kept files.
-      const isLost = random.chance(0.3) && partition.state.fold.end === 0
+      // An election needs a follower that has its state.
+      const isLost = random.chance(0.3) && ![...partition.replicas.values()].some(each => each.awaitsSnapshot)
       if (isLost) await this.#stateStore.drop(partition.group)
       const replica = this.#open(partition)
-      if (replica.machine.isStateMissing) await replica.restoreFrom(partition.leader)
+      if (replica.machine.isStateMissing && partition.state.fold.end > 0) void replica.awaitSnapshot()
+      else if (replica.machine.isStateMissing) await replica.restoreFrom(partition.leader)
       else {
         this.#world.count(replica.machine.restoredIndex === 0 ? 'starts from a log' : 'starts from a checkpoint')
         replica.catchUp()

@@ -27,6 +27,8 @@ export interface ReplicaFiles {
   readonly stateStore: MemoryStateStore
 }
 
+/** The longest pause before the leader offers a snapshot to a replica without state. */
+const SNAPSHOT_OFFER_MS = 1_500
 const VOTERS = { voters: [1, 2, 3], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false, places: [] }
 
 export class SimReplica implements GroupHandle {
@@ -40,6 +42,8 @@ export class SimReplica implements GroupHandle {
   readonly uncommitted: Frame[] = []
   term: number = BIRTH.term
   leaderNode = 0
+  /** True from a start without state until a snapshot is installed. The replica neither applies entries nor leads meanwhile. */
+  awaitsSnapshot = false
   readonly #world: World
   readonly #stateStore: MemoryStateStore
   readonly #observers = new Set<GroupObserver>()
@@ -134,6 +138,7 @@ export class SimReplica implements GroupHandle {
 
   /** Stores and applies all that is committed. */
   catchUp(): void {
+    if (this.awaitsSnapshot) return
     const { partition, machine } = this
     const missing = partition.framesAfter(this.#commit).filter(frame => !this.#has(frame))
     this.#commit = partition.commit
@@ -158,13 +163,40 @@ export class SimReplica implements GroupHandle {
     await this.machine.snapshots!.restore({ ...base, contentBytes: 1, contentChecksum: 0 }, view.content())
     await this.log.reset(base)
     this.#commit = base.index
+    this.awaitsSnapshot = false
     this.#world.count('snapshots')
     this.catchUp()
+  }
+
+  /** Offers the leader's snapshot as raft-node does: the follower prepares for it first, and may refuse it. */
+  async offerSnapshot(): Promise<void> {
+    const { partition } = this
+    const { leader } = partition
+    const { base } = leader.log
+    if (!leader.leading) return
+    const info = { ...base, contentBytes: 1, contentChecksum: 0 }
+    const [prepared] = await Promise.allSettled([
+      this.machine.snapshots!.prepare!(info, leader.machine.snapshots!.view().content()),
+    ])
+    const isCurrent = leader === partition.leader && leader.leading && leader.log.base.index === base.index
+    if (prepared.status === 'rejected') this.#world.count('refused snapshots')
+    else if (isCurrent && this.isFollower && this.process.isUp) await this.restoreFrom(leader)
+  }
+
+  /** Runs the replica without its state until it accepts a snapshot, for which it may have to copy kept files. */
+  async awaitSnapshot(): Promise<void> {
+    this.awaitsSnapshot = true
+    this.#world.count('starts without state')
+    while (this.awaitsSnapshot && this.process.isUp) {
+      await this.#world.sleep(this.#world.random.between(1, SNAPSHOT_OFFER_MS))
+      if (this.awaitsSnapshot && this.process.isUp) await this.offerSnapshot()
+    }
   }
 
   /** Writes a checkpoint, and reads it back. */
   async checkpoint(): Promise<void> {
     const { group, machine } = this
+    if (this.awaitsSnapshot) return
     await machine.checkpoint()
     const stored = this.#stateStore.load(group)
     if (stored?.applied.index === machine.applied.index)
