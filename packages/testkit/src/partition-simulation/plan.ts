@@ -282,6 +282,8 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
   compaction(random) {
     const others = some(random, ['damaged kept file', 'lost kept files', 'removed old records', 'stall', 'throttle'])
     const keys = keyNames(random, random.between(5, 40))
+    const hasGroup = random.chance(0.25)
+    const streams = keyNames(random, random.chance(0.25) ? 2 : 0)
     const limits = {
       frameBytes: random.pick([250, 400]),
       fileBytes: random.pick([400, 4_000]),
@@ -308,7 +310,24 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
       faults: ['deposed leader', 'crash', 'prepared snapshot', 'prepared snapshot', 'no room for folds', ...others],
       faultsEndMs: 12_000,
       faultPauseMs: 1_500,
-      workloads: cluster => [new CompactedKeys(cluster, keys)],
+      workloads: cluster => {
+        const compacted = new CompactedKeys(cluster, keys, streams)
+        const sessions = { names: streams, writers: 2, pauseMs: 600, closingShare: 0.05 }
+        const members = {
+          members: 2,
+          faults: [...MEMBER_FAULTS, 'broken connection'],
+          faultPauseMs: 2_500,
+          failures: ['failed', 'parked', 'parked', 'returned'],
+          hasSlowHandlers: false,
+          isOrderly: false,
+          compaction: () => compacted.checks,
+        } as const
+        return [
+          compacted,
+          ...(streams.length > 0 ? [new Sessions(cluster, sessions)] : []),
+          ...(hasGroup ? [new Workers(cluster, members)] : []),
+        ]
+      },
     }
   },
 

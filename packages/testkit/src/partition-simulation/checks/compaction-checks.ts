@@ -17,6 +17,8 @@ export class CompactionChecks {
   readonly #foldedAtMs = new Map<number, number>()
   /** The committed records of each key, in offset order. */
   readonly #histories = new Map<string, StoredRecord[]>()
+  /** For each key, the offset below which a resolved call has erased its records. */
+  readonly #confirmedBelow = new Map<string | undefined, number>()
   #tombstonesBelow = 0
 
   constructor(cluster: SimCluster, partition: SimPartition) {
@@ -71,7 +73,7 @@ export class CompactionChecks {
     for (const record of this.#partition.records.slice(from, nextOffset)) {
       const isRight = found.has(record.offset)
         ? record.key === key && !this.#isErased(record, highWatermark)
-        : record.key !== key || this.#isRemovable(record) || this.#isErased(record, Number.POSITIVE_INFINITY)
+        : record.key !== key || this.mayBeWithheld(record)
       invariant(isRight, 'a read of a key has its remaining records', () => `${key} at ${record.offset}`)
     }
   }
@@ -108,12 +110,29 @@ export class CompactionChecks {
     invariant(left.length === 0, 'replicas with the same rule have the same records', () => `${left.join()} are left`)
   }
 
+  /** Must be called when an erasure resolves that began while `below` was the next offset. */
+  confirmErasure(key: string, below: number): void {
+    this.#confirmedBelow.set(key, Math.max(below, this.#confirmedBelow.get(key) ?? 0))
+  }
+
+  isConfirmedErased({ key, offset }: StoredRecord): boolean {
+    return offset < (this.#confirmedBelow.get(key) ?? 0)
+  }
+
+  /** Whether a fold may have removed the record, or a committed tombstone has erased it. */
+  mayBeWithheld(record: StoredRecord): boolean {
+    return this.#isRemovable(record) || this.#isErased(record, Number.POSITIVE_INFINITY)
+  }
+
   /** @returns whether the frame has the record */
   #checkOffset(stored: FrameRecords, expected: StoredRecord): boolean {
     const i = stored.indexOf(expected.offset)
     const describe = (): string => JSON.stringify(expected)
     if (i < 0) {
-      invariant(this.#isRemovable(expected), 'only obsolete records are removed', describe)
+      const name = expected.isOfStream
+        ? 'only an erasure removes records of a stream'
+        : 'only obsolete records are removed'
+      invariant(this.#isRemovable(expected), name, describe)
       return false
     }
     const { key, value } = stored.set.record(i)
@@ -129,10 +148,14 @@ export class CompactionChecks {
   }
 
   #isRemovable(record: StoredRecord): boolean {
-    const { key, offset, isErasure } = record
+    const { key, offset, isErasure, isOfStream } = record
     const { latestBelow, end } = this.#partition.state.fold
     const isReplaced =
-      !isErasure && this.#history(key).some(later => later.offset > offset && later.offset < latestBelow)
+      !isErasure &&
+      !isOfStream &&
+      this.#history(key).some(
+        later => later.offset > offset && later.offset < latestBelow && !later.isOfStream && !later.isErasure,
+      )
     return isReplaced || this.#mayBeForgotten(record) || this.#isErased(record, end)
   }
 
@@ -148,8 +171,14 @@ export class CompactionChecks {
     const { tombstonesBelow, erasuresBelow } = state.fold
     if (offset < state.logStartOffset || this.#isErased(record, erasuresBelow)) return true
     if (isErasure) return offset < erasuresBelow
+    if (record.isOfStream) return false
     return this.#history(key).some(
-      later => later.offset >= offset && later.offset < tombstonesBelow && later.value === '' && !later.isErasure,
+      later =>
+        later.offset >= offset &&
+        later.offset < tombstonesBelow &&
+        later.value === '' &&
+        !later.isErasure &&
+        !later.isOfStream,
     )
   }
 
@@ -170,7 +199,11 @@ export class CompactionChecks {
         'a replica always has a complete copy',
         () => `node ${node}: files to ${end}, log from ${start}`,
       )
-      invariant(on.awaitsSnapshot || on.hasStoredFold, 'a fold is durable before it trims the log', () => `node ${node}`)
+      invariant(
+        on.awaitsSnapshot || on.hasStoredFold,
+        'a fold is durable before it trims the log',
+        () => `node ${node}`,
+      )
     }
     const { tombstonesBelow } = state.fold
     if (tombstonesBelow === this.#tombstonesBelow) return
@@ -182,6 +215,8 @@ export class CompactionChecks {
 }
 
 function valuesOf(records: readonly StoredRecord[]): string {
-  const newest = new Map(records.map(({ key, value, offset }) => [key ?? offset, value]))
+  const newest = new Map(
+    records.filter(({ isOfStream }) => !isOfStream).map(({ key, value, offset }) => [key ?? offset, value]),
+  )
   return [...newest.values()].filter(Boolean).sort().join()
 }

@@ -15,6 +15,12 @@ import type { World } from '../cluster/world.ts'
 import type { HandlerObserver, Member } from '../workloads/member.ts'
 import { IdleHandlers } from './idle-handlers.ts'
 
+/** The checks of a partition that is compacted or has erasures. */
+interface Removed {
+  has(offset: number): boolean
+  started(record: HeldRecord): void
+}
+
 type Ended = ChangeEffect['ended'][number]
 
 /** In this time an entry is committed, or never. */
@@ -34,6 +40,7 @@ export class GroupChecks implements HandlerObserver {
   readonly #world: World
   readonly #partition: SimPartition
   readonly #group: ConsumerGroupInfo
+  readonly #removed: Removed | undefined
   readonly #idle = new IdleHandlers()
   /** Records whose handler runs and was not told to stop, by member and offset. */
   readonly #running = new Map<string, { readonly member: Member; readonly record: HeldRecord }>()
@@ -56,7 +63,8 @@ export class GroupChecks implements HandlerObserver {
   /** By member, lock and epoch of such a seek: the last record that the member has dropped because of it. */
   readonly #dropped = new Map<string, HeldRecord>()
 
-  constructor(world: World, partition: SimPartition, group: ConsumerGroupInfo) {
+  constructor(world: World, partition: SimPartition, group: ConsumerGroupInfo, removed?: Removed) {
+    this.#removed = removed
     this.#world = world
     this.#partition = partition
     this.#group = group
@@ -75,6 +83,7 @@ export class GroupChecks implements HandlerObserver {
     this.#world.trace?.(`starts: ${detail()}`)
     this.#begun.add(name)
     this.#idle.started(member.id)
+    this.#removed?.started(record)
     invariant(this.#handedOut.has(name), 'a record is handled only after its hand-out is committed', detail)
     invariant(!this.#givenUp.has(name), 'a member that was given up starts nothing', detail)
     const isKnown = (this.#takenMs.get(name) ?? Number.POSITIVE_INFINITY) < member.joinedMs
@@ -143,14 +152,14 @@ export class GroupChecks implements HandlerObserver {
     })
   }
 
-  /** Earlier records of the key that are neither settled nor parked. */
+  /** Earlier records of the key that are not settled, parked or removed. */
   #openBefore({ offset, lock }: HeldRecord): readonly number[] {
     const { state } = this
     const found: number[] = []
     if (state === undefined || lock === 0) return found
     for (let earlier = 0; earlier < offset; earlier++) {
       if (this.#partition.records[earlier]!.lock !== lock) continue
-      if (!state.isSettled(earlier) && !this.#parked.has(earlier)) found.push(earlier)
+      if (!state.isSettled(earlier) && !this.#parked.has(earlier) && !this.#removed?.has(earlier)) found.push(earlier)
     }
     return found
   }

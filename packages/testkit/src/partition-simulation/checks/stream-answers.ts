@@ -51,8 +51,8 @@ export class StreamAnswers {
         )
       if (error.code === 'STREAM_GONE')
         invariant(
-          since.some(({ created }) => created < logStartOffset),
-          'only what retention has removed is gone',
+          since.some(({ created, isErased }) => isErased || created < logStartOffset),
+          'only what retention or an erasure has removed is gone',
           what,
         )
       const isJudged = error.code === 'STREAM_CLOSED' || error.code === 'PRODUCER_SEQUENCE_GAP'

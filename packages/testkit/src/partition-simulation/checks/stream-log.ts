@@ -1,6 +1,7 @@
 /** The committed streams, worked out from the labels and values of their records alone. Checks each record as it is committed. */
 import { framePayload, RecordSetReader } from '@millrace/record'
 import { invariant } from '../../simulation/invariants/violation.ts'
+import type { StoredRecord } from '../cluster/frames.ts'
 import type { SimCluster } from '../cluster/sim-cluster.ts'
 import type { Committed } from '../cluster/sim-partition.ts'
 
@@ -16,8 +17,9 @@ export interface LoggedStream {
   readonly created: number
   readonly data: { readonly offset: number; readonly message: Message }[]
   closed: number | undefined
-  /** The record that deleted it. */
+  /** The record that deleted or erased it. */
   ended: number | undefined
+  isErased: boolean
   newest: number
   /** It does not expire before this time. */
   aliveUntilMs: number
@@ -56,6 +58,7 @@ export class StreamLog {
 
   #committed({ frame, records, partition }: Committed): void {
     if (records.length === 0) return
+    if (records[0]!.isErasure) this.#erased(records[0]!)
     const set = new RecordSetReader(framePayload(frame))
     if (!set.index.hasStreams) return
     for (let i = 0; i < set.count; i++) {
@@ -73,6 +76,7 @@ export class StreamLog {
           data: [],
           closed: undefined,
           ended: undefined,
+          isErased: false,
           newest: offset,
           aliveUntilMs: 0,
         }
@@ -96,6 +100,13 @@ export class StreamLog {
       this.#checkMessage(stream, message, logStartOffset, where)
       stream.data.push({ offset, message })
       this.#stored.add(message.call)
+    }
+  }
+
+  #erased({ key, offset }: StoredRecord): void {
+    for (const stream of this.all(key!)) {
+      stream.ended ??= offset
+      stream.isErased = true
     }
   }
 

@@ -75,6 +75,7 @@ export interface StoredRecord {
   readonly idEndMs: number
   readonly scheduledFor: number | undefined
   readonly isErasure: boolean
+  readonly isOfStream: boolean
   readonly partOf: FlowName | undefined
 }
 
@@ -92,7 +93,8 @@ export function recordsIn(frame: Frame, partition: number): readonly StoredRecor
   const payload = framePayload(frame)
   const notes = recordSetNotes(payload)
   const flows = recordSetFlows(payload)
-  return Array.from(new RecordSetReader(payload), ({ key, value, scheduledFor }, i) => {
+  const set = new RecordSetReader(payload)
+  return Array.from(set, ({ key, value, scheduledFor }, i) => {
     const id = notes?.ids?.[i]
     return {
       partition,
@@ -106,6 +108,7 @@ export function recordsIn(frame: Frame, partition: number): readonly StoredRecor
       scheduledFor,
       partOf: flows?.[i],
       isErasure: isErasure(frame.header),
+      isOfStream: set.index.hasStreams,
     }
   })
 }

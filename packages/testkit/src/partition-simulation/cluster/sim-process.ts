@@ -53,6 +53,8 @@ export interface Peers {
 
 /** Warnings are normal while there are faults, unless they quote an error that nobody meant to throw. */
 const DEFECT = /\b(Type|Range|Reference|Invariant)Error\b/
+/** A consumer group reports a damaged kept file as an error, and continues after the repair. */
+const DAMAGE_REPORT = /^consumer group .* the kept file \S+ is damaged/
 
 export function appendTo(
   target: { append(batch: AppendBatch, done: AppendDone): void },
@@ -218,6 +220,7 @@ export class SimProcess {
   #log({ level, message }: NodeEvent): void {
     if (!this.isUp) return
     this.#world.trace?.(`node ${this.id}, ${level}: ${message}`)
+    if (DAMAGE_REPORT.test(message)) return
     if (level === 'error' || DEFECT.test(message)) this.#world.fail(new Violation('no node logs an error', message))
   }
 }

@@ -17,12 +17,21 @@ export class CompactedKeys implements Workload {
   readonly #conditions = new Map<string, number>()
   /** The nodes whose replica has passed the final check. */
   readonly #checkedNodes = new Set<number>()
+  /** The names of the streams that another workload writes. Erasures also pick them. */
+  readonly #streams: readonly string[]
+  #checks: CompactionChecks | undefined
   #sent = 0
 
-  constructor(cluster: SimCluster, keys: readonly string[]) {
+  constructor(cluster: SimCluster, keys: readonly string[], streams: readonly string[]) {
+    this.#streams = streams
     this.#cluster = cluster
     this.#keys = keys
     cluster.onPartition.push(partition => this.#start(partition))
+  }
+
+  /** Only after the partition has opened. */
+  get checks(): CompactionChecks {
+    return this.#checks!
   }
 
   unfinished(): string | undefined {
@@ -35,6 +44,7 @@ export class CompactedKeys implements Workload {
   #start(partition: SimPartition): void {
     const { world, onCommitted } = this.#cluster
     const checks = new CompactionChecks(this.#cluster, partition)
+    this.#checks = checks
     const anyReplica = (): SimReplica => world.random.pick([...partition.replicas.values()])
     const every = (pauseMs: number, run: () => Promise<unknown>): void =>
       world.repeat(pauseMs, () => world.hasFaults && void run().catch(ignoreRefusal))
@@ -44,7 +54,7 @@ export class CompactedKeys implements Workload {
     every(300, () => checks.readKey(anyReplica(), this.#key()))
     world.repeat(600, () => void this.#scan(checks, anyReplica()).catch(ignoreRefusal))
     if (this.#cluster.settings.compaction!.eraseWithinMs !== undefined) {
-      every(900, () => this.#erase())
+      every(900, () => this.#erase(checks, partition))
       world.repeat(200, () => void checks.purged(anyReplica()).catch(ignoreRefusal))
     }
     onCommitted.push(({ records }) => {
@@ -71,15 +81,18 @@ export class CompactedKeys implements Workload {
     return this.#cluster.call(0, to => appendTo(to.replica, batchOf(records)))
   }
 
-  async #erase(): Promise<void> {
+  async #erase(checks: CompactionChecks, { records }: SimPartition): Promise<void> {
     const { world } = this.#cluster
-    const key = Buffer.from(this.#key())
+    const isStream = this.#streams.length > 0 && world.random.chance(0.3)
+    const name = isStream ? world.random.pick(this.#streams) : this.#key()
+    const [key, below] = [Buffer.from(name), records.length]
     const isUrgent = world.random.chance(0.2)
     const hasRecords = await this.#cluster.call(0, to => to.replica.erasures.prepare(key, true))
     await this.#cluster.call(0, to =>
       to.replica.erasures.store({ key, isUrgent, timeMs: to.log.end.timestamp }, hasRecords),
     )
-    world.count('erasures')
+    checks.confirmErasure(name, below)
+    world.count(isStream ? 'erased streams' : 'erasures')
   }
 
   async #appendWithCondition(checks: CompactionChecks): Promise<void> {

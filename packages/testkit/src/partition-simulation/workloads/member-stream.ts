@@ -1,11 +1,19 @@
 /** The stream of a member at the node that it takes for the leader: passes on what both say, as a broker does. */
 import type { HeldRecord } from '@millrace/client/member'
-import type { ConsumerGroupInfo, Credit, JobResults, MemberMessage, Settlement } from '@millrace/topics/consumers'
+import type {
+  ConsumerGroupInfo,
+  Credit,
+  HandOut,
+  JobResults,
+  MemberMessage,
+  Settlement,
+} from '@millrace/topics/consumers'
 import type { MemberChannel } from '@millrace/topics/partitions'
 import { Violation } from '../../simulation/invariants/violation.ts'
 import { ignoreRefusal } from '../cluster/sim-network.ts'
 import type { SimReplica } from '../cluster/sim-replica.ts'
 import type { World } from '../cluster/world.ts'
+import { missingRecords } from './hand-out-reads.ts'
 
 /** What a member says. */
 export interface Said {
@@ -22,7 +30,10 @@ export interface Said {
 /** The member's end of a stream. */
 export interface StreamClient {
   readonly id: number
-  receive(stream: MemberStream, message: MemberMessage): void
+  /** Whether the node reads each hand-out before it sends it. */
+  readonly readsRecords: boolean
+  /** @param withheld the offsets of a hand-out whose records are gone */
+  receive(stream: MemberStream, message: MemberMessage, withheld?: readonly number[]): void
   answered(stream: MemberStream, saidMs: number): void
   disconnected(stream: MemberStream): void
 }
@@ -39,6 +50,8 @@ export class MemberStream {
   readonly #channel: MemberChannel
   /** The open records that the member has called done, by fence and offset. */
   readonly #done = new Set<string>()
+  /** Later messages wait for the read of a hand-out, as in a broker. */
+  #sending = Promise.resolve()
   readonly #end = (): void => {
     this.#shut()
     this.#world.send(this.#channel, () => this.#client.disconnected(this))
@@ -108,7 +121,32 @@ export class MemberStream {
 
   #send(message: MemberMessage): void {
     if (message.type === 'ended' && message.as === 'settled') this.#checkSettled(message.fence, message.offsets)
-    this.#world.send(this.#channel, () => this.#client.receive(this, message))
+    if (this.#client.readsRecords) this.#sending = this.#sending.then(() => this.#readAndSend(message))
+    else this.#world.send(this.#channel, () => this.#client.receive(this, message))
+  }
+
+  async #readAndSend(message: MemberMessage): Promise<void> {
+    try {
+      const withheld = message.type === 'handOut' && this.isOpen ? await this.#endMissing(message.handOut) : []
+      if (this.isOpen) this.#world.send(this.#channel, () => this.#client.receive(this, message, withheld))
+    } catch (error) {
+      ignoreRefusal(error)
+      if (!this.isOpen) return
+      this.break()
+      this.#end()
+    }
+  }
+
+  /** Ends the records of the hand-out that the leader no longer has. @returns their offsets. @throws MillraceError */
+  async #endMissing({ fence, records }: HandOut): Promise<readonly number[]> {
+    const { replica, consumers } = this.#to
+    const { member, credit } = this.#channel
+    const { trimmed, removed } = await missingRecords(replica, records.offsets())
+    if (!this.isOpen) return []
+    credit.left += trimmed.length + removed.length
+    if (trimmed.length > 0) consumers.settle(this.#group.id, member, [{ fence, offsets: trimmed, outcome: 'returned' }])
+    if (removed.length > 0) consumers.cancelAll(this.#group, removed).catch(ignoreRefusal)
+    return [...trimmed, ...removed]
   }
 
   #checkSettled(fence: number, offsets: readonly number[]): void {

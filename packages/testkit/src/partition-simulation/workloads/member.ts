@@ -32,6 +32,8 @@ export interface HandlerObserver {
 export interface MemberOptions {
   readonly group: ConsumerGroupInfo
   readonly observer: HandlerObserver
+  /** Whether the node reads each hand-out, and withholds the records that are gone. */
+  readonly readsRecords: boolean
   /** Undefined: its handlers have no results. */
   readonly results: MemberResults | undefined
   /** The replica that it takes for the leader. */
@@ -45,6 +47,7 @@ export class Member implements StreamClient {
   readonly id: number
   /** Whether it is of a version that does not say what it begins. */
   readonly isOld: boolean
+  readonly readsRecords: boolean
   isUp = true
   /** Whether it has ended without a word. */
   hasCrashed = false
@@ -68,6 +71,7 @@ export class Member implements StreamClient {
     this.#world = world
     this.id = id
     this.isOld = id % 4 === 3
+    this.readsRecords = options.readsRecords
     this.#options = options
     this.#observer = options.observer
     this.#connectSoon()
@@ -93,14 +97,16 @@ export class Member implements StreamClient {
     return this.#streams.get(term)?.hasJoined === true
   }
 
-  receive(stream: MemberStream, message: MemberMessage): void {
+  receive(stream: MemberStream, message: MemberMessage, withheld: readonly number[] = []): void {
     this.#whenAwake(() => {
       if (this.#stream !== stream) return
       if (message.type === 'handOut') {
         const { fence, records } = message.handOut
-        const given = [...records].map(([offset, { lock, attempts }]) => {
-          return new HeldRecord(fence, offset, lock, attempts + 1)
-        })
+        const given = [...records]
+          .filter(([offset]) => !withheld.includes(offset))
+          .map(([offset, { lock, attempts }]) => {
+            return new HeldRecord(fence, offset, lock, attempts + 1)
+          })
         this.#held.add(fence, given)
       } else if (message.type === 'holds' || message.type === 'ended') {
         const { fence, offsets } = message

@@ -4,9 +4,11 @@
  */
 import type { HandledAs } from '@millrace/client/member'
 import type { ConsumerGroupInfo } from '@millrace/topics/consumers'
+import type { CompactionChecks } from '../checks/compaction-checks.ts'
 import { changeOf, GroupChecks } from '../checks/group-checks.ts'
 import { KeyLimitChecks } from '../checks/key-limit-checks.ts'
 import { MovedKeyChecks } from '../checks/moved-key-checks.ts'
+import { RemovedRecords } from '../checks/removed-records.ts'
 import type { SimCluster } from '../cluster/sim-cluster.ts'
 import { ignoreRefusal } from '../cluster/sim-network.ts'
 import type { Committed, SimPartition } from '../cluster/sim-partition.ts'
@@ -47,6 +49,8 @@ export interface WorkersPlan {
   readonly operatorMs?: number
   /** Whether, while there are faults, a parked record is released only when another partition hands out its key. */
   readonly releasesBusyKeys?: boolean
+  /** Returns the history of the only partition. Absent: the topic is not compacted and has no erasures. */
+  readonly compaction?: () => CompactionChecks
 }
 
 const SETTINGS = { attemptsMax: 1_000, backoffMinMs: 20, backoffMaxMs: 200, deathsMax: 3, isPaused: false }
@@ -60,6 +64,7 @@ export class Workers implements Workload {
   /** By partition. */
   readonly #checks: GroupChecks[] = []
   readonly #results: (MemberResults | undefined)[] = []
+  #removed: RemovedRecords | undefined
   #members = 0
   /** For each partition the records that have to be settled. Records that repeat go on coming after them. */
   #ends: readonly number[] | undefined
@@ -74,6 +79,7 @@ export class Workers implements Workload {
     else new MovedKeyChecks(cluster, this.#group.id, plan.isOrderly)
     cluster.onPartition.push(partition => this.#begin(partition))
     cluster.onCommitted.push(committed => this.#checks[committed.partition.number]!.committed(committed))
+    cluster.onCommitted.push(committed => this.#removed?.committed(committed))
     if (plan.releasesBusyKeys) cluster.onCommitted.push(committed => this.#releaseBusyKeys(committed))
     world.repeat(plan.faultPauseMs, () => world.hasFaults && this.#injectFault(world.random.pick(plan.faults)))
   }
@@ -88,6 +94,7 @@ export class Workers implements Workload {
       if (state === undefined) return `the group has not begun in partition ${partition}`
       const open = Array.from({ length: this.#ends[partition]! }).findIndex((_, offset) => !state.isSettled(offset))
       if (open >= 0) return `record ${open} of partition ${partition} is not settled`
+      this.#removed?.checkEnded(this.#ends[partition]!)
       // One that was given up finds out when it goes on.
       if ([...members.values()].some(({ isUp, isAwake }) => isUp && !isAwake)) return 'a member is blocked'
     }
@@ -96,7 +103,9 @@ export class Workers implements Workload {
 
   #begin(partition: SimPartition): void {
     const { world } = this.#cluster
-    const checks = new GroupChecks(world, partition, this.#group)
+    const history = this.#plan.compaction?.()
+    this.#removed = history && new RemovedRecords(world, partition, this.#group.id, history)
+    const checks = new GroupChecks(world, partition, this.#group, this.#removed)
     this.#checks.push(checks)
     this.#results.push(this.#plan.results?.at(partition, this.#group))
     for (let i = world.random.between(1, this.#plan.members); i > 0; i--) this.#addMember(partition)
@@ -135,6 +144,7 @@ export class Workers implements Workload {
     const member = new Member(world, ++this.#members, {
       group: this.#group,
       observer,
+      readsRecords: this.#removed !== undefined,
       results: this.#results[partition.number],
       leader: () => this.#cluster.addressed(partition),
       handlingMs: offset => this.#handlingMs(offset),
