@@ -5,6 +5,7 @@ const FOLDER = 'topics/features/compaction'
 const COMPACTOR = `${FOLDER}/replica/compactor.ts`
 const ENGINE = `${FOLDER}/fold/fold-engine.ts`
 const VIEW = `${FOLDER}/replica/kept-view.ts`
+const GROUPS = 'topics/features/groups'
 const PASS = `${FOLDER}/fold/fold-pass.ts`
 
 const simulation = 'compaction'
@@ -101,6 +102,60 @@ export const COMPACTION: readonly Mutant[] = [
       { file: 'topics/features/keys/partition-keys.ts', from: 'from < this.#partition.kept.endOffset || ', to: '' },
     ],
   },
+  {
+    name: 'stateless-replica-drops-kept-files',
+    description: 'a replica without its checkpoint takes the base of its log for the start of the partition',
+    simulation,
+    edits: [{ file: VIEW, from: 'isStateMissing ? 0 : logStartOffset', to: 'logStartOffset' }],
+  },
+  {
+    name: 'streams-are-compacted',
+    description: 'an ordinary record replaces the records of the stream that has its key',
+    simulation,
+    edits: [{ file: ENGINE, from: 'const isPlain = !index.hasStreams && ', to: 'const isPlain = ' }],
+  },
+  {
+    name: 'group-cancels-survivors',
+    description: 'a consumer group cancels all records of a frame that has a gap',
+    simulation,
+    edits: [
+      {
+        file: `${GROUPS}/leader/recent-keys.ts`,
+        from: 'if (records.set.isControl(i))',
+        to: 'if (records.count < records.end - records.first || records.set.isControl(i))',
+      },
+    ],
+  },
+  {
+    name: 'cancel-skips-a-record',
+    description: 'a cancel also settles the next record that is appended',
+    simulation,
+    edits: [
+      {
+        file: `${GROUPS}/state/consumer-group-state.ts`,
+        from: "this.#outcomes?.add('cancelled', offset)",
+        to: 'this.#past.add(at.nextOffset + 10)',
+      },
+    ],
+  },
+  {
+    name: 'removed-records-stay-held',
+    description: 'a consumer group never cancels a record that was removed before its hand-out was read',
+    simulation,
+    edits: [
+      {
+        file: `${GROUPS}/leader/consumer-host.ts`,
+        from: 'for (const offset of offsets) leader.cancel({ offset, isCancelled: false })',
+        to: '',
+      },
+    ],
+  },
+  {
+    name: 'returned-gap-is-handed-out',
+    description: 'a new leader both cancels and hands out a compacted record that a member has returned',
+    simulation,
+    edits: [{ file: `${GROUPS}/dispatch/dispatcher.ts`, from: 'this.#inherited.at(-1) ?? []', to: '[] as number[]' }],
+  },
   inErasure('erasure-skips-old-files', 'a fold erases only in the log', PASS, 'await io.mayHave(file, key)', 'false'),
   inErasure(
     'erasure-removes-later-records',
@@ -143,5 +198,33 @@ export const COMPACTION: readonly Mutant[] = [
     'topics/features/erasure/purger.ts',
     'this.#obstacle(replica, purge) === undefined',
     'true',
+  ),
+  inErasure(
+    'erased-record-is-handed-out',
+    'a hand-out ignores an erasure until the fold',
+    'topics/features/erasure/erasure-state.ts',
+    'this.endOffset = baseOffset',
+    '',
+  ),
+  inErasure(
+    'erased-record-stays-parked',
+    'an erasure leaves the open records of consumer groups',
+    'topics/features/erasure/erasure-host.ts',
+    'if (gone.length === 0) continue',
+    'continue',
+  ),
+  inErasure(
+    'erased-stream-is-served',
+    'the leader keeps an erased stream in its cache',
+    'topics/features/streams/stream-leader.ts',
+    'this.#resume(known, undefined)',
+    'this.#resume(known, known.stream)',
+  ),
+  inErasure(
+    'stateless-replica-is-read',
+    'a replica without its checkpoint serves its files, and knows no erasure',
+    'topics/partition/core-replica.ts',
+    '|| !this.machine.isStateMissing) return unusable',
+    '|| true) return unusable',
   ),
 ]
