@@ -82,7 +82,8 @@ async function appendAll(topic: Topic<string>, { keys, changes }: Load, signal: 
   const startMs = performance.now()
   for (let sent = 0; sent < keys * changes; sent += CALL_RECORDS) {
     const dueMs = startMs + (1_000 * sent) / RECORDS_PER_SECOND
-    if (dueMs > performance.now()) await sleep(dueMs - performance.now(), undefined, { signal })
+    const waitMs = dueMs - performance.now()
+    if (waitMs > 0) await sleep(waitMs, undefined, { signal })
     const value = valueIn(Math.floor(sent / keys))
     const records = Array.from({ length: CALL_RECORDS }, (_, i) => ({
       key: keyOf(((sent + i) * KEY_STEP) % keys),

@@ -76,13 +76,6 @@ export const COMPACTION: readonly Mutant[] = [
     ],
   },
   {
-    name: 'half-folded-files-are-served-early',
-    description:
-      'a replica serves the files of an unfinished fold before it has applied the records that replace theirs',
-    simulation,
-    edits: [{ file: VIEW, from: 'if (neededLogEnd(this.manifest) >', to: 'if (this.manifest.end >' }],
-  },
-  {
     name: 'tombstones-do-not-age',
     description: 'a tombstone is removed right after the older records of its key',
     simulation,

@@ -290,7 +290,7 @@ const PLANS: Readonly<Record<Focus, (random: RandomStream) => FocusPlan>> = {
       frameOffsets: random.pick([40, 1_000]),
       keyMapBytes: random.pick([400, 100_000]),
       stepBytes: 500,
-      runBytes: 800,
+      runBytesMin: 800,
       passBytes: 2_000,
       chunkBytes: 400,
       leaseMs: random.pick([0, 200]),

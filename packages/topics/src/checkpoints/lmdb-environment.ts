@@ -18,7 +18,7 @@ import { join } from 'node:path'
 import { availableBytes } from '@millrace/log-store'
 import { open, type RootDatabase } from 'lmdb'
 import { faultOfLmdbFile } from './lmdb-file-check.ts'
-import { COPY_FOLDER, DATA_FILE, DROP_MARKER, LOCK_FILE, openWithLockInMemory } from './lmdb-lock-file.ts'
+import { COPY_FOLDER, DATA_FILE, DROP_MARKER, dropMarkerOf, LOCK_FILE, openWithLockInMemory } from './lmdb-lock-file.ts'
 
 export type Values = RootDatabase<Buffer, Buffer>
 
@@ -49,7 +49,7 @@ export class LmdbEnvironment {
   markDropped(groups: readonly number[]): void {
     if (groups.length === 0) return
     for (const group of groups) {
-      writeFileSync(this.#markerOf(group), '', { mode: 0o600 })
+      writeFileSync(join(this.folder, dropMarkerOf(group)), '', { mode: 0o600 })
       this.#dropped.add(group)
     }
     flushFolder(this.folder)
@@ -79,7 +79,7 @@ export class LmdbEnvironment {
       renameSync(join(folder, COPY_FOLDER, DATA_FILE), join(folder, DATA_FILE))
       flushFolder(folder)
       await closed
-      for (const group of this.#dropped) rmSync(this.#markerOf(group), { force: true })
+      for (const group of this.#dropped) rmSync(join(this.folder, dropMarkerOf(group)), { force: true })
       this.#dropped.clear()
     } finally {
       this.#removeCopy()
@@ -89,10 +89,6 @@ export class LmdbEnvironment {
   async close(): Promise<void> {
     this.#isClosed = true
     await this.#values?.close()
-  }
-
-  #markerOf(group: number): string {
-    return join(this.folder, `dropped-${group}`)
   }
 
   #removeCopy(): void {

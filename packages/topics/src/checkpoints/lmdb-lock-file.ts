@@ -14,6 +14,7 @@ export const LOCK_FILE = 'lock.mdb'
 export const COPY_FOLDER = 'copy'
 /** The empty file `dropped-<group>` says that freed pages may have entries of that group. */
 export const DROP_MARKER: RegExp = /^dropped-(\d+)$/
+export const dropMarkerOf = (group: number): string => `dropped-${group}`
 
 const SHARED_MEMORY = '/dev/shm'
 /** More than LMDB needs for its default of 126 readers. */

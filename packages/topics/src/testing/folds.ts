@@ -10,7 +10,7 @@ import {
   sealFrame,
 } from '@millrace/record'
 import { FileReader } from '../features/compaction/files/file-reader.ts'
-import { fileName, type KeptFile, type Manifest, NOT_FOLDED } from '../features/compaction/files/manifest.ts'
+import { fileName, type KeptFile, type Manifest, NO_FILES } from '../features/compaction/files/manifest.ts'
 import { MemoryKeptStore } from '../features/compaction/files/memory-kept-store.ts'
 import { type FoldPlan, LocalFoldEngine } from '../features/compaction/fold/fold-engine.ts'
 import { type FoldIo, foldPass } from '../features/compaction/fold/fold-pass.ts'
@@ -41,48 +41,44 @@ export interface Folded {
   readonly frames: readonly Frame[]
 }
 
-export async function foldFrames(
-  input: readonly Frame[],
-  rule: Partial<FoldPlan> = {},
-  io: Partial<FoldIo> = {},
-  oldFiles: readonly KeptFile[] = [],
-): Promise<Folded> {
-  const end = nextOffsetAfter(input.at(-1)!.header)
-  const { logFrom = 0 } = rule
-  const before = { ...NOT_FOLDED, end: logFrom, latestBelow: logFrom }
-  const plan: FoldPlan = {
-    ...NOT_FOLDED,
-    group: GROUP,
-    seed: [1, 2],
-    start: 0,
-    end,
-    latestBelow: end,
-    logFrom,
-    before,
-    ...rule,
-  }
-  const store = new MemoryKeptStore()
-  const manifest = await foldPass(plan, oldFiles, new LocalFoldEngine(plan), {
-    read: async offset => input.filter(({ header }) => nextOffsetAfter(header) > offset),
-    isGivenUp: async () => false,
-    write: async ({ file, bytes }) => void store.filesOf(GROUP).set(fileName(file), bytes),
-    mayHave: async () => true,
-    replace: async () => undefined,
-    pause: async () => undefined,
-    ...io,
-  })
-  const frames: Frame[] = []
-  for (const file of manifest.files)
-    frames.push(...(await new FileReader(store, GROUP, file).frames(file.first, file.bytes)))
-  return { store, manifest, frames }
-}
-
-/** Folds the result of an earlier fold together with the log after it. */
-export function foldAgain(
-  { frames, manifest }: Folded,
+export function foldFrames(
   log: readonly Frame[],
   rule: Partial<FoldPlan> = {},
   io: Partial<FoldIo> = {},
 ): Promise<Folded> {
-  return foldFrames([...frames, ...log], { logFrom: manifest.end, ...rule }, io, manifest.files)
+  return foldAgain({ store: new MemoryKeptStore(), manifest: NO_FILES }, log, rule, io)
+}
+
+/** Folds the files of an earlier fold together with the log after them. `io.install` only observes. */
+export async function foldAgain(
+  earlier: Pick<Folded, 'store' | 'manifest'>,
+  log: readonly Frame[],
+  rule: Partial<FoldPlan> = {},
+  io: Partial<FoldIo> = {},
+): Promise<Folded> {
+  const { store, manifest: before } = earlier
+  const end = nextOffsetAfter(log.at(-1)!.header)
+  const logFrom = before.end
+  const plan: FoldPlan = { ...NO_FILES, group: GROUP, seed: [1, 2], end, latestBelow: end, logFrom, before, ...rule }
+  const framesIn = (file: KeptFile, offset: number): Promise<readonly Frame[]> =>
+    new FileReader(store, GROUP, file).frames(offset, file.bytes)
+  await store.install(GROUP, before)
+  const manifest = await foldPass(plan, before, new LocalFoldEngine(plan), {
+    read: async offset => {
+      const file = store.manifest(GROUP).files.find(each => each.end > offset)
+      return file ? await framesIn(file, offset) : log.filter(({ header }) => nextOffsetAfter(header) > offset)
+    },
+    isGivenUp: async () => false,
+    write: async ({ file, bytes }) => void store.filesOf(GROUP).set(fileName(file), bytes),
+    mayHave: async () => true,
+    mayInstall: () => true,
+    pause: async () => undefined,
+    ...io,
+    install: async intermediate => {
+      await store.install(GROUP, intermediate)
+      await io.install?.(intermediate)
+    },
+  })
+  const frames = (await Promise.all(manifest.files.map(file => framesIn(file, file.first)))).flat()
+  return { store, manifest, frames }
 }

@@ -8,8 +8,8 @@ export const COMPACTION_LIMITS = {
   frameOffsets: 1_073_741_824,
   /** The memory for the keys of one pass of a fold. */
   keyMapBytes: 67_108_864,
-  /** A pass frees its old files each time it has rewritten this many bytes of them. */
-  runBytes: 25_165_824,
+  /** A pass rewrites at least this many bytes of its old files before it frees them. */
+  runBytesMin: 25_165_824,
   /** A pass moves at most this much log that it does not compact. The replica then trims its log. */
   passBytes: 1_073_741_824,
   /** The frames that one step of a fold takes. */

@@ -9,12 +9,11 @@ import {
   recordInputs,
   withKafkaCompression,
 } from '@millrace/record'
-import { expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { foldAgain, foldFrames, framesOf } from '../../../testing/folds.ts'
 import { COMPACTION_LIMITS } from '../compaction-limits.ts'
 import { DamagedRange, FileReader } from '../files/file-reader.ts'
-import { fileName, keptBytes } from '../files/manifest.ts'
-import type { FoldIo } from './fold-pass.ts'
+import { fileName, type Manifest } from '../files/manifest.ts'
 
 const bytes = (text: string) => new TextEncoder().encode(text)
 
@@ -56,27 +55,34 @@ test('the files do not depend on how many folds have led to them', async () => {
   expect(second.manifest).toEqual((await foldFrames(log, { tombstonesBelow: 5 })).manifest)
 })
 
-test('a fold frees its old files as it goes, and names the log that their records now need', async () => {
+describe('with many small files', () => {
   const limits = { ...COMPACTION_LIMITS }
-  onTestFinished(() => void Object.assign(COMPACTION_LIMITS, limits))
-  Object.assign(COMPACTION_LIMITS, { frameBytes: 1_500, fileBytes: 1_000, runBytes: 1_000 })
-  const changes = [...'abcd'].map(key => [`${key}=${'x'.repeat(1_000)}`])
-  const log = framesOf([...changes, ...changes])
-  const first = await foldFrames(log.slice(0, 4))
-  const replaced: { records: number[]; successorsBelow: number }[] = []
-  let bytes = keptBytes(first.manifest)
-  const replace: FoldIo['replace'] = async (files, successorsBelow) => {
-    replaced.push({ records: files.map(({ records }) => records), successorsBelow })
-    expect(keptBytes({ files })).toBeLessThan(bytes)
-    bytes = keptBytes({ files })
-  }
-  const second = await foldAgain(first, log.slice(4), {}, { replace })
-  expect(replaced).toEqual([
-    { records: [0, 1, 1, 1], successorsBelow: 8 },
-    { records: [0, 0, 1, 1], successorsBelow: 8 },
-    { records: [0, 0, 0, 1], successorsBelow: 8 },
-  ])
-  expect(offsetsIn(second)).toEqual([4, 5, 6, 7])
+  beforeAll(() => void Object.assign(COMPACTION_LIMITS, { frameBytes: 300, fileBytes: 1_000, runBytesMin: 1 }))
+  afterAll(() => void Object.assign(COMPACTION_LIMITS, limits))
+  const changesOf = (keys: number[]) => keys.map(key => [`${key}=${'x'.repeat(50 + key)}`])
+  const keys = Array.from({ length: 100 }, (_, key) => key)
+  const log = framesOf(changesOf([...keys, ...keys.filter(key => key % 3 === 0), ...keys.filter(key => key % 7 === 0)]))
+
+  test('a fold frees its old files as it goes, and names the log that the others now need', async () => {
+    const first = await foldFrames(log.slice(0, 100))
+    const installed: Manifest[] = []
+    await foldAgain(first, log.slice(100), {}, { install: async manifest => void installed.push(manifest) })
+    const oldFilesIn = ({ files }: Manifest) => files.filter(file => first.manifest.files.includes(file)).length
+    expect(installed.map(oldFilesIn)).toEqual([21, 17, 13, 9, 6, 3])
+    for (const manifest of installed) expect(manifest).toMatchObject({ end: 100, successorsBelow: log.length })
+  })
+
+  test('replicas have equal files, whichever folds they have skipped, interrupted or done under a lease', async () => {
+    const { manifest } = await foldFrames(log)
+    const first = () => foldFrames(log.slice(0, 100))
+    const stepwise = await foldAgain(await foldAgain(await first(), log.slice(100, 120)), log.slice(120))
+    const leased = await foldAgain(await first(), log.slice(100), {}, { mayInstall: () => false })
+    const { store } = await first()
+    const crash = { install: () => Promise.reject(new Error('crash')) }
+    await expect(foldAgain({ ...(await first()), store }, log.slice(100), {}, crash)).rejects.toThrow('crash')
+    const resumed = await foldAgain({ store, manifest: store.manifest(5) }, log.slice(100))
+    for (const other of [stepwise, leased, resumed]) expect(other.manifest).toEqual(manifest)
+  })
 })
 
 test('records of streams stay, and so does a tombstone that hides them', async () => {

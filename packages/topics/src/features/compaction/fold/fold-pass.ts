@@ -6,7 +6,7 @@ import { isErasure } from '../../../partition/frame-marks.ts'
 import { erasedKeyOf } from '../../erasure/erasing-tombstone.ts'
 import { COMPACTION_LIMITS } from '../compaction-limits.ts'
 import type { BuiltFile } from '../files/file-builder.ts'
-import { type KeptFile, keptBytes, type Manifest } from '../files/manifest.ts'
+import { type KeptFile, keptBytes, type Manifest, neededLogEnd } from '../files/manifest.ts'
 import { compacts, type FoldEngine, type FoldPlan } from './fold-engine.ts'
 
 export interface FoldIo {
@@ -16,8 +16,10 @@ export interface FoldIo {
   readonly write: (built: BuiltFile) => Promise<void>
   /** False if the old file certainly has no record of the key. */
   readonly mayHave: (file: KeptFile, key: Uint8Array) => Promise<boolean>
-  /** May install these files in place of the old ones before the pass has ended, to free disk space. */
-  readonly replace: (files: readonly KeptFile[], successorsBelow: number) => Promise<void>
+  /** False while the pass should keep its old files. */
+  readonly mayInstall: () => boolean
+  /** Installs an intermediate manifest, which frees old files. Later reads use its files. */
+  readonly install: (manifest: Manifest) => Promise<void>
   /** Called after each step. It throws to abandon the pass. */
   readonly pause: () => Promise<void>
 }
@@ -31,50 +33,92 @@ interface Scanned {
   readonly erasedKeys: readonly Uint8Array[]
 }
 
+interface Pass {
+  readonly plan: FoldPlan
+  readonly scanned: Scanned
+  readonly old: readonly KeptFile[]
+  readonly engine: FoldEngine
+  readonly io: FoldIo
+  /** The pass frees its old files each time it has rewritten this many bytes of them. */
+  readonly runBytes: number
+  readonly replace: (files: readonly KeptFile[]) => Promise<void>
+}
+
+/** The finished files below `from`. The old records from there on are rewritten together with the log. */
+interface Prefix {
+  readonly files: readonly KeptFile[]
+  readonly from: number
+}
+
+/** The last file is merged with the log while it is below this share of a full one. */
+const SMALL_FILE_SHARE = 1 / 8
+/** The share of its old files that a pass rewrites before it frees them. */
+const RUN_SHARE = 1 / 8
+
 /** @returns the manifest of the new files. It does not satisfy the plan if the log has too many keys or bytes for one pass */
-export async function foldPass(
-  plan: FoldPlan,
-  oldFiles: readonly KeptFile[],
-  engine: FoldEngine,
-  io: FoldIo,
-): Promise<Manifest> {
-  const { start, logFrom, before, purgedBelow } = plan
+export async function foldPass(plan: FoldPlan, before: Manifest, engine: FoldEngine, io: FoldIo): Promise<Manifest> {
+  const { start, logFrom, purgedBelow } = plan
   const scanned = await scan(plan, engine, io)
   const end = Math.max(scanned.end, logFrom)
-  const old = oldFiles.filter(file => file.end > start)
-  const files: KeptFile[] = []
-  /** The adjacent old files that are rewritten together. */
-  let run: KeptFile[] = []
-  const rewriteRun = async (runEnd: number, holes: readonly Range[]): Promise<void> => {
-    files.push(...(await rewrite([Math.max(start, run[0]?.first ?? logFrom), runEnd], holes, engine, io)))
-    run = []
-  }
-  for (const [at, file] of old.entries()) {
-    const joinsLog = at === old.length - 1 && end > logFrom && isSmall(file)
-    const isStale = compacts(plan) || joinsLog || (await needsRewrite(file, plan, scanned, io))
-    if (run.length > 0 && (!isStale || keptBytes({ files: run }) >= COMPACTION_LIMITS.runBytes)) {
-      await rewriteRun(file.first, [])
-      await io.replace([...files, ...old.slice(at)], scanned.end)
-    }
-    if (isStale) run.push(file)
-    else files.push(file)
-  }
-  await rewriteRun(end, scanned.holes)
+  // An interrupted pass may have scanned further than this one.
+  const successorsBelow = Math.max(scanned.end, neededLogEnd(before))
+  const old = before.files.filter(file => file.end > start)
+  const { files, from } = await (compacts(plan) ? compactFiles : purgeFiles)({
+    plan,
+    scanned,
+    old,
+    engine,
+    io,
+    runBytes: Math.max(COMPACTION_LIMITS.runBytesMin, RUN_SHARE * keptBytes(before)),
+    replace: replaced => io.install({ ...before, start, successorsBelow, files: replaced }),
+  })
   const latestBelow = Math.max(before.latestBelow, Math.min(plan.latestBelow, scanned.end))
-  const tombstonesBelow = Math.min(plan.tombstonesBelow, latestBelow)
   return {
     start,
     end,
     latestBelow,
-    tombstonesBelow,
+    tombstonesBelow: Math.min(plan.tombstonesBelow, latestBelow),
     erasuresBelow: Math.min(plan.erasuresBelow, end),
     purgedBelow,
-    files,
+    ...(successorsBelow > end && { successorsBelow }),
+    files: [...files, ...(await rewrite([from, end], scanned.holes, engine, io))],
   }
 }
 
-function isSmall({ bytes }: KeptFile): boolean {
-  return bytes < COMPACTION_LIMITS.fileBytes / 8
+/** Repairs need equal files on all replicas. So the new files must not depend on where the old ones end. */
+async function compactFiles({ plan, old, engine, io, runBytes, replace }: Pass): Promise<Prefix> {
+  const files: KeptFile[] = []
+  let from = plan.start
+  let replacedBytes = 0
+  for (const [at, file] of old.slice(0, -1).entries()) {
+    replacedBytes += file.bytes
+    if (replacedBytes < runBytes || !io.mayInstall()) continue
+    files.push(...(await rewrite([from, file.end], [], engine, io)))
+    await replace([...files, ...old.slice(at + 1)])
+    // The last file was cut short, so the next run begins with it.
+    from = files.pop()!.first
+    replacedBytes = 0
+  }
+  return { files, from }
+}
+
+/** Rewrites only the files that have something to remove. */
+async function purgeFiles({ plan, scanned, old, engine, io, runBytes, replace }: Pass): Promise<Prefix> {
+  const { start, logFrom } = plan
+  const last = old.at(-1)
+  const joinsLast =
+    last !== undefined && scanned.end > logFrom && last.bytes < SMALL_FILE_SHARE * COMPACTION_LIMITS.fileBytes
+  const files: KeptFile[] = []
+  let replacedBytes = 0
+  for (const [at, file] of (joinsLast ? old.slice(0, -1) : old).entries()) {
+    const isStale = await needsRewrite(file, plan, scanned, io)
+    files.push(...(isStale ? await rewrite([Math.max(start, file.first), file.end], [], engine, io) : [file]))
+    replacedBytes += isStale ? file.bytes : 0
+    if (replacedBytes < Math.min(runBytes, COMPACTION_LIMITS.passBytes) || !io.mayInstall()) continue
+    await replace([...files, ...old.slice(at + 1)])
+    replacedBytes = 0
+  }
+  return { files, from: Math.max(start, joinsLast ? last.first : logFrom) }
 }
 
 async function needsRewrite(file: KeptFile, plan: FoldPlan, { erasedKeys }: Scanned, io: FoldIo): Promise<boolean> {

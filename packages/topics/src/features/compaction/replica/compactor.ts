@@ -6,6 +6,7 @@
  */
 
 import { type Hole, LogDamaged, type SnapshotInfo } from '@millrace/log-store'
+import { FoldSchema } from '@millrace/proto'
 import { type Clock, isGivenUp, type NodeEvent, type RateLimit } from '@millrace/raft-node'
 import { abortable, type Semaphore } from '@millrace/record'
 import type { StoredState } from '../../../checkpoints/state-store.ts'
@@ -14,16 +15,7 @@ import type { PartitionReplica } from '../../partition-replica.ts'
 import { COMPACTION_LIMITS } from '../compaction-limits.ts'
 import { DamagedRange } from '../files/file-reader.ts'
 import { chunksOf, type KeptStore } from '../files/kept-store.ts'
-import {
-  fileName,
-  furthest,
-  KeptDamage,
-  type KeptFile,
-  type Manifest,
-  neededLogEnd,
-  satisfies,
-  verify,
-} from '../files/manifest.ts'
+import { fileName, furthest, KeptDamage, type KeptFile, type Manifest, satisfies, verify } from '../files/manifest.ts'
 import type { FoldEngine, FoldPlan } from '../fold/fold-engine.ts'
 import { foldPass } from '../fold/fold-pass.ts'
 import { needsKeptFiles } from '../fold-state.ts'
@@ -51,6 +43,8 @@ export interface CompactorOptions {
   readonly log: (event: NodeEvent) => void
 }
 
+/** Nodes know `Manifest.successorsBelow` from the feature level of this field on. */
+const INTERMEDIATE_MANIFESTS = FoldSchema.field.purgedBelow
 const RETRY_MS = 500
 /** A fold works and pauses in turns of this length. */
 const TURN_MS = 5
@@ -180,23 +174,20 @@ export class Compactor {
   }
 
   async #pass(): Promise<Manifest> {
-    const { kept, machine, handle, group } = this.#replica
+    const { kept, machine, handle, group, level } = this.#replica
     const { clock, newEngine, hasReserve } = this.#options
     const { signal } = this.#closing
     const { manifest, removedBelow: start, coveredBelow: logFrom } = kept
-    const { files, ...before } = manifest
+    const { files: _, ...before } = manifest
     const plan = { ...furthest(machine.fold, before), group, seed: machine.fold.seed, start, logFrom, before }
     const engine = newEngine(plan)
     let turnStartMs = clock.monotonicMs()
     try {
-      const folded = await foldPass(plan, files, engine, {
+      return await foldPass(plan, manifest, engine, {
         mayHave: (file, key) => abortable(kept.mayHave(file, key), signal),
-        replace: async (replaced, scannedEnd) => {
-          const successorsBelow = Math.max(scannedEnd, neededLogEnd(manifest))
-          // A wait for the lease would hold up the folds of all other partitions.
-          if (this.source.leaseLeftMs <= 0)
-            await this.#install({ ...manifest, start, successorsBelow, files: replaced })
-        },
+        // A wait for the lease would hold up the folds of all other partitions.
+        mayInstall: () => this.source.leaseLeftMs <= 0 && level.allows(INTERMEDIATE_MANIFESTS),
+        install: intermediate => this.#install(intermediate),
         read: (offset, bytes) =>
           abortable(
             offset < plan.logFrom ? kept.frames(offset, bytes) : this.#replica.framesFrom(offset, bytes),
@@ -215,9 +206,6 @@ export class Compactor {
           turnStartMs = clock.monotonicMs()
         },
       })
-      // An interrupted pass may have scanned further than this one.
-      const successorsBelow = neededLogEnd(manifest)
-      return successorsBelow > folded.end ? { ...folded, successorsBelow } : folded
     } finally {
       await engine.close()
     }

@@ -20,3 +20,14 @@ test('a replica that has lost its checkpoint does not take its kept records for 
   expect(machine.isStateMissing).toBe(true)
   expect(new KeptView(store, { topic: 'state', partition: 0, machine, log }).removedBelow).toBe(0)
 })
+
+test('the files of an unfinished fold are served only with the log that has their successors', async () => {
+  const { store, manifest } = await foldFrames(framesOf([['a=1', 'b=1']]))
+  await store.install(5, { ...manifest, successorsBelow: 7 })
+  const machine = { fold: manifest, logStartOffset: 0, nextOffset: 6 }
+  const view = new KeptView(store, { machine, log: { group: 5, base: { nextOffset: 2 } } } as never)
+  await expect(view.read(0, 1)).rejects.toMatchObject({ code: 'REPLICA_BEHIND' })
+  machine.nextOffset = 7
+  expect(await view.read(0, 1)).toHaveLength(1)
+  expect([view.endOffset, view.successorsBelow]).toEqual([2, 7])
+})
