@@ -10,6 +10,7 @@ import {
   sealFrame,
 } from '@millrace/record'
 import { FileReader } from '../features/compaction/files/file-reader.ts'
+import { chunksOf, type KeptStore } from '../features/compaction/files/kept-store.ts'
 import { fileName, type KeptFile, type Manifest, NO_FILES } from '../features/compaction/files/manifest.ts'
 import { MemoryKeptStore } from '../features/compaction/files/memory-kept-store.ts'
 import { type FoldPlan, LocalFoldEngine } from '../features/compaction/fold/fold-engine.ts'
@@ -34,8 +35,8 @@ function setOf(records: readonly string[]): EncodedRecordSet {
   return encodeRecordSet(pairs.map(([key, value = null]) => ({ key: Buffer.from(key!), value, createTime: 1 })))
 }
 
-export interface Folded {
-  readonly store: MemoryKeptStore
+export interface Folded<Store extends KeptStore = MemoryKeptStore> {
+  readonly store: Store
   readonly manifest: Manifest
   /** The content of the new files. */
   readonly frames: readonly Frame[]
@@ -50,12 +51,12 @@ export function foldFrames(
 }
 
 /** Folds the files of an earlier fold together with the log after them. `io.install` only observes. */
-export async function foldAgain(
-  earlier: Pick<Folded, 'store' | 'manifest'>,
+export async function foldAgain<Store extends KeptStore>(
+  earlier: Pick<Folded<Store>, 'store' | 'manifest'>,
   log: readonly Frame[],
   rule: Partial<FoldPlan> = {},
   io: Partial<FoldIo> = {},
-): Promise<Folded> {
+): Promise<Folded<Store>> {
   const { store, manifest: before } = earlier
   const end = nextOffsetAfter(log.at(-1)!.header)
   const logFrom = before.end
@@ -69,7 +70,12 @@ export async function foldAgain(
       return file ? await framesIn(file, offset) : log.filter(({ header }) => nextOffsetAfter(header) > offset)
     },
     isGivenUp: async () => false,
-    write: async ({ file, bytes }) => void store.filesOf(GROUP).set(fileName(file), bytes),
+    write: ({ file, bytes }) =>
+      store.write(
+        GROUP,
+        fileName(file),
+        chunksOf(file, (at, length) => bytes.subarray(at, at + length)),
+      ),
     mayHave: async () => true,
     mayInstall: () => true,
     pause: async () => undefined,

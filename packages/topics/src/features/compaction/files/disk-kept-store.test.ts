@@ -1,6 +1,7 @@
 import { FaultDisk, seededRandom } from '@millrace/log-store/testing'
-import { expect, test } from 'vitest'
-import { foldFrames, framesOf } from '../../../testing/folds.ts'
+import { expect, onTestFinished, test } from 'vitest'
+import { foldAgain, foldFrames, framesOf } from '../../../testing/folds.ts'
+import { COMPACTION_LIMITS } from '../compaction-limits.ts'
 import { DiskKeptStore } from './disk-kept-store.ts'
 import { chunksOf } from './kept-store.ts'
 import { fileName, type Manifest, NO_FILES, verify } from './manifest.ts'
@@ -58,6 +59,39 @@ test.each(['losePower', 'kill'] as const)('%s at any operation leaves the old fi
     expect(await verifiedManifest(next.losePower())).toEqual(found)
   }
 })
+
+test.for(['losePower', 'kill'] as const)(
+  'a fold that frees old files survives %s at any operation',
+  { tags: ['slow'] },
+  async crash => {
+    const limits = { ...COMPACTION_LIMITS }
+    onTestFinished(() => void Object.assign(COMPACTION_LIMITS, limits))
+    Object.assign(COMPACTION_LIMITS, { frameBytes: 300, fileBytes: 500, runBytesMin: 1 })
+    const log = framesOf([...'abcdefghijkl', ...'adgj'].map(key => [`${key}=${'x'.repeat(100)}`]))
+    const [before, after] = [await foldFrames(log.slice(0, 12)), await foldFrames(log)]
+    const fold = async (store: DiskKeptStore) => {
+      const { manifest } = await foldAgain({ store, manifest: store.manifest(GROUP) }, log)
+      await store.install(GROUP, manifest)
+    }
+    const survivors = new Set<string>()
+    for (let operations = 1, isDone = false; !isDone; operations++) {
+      const disk = await emptyDisk(operations)
+      const store = await open(disk)
+      await install(store, before)
+      disk.faults.crashAt = disk.operations + operations
+      void fold(store).then(() => {
+        isDone = true
+      })
+      while (!disk.stopped && !isDone) await new Promise(resolve => setImmediate(resolve))
+      const next = disk[crash]()
+      survivors.add(JSON.stringify(await verifiedManifest(next)))
+      await fold(await open(next))
+      expect(await verifiedManifest(next.losePower())).toEqual(after.manifest)
+    }
+    // The old manifest, the new one, and one for each old file but the last.
+    expect(survivors.size).toBe(before.manifest.files.length + 1)
+  },
+)
 
 test('one copy of the manifest repairs the other, and the loss of both deletes nothing', async () => {
   const disk = await emptyDisk(1)
