@@ -2,6 +2,7 @@
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { text as readText } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { type Client, text } from '@millrace/client'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import {
@@ -23,6 +24,8 @@ const PATIENT = { appendTimeoutMs: 60_000, connectTimeoutMs: 60_000, attemptTime
 const PARTITIONS = 16
 /** The account may be this many times the real memory. */
 const RATIO = { min: 0.8, max: 1.6 }
+const SAMPLES = 4
+const SAMPLE_MS = 500
 
 const jobs = (client: Client) => client.topic('jobs', { value: text })
 const appendJobs: Fill = (client, keys) => jobs(client).appendMany(keys.map(key => ({ key, value: 'job' })))
@@ -125,10 +128,14 @@ it.for(KINDS)('the account has about the real size of %s', async ([name, count, 
   // The first items also make the node compile code and allocate buffers.
   const first = count / 4
   await fill(client, namesFrom(0, first), cluster)
-  const before = await measure()
+  // Checkpoints, reports and calls that have just ended hold megabytes for a moment, so the least of several samples counts.
+  let before = await measure()
+  for (let sample = 1; sample < SAMPLES; sample++) {
+    const next = await sleep(SAMPLE_MS).then(measure)
+    if (next.real < before.real) before = next
+  }
   for (let done = 0; done < count; done += first) await fill(client, namesFrom(first + done, first), cluster)
   let line = ''
-  // Checkpoints and reports hold memory for a moment.
   await vi.waitFor(
     async () => {
       const after = await measure()
