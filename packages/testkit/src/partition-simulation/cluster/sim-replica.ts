@@ -173,12 +173,14 @@ export class SimReplica implements GroupHandle {
     const { partition } = this
     const { leader } = partition
     const { base } = leader.log
-    if (!leader.leading) return
+    // Raft never moves the base of a log back, and the index by key relies on that.
+    const isUsable = (): boolean => leader.leading && base.index >= this.log.base.index
+    if (!isUsable()) return
     const info = { ...base, contentBytes: 1, contentChecksum: 0 }
     const [prepared] = await Promise.allSettled([
       this.machine.snapshots!.prepare!(info, leader.machine.snapshots!.view().content()),
     ])
-    const isCurrent = leader === partition.leader && leader.leading && leader.log.base.index === base.index
+    const isCurrent = leader === partition.leader && isUsable() && leader.log.base.index === base.index
     if (prepared.status === 'rejected') this.#world.count('refused snapshots')
     else if (isCurrent && this.isFollower && this.process.isUp) await this.restoreFrom(leader)
   }
