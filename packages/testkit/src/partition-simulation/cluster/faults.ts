@@ -68,8 +68,10 @@ export const FAULTS: Readonly<Record<FaultName, (cluster: SimCluster, partition:
   },
   'prepared snapshot': (cluster, partition) =>
     otherThan(cluster, partition, partition.leader.process.id).offerSnapshot(),
-  'no room for folds': ({ world, nodes }) => {
-    world.random.pick(nodes).process.disk.withoutReserveUntilMs = world.nowMs + world.random.int(4_000)
+  'no room for folds': ({ world, nodes, settings }) => {
+    // The longer outage lets the other replicas purge an erasure and expire its tombstone meanwhile.
+    const durationMs = world.random.int(settings.compaction?.eraseWithinMs === undefined ? 4_000 : 12_000)
+    world.random.pick(nodes).process.disk.withoutReserveUntilMs = world.nowMs + durationMs
   },
   'damaged kept file': damageKeptFile,
   'lost kept files': async (cluster, { group }) => {

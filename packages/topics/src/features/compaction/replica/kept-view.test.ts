@@ -31,3 +31,12 @@ test('the files of an unfinished fold are served only with the log that has thei
   expect(await view.read(0, 1)).toHaveLength(1)
   expect([view.endOffset, view.successorsBelow]).toEqual([2, 7])
 })
+
+test('a slow replica does not serve its log once the state has forgotten an erasure in it', async () => {
+  const { store, manifest } = await foldFrames(framesOf([['a=1', 'b=1']]))
+  await store.install(5, manifest)
+  const machine = { fold: { ...manifest, end: 5, erasuresBelow: 5 }, logStartOffset: 0, nextOffset: 6 }
+  const view = new KeptView(store, { machine, log: { group: 5, base: { nextOffset: 2 } } } as never)
+  expect(view.endOffset).toBe(5)
+  await expect(view.read(3, 1)).rejects.toMatchObject({ code: 'REPLICA_BEHIND' })
+})
