@@ -10,7 +10,7 @@ export const COMPACTION_LIMITS = {
   keyMapBytes: 67_108_864,
   /** A pass rewrites at least this many bytes of its old files before it frees them. */
   runBytesMin: 25_165_824,
-  /** A pass moves at most this much log that it does not compact. The replica then trims its log. */
+  /** Unless it compacts, a fold installs its files after this many bytes at most, and so frees what they replace. */
   passBytes: 1_073_741_824,
   /** The frames that one step of a fold takes. */
   stepBytes: 1_048_576,
