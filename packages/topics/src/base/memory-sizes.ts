@@ -42,5 +42,5 @@ export const MEMORY_SIZES = {
   stream: 800,
   lease: 400,
   /** An erased key, until its tombstone expires. */
-  erasure: 400,
+  erasure: 450,
 } as const
