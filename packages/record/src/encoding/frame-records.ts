@@ -35,7 +35,7 @@ export function sealSparseFrame({ group, first, end, timestamp, offsets, timesta
   writeDeltas(payload, first, offsets)
   writeDeltas(payload, timestamp, timestamps)
   if (set !== undefined) payload.append(set.bytes)
-  return sealFrame(
+  const frame = sealFrame(
     {
       kind: FrameKind.records,
       codec: set?.codec ?? FrameCodec.none,
@@ -47,6 +47,9 @@ export function sealSparseFrame({ group, first, end, timestamp, offsets, timesta
     },
     { group, index: 0, term: 0, baseOffset: first, timestamp, previousChain: 0 },
   )
+  // The frame has a copy, so the next one can reuse this memory.
+  payload.clear()
+  return frame
 }
 
 /** In all methods, `i` is the index of a record in {@link set}. */
@@ -114,7 +117,7 @@ export function timestampAt(frame: Frame, offset: number): number {
 
 function writeDeltas(sink: ByteSink, origin: number, values: readonly number[]): void {
   const deltas = new ByteSink()
-  for (const [i, value] of values.entries()) deltas.varint(zigzag(value - (values[i - 1] ?? origin)))
+  for (let i = 0; i < values.length; i++) deltas.varint(zigzag(values[i]! - (i === 0 ? origin : values[i - 1]!)))
   sink.varint(deltas.length)
   sink.append(deltas.view())
 }

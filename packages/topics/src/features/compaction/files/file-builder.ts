@@ -30,8 +30,9 @@ export class FileBuilder {
   readonly #parts: Uint8Array[] = []
   readonly #keys: YoungKeys
   readonly #directory: number[] = []
-  readonly #offsets: number[] = []
-  readonly #timestamps: number[] = []
+  /** The records that are newer than all before them. */
+  readonly #newer: { readonly offset: number; readonly timestamp: number }[] = []
+  #records = 0
   #end: number
   #position = 0
   #newestInBlock = 0
@@ -49,19 +50,20 @@ export class FileBuilder {
 
   get isFull(): boolean {
     const { fileBytes, frameOffsets } = COMPACTION_LIMITS
-    return this.#position + RECORD_BYTES * this.#offsets.length >= fileBytes || this.#end - this.#first >= frameOffsets
+    return this.#position + RECORD_BYTES * this.#records >= fileBytes || this.#end - this.#first >= frameOffsets
   }
 
-  /** The frame must begin where the previous one ends. */
+  /** The frame must begin where the previous one ends. The builder keeps its bytes by reference. */
   add(frame: Frame): void {
     const records = new FrameRecords(frame)
     const index = readableIndex(records)
     index?.eachKey((i, from, to) => this.#keys.add(keyHashOf(index.keys, from, to, this.#seed), records.offset(i)))
     for (let i = 0; i < records.count; i++) {
-      this.#offsets.push(records.offset(i))
-      this.#timestamps.push(records.timestamp(i))
-      this.#newestInBlock = Math.max(this.#newestInBlock, records.timestamp(i))
+      const timestamp = records.timestamp(i)
+      if (timestamp > (this.#newer.at(-1)?.timestamp ?? -1)) this.#newer.push({ offset: records.offset(i), timestamp })
+      this.#newestInBlock = Math.max(this.#newestInBlock, timestamp)
     }
+    this.#records += records.count
     this.#end = records.end
     if (isErasure(frame.header)) this.#firstErasure ??= records.first
     this.#lastTimestamp = frame.header.timestamp
@@ -76,14 +78,15 @@ export class FileBuilder {
     const { count } = this.#keys
     const table = { ...range, chain: 0, level: 0, hashesMax: count }
     const tag = tableTag(this.#seed, this.#group, range)
-    for await (const part of encodeTable(table, tag, [{ ...this.#keys.sorted(), count }])) this.#append(part)
+    for await (const part of encodeTable(table, tag, [{ ...this.#keys.sorted(), count }]))
+      this.#append(Buffer.from(part))
     const directoryPosition = this.#position
     const directory = Buffer.alloc(8 * this.#directory.length)
     for (const [i, value] of this.#directory.entries()) directory.writeDoubleLE(value, 8 * i)
     const bytes = Buffer.concat([...this.#parts, directory])
     const file: KeptFile = {
       ...range,
-      records: this.#offsets.length,
+      records: this.#records,
       tombstones: this.tombstones,
       ...(this.#firstErasure !== undefined && { firstErasure: this.#firstErasure }),
       ages: this.#ages(),
@@ -101,9 +104,8 @@ export class FileBuilder {
     return this.#position - (this.#directory.at(-2) ?? 0)
   }
 
-  /** Copies the bytes, because a view would keep its whole buffer in memory. */
   #append(bytes: Uint8Array): void {
-    this.#parts.push(Buffer.from(bytes))
+    this.#parts.push(bytes)
     this.#position += bytes.length
   }
 
@@ -114,17 +116,16 @@ export class FileBuilder {
 
   /** Each fold adds new records to the last file, so the age of a whole file would never expire its old ones. */
   #ages(): KeptFile['ages'] {
-    const timestamps = this.#timestamps
-    let stepStart = timestamps[0] ?? this.#lastTimestamp
+    let stepStart = this.#newer[0]?.timestamp ?? this.#lastTimestamp
     let newest = stepStart
-    const stepMs = (timestamps.reduce((a, b) => Math.max(a, b), 0) - stepStart) / AGE_STEPS
+    const stepMs = ((this.#newer.at(-1)?.timestamp ?? stepStart) - stepStart) / AGE_STEPS
     const ages: (readonly [number, number])[] = []
-    for (const [i, timestamp] of timestamps.entries()) {
+    for (const { offset, timestamp } of this.#newer) {
       if (timestamp > stepStart + stepMs) {
-        ages.push([this.#offsets[i]!, newest])
+        ages.push([offset, newest])
         stepStart = timestamp
       }
-      newest = Math.max(newest, timestamp)
+      newest = timestamp
     }
     return [...ages, [this.#end, newest]]
   }

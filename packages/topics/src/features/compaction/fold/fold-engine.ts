@@ -143,6 +143,7 @@ export class LocalFoldEngine implements FoldEngine {
 
   #erasedIn(records: FrameRecords, index: RecordSetIndex): Uint8Array {
     const isErased = new Uint8Array(records.count)
+    if (this.#erased.isEmpty) return isErased
     index.eachKey((i, from, to) => {
       if (this.#erased.get(index.keys, from, to) > records.offset(i)) isErased[i] = 1
     })

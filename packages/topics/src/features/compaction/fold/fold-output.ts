@@ -82,7 +82,8 @@ export class FoldOutput {
   /** Keeps a frame unchanged. */
   addWhole(frame: Frame, tombstones: number): void {
     this.#coverUpTo(frame.header.baseOffset, frame.header.timestamp)
-    this.#addFrame(frame, tombstones)
+    // A view would keep the frames of its whole step in memory.
+    this.#addFrame({ header: frame.header, bytes: new Uint8Array(frame.bytes) }, tombstones)
   }
 
   /** Ends the last file. @param timestamp dates the offsets after the last record */

@@ -3,20 +3,29 @@
 import { type HashSeed, halfSipHash } from '../../keys/key-hash.ts'
 import { COMPACTION_LIMITS } from '../compaction-limits.ts'
 
-/** An entry is the offset as f64, the hash and the key's length as u32, and then the key. */
-const ENTRY = { offset: 0, hash: 8, length: 12, key: 16 } as const
+/** An entry is the offset as f64, the key's length as u32, and then the key. */
+const ENTRY = { offset: 0, length: 8, key: 12 } as const
+/** The share of the slots that may be in use. */
+const LOAD_MAX = 0.8
 
 /** In all methods the key is `bytes[from, to)`. */
 export class KeyMap {
   readonly #seed: HashSeed
-  /** Positions in `#entries`, with linear probing. 0 marks a free slot. */
-  #slots = new Uint32Array(16)
-  #entries = Buffer.alloc(1_024)
+  /**
+   * A slot is two numbers: a position in `#entries`, or 0 if the slot is free, and the hash. So linear probing and rehashing do not
+   * read the entries of other keys, each of which would be a cache miss.
+   */
+  #slots = new Int32Array(16)
+  #entries = new DataView(new ArrayBuffer(1_024))
   #length = 1
   #count = 0
 
   constructor(seed: HashSeed) {
     this.#seed = seed
+  }
+
+  get isEmpty(): boolean {
+    return this.#count === 0
   }
 
   /** A full map still takes keys, so that its caller can finish a step. */
@@ -26,52 +35,58 @@ export class KeyMap {
 
   /** @returns −1 for an unknown key */
   get(bytes: Uint8Array, from: number, to: number): number {
-    if (this.#count === 0) return -1
-    const entry = this.#slots[this.#slotOf(halfSipHash(bytes, from, to, this.#seed), bytes, from, to)]!
-    return entry === 0 ? -1 : this.#entries.readDoubleLE(entry + ENTRY.offset)
+    if (this.isEmpty) return -1
+    const entry = this.#slots[this.#slotOf(halfSipHash(bytes, from, to, this.#seed) | 0, bytes, from, to)]!
+    return entry === 0 ? -1 : this.#entries.getFloat64(entry + ENTRY.offset, true)
   }
 
   set(bytes: Uint8Array, from: number, to: number, offset: number): void {
-    const hash = halfSipHash(bytes, from, to, this.#seed)
+    const hash = halfSipHash(bytes, from, to, this.#seed) | 0
     const slot = this.#slotOf(hash, bytes, from, to)
-    this.#slots[slot] ||= this.#append(hash, bytes.subarray(from, to))
-    this.#entries.writeDoubleLE(offset, this.#slots[slot] + ENTRY.offset)
-    if (2 * this.#count > this.#slots.length) this.#rehash()
+    this.#slots[slot] ||= this.#append(bytes, from, to)
+    this.#slots[slot + 1] = hash
+    this.#entries.setFloat64(this.#slots[slot] + ENTRY.offset, offset, true)
+    if (this.#count > (LOAD_MAX * this.#slots.length) / 2) this.#rehash()
   }
 
   #slotOf(hash: number, bytes: Uint8Array, from: number, to: number): number {
     const entries = this.#entries
-    const mask = this.#slots.length - 1
-    for (let slot = hash & mask; ; slot = (slot + 1) & mask) {
-      const entry = this.#slots[slot]!
+    const slots = this.#slots
+    const mask = slots.length - 2
+    for (let slot = hash & mask; ; slot = (slot + 2) & mask) {
+      const entry = slots[slot]!
       if (entry === 0) return slot
-      if (entries.readUInt32LE(entry + ENTRY.length) !== to - from) continue
+      if (slots[slot + 1] !== hash || entries.getUint32(entry + ENTRY.length, true) !== to - from) continue
       let at = from
-      while (at < to && bytes[at] === entries[entry + ENTRY.key + at - from]) at++
+      while (at < to && bytes[at] === entries.getUint8(entry + ENTRY.key + at - from)) at++
       if (at === to) return slot
     }
   }
 
-  #append(hash: number, key: Uint8Array): number {
+  #append(bytes: Uint8Array, from: number, to: number): number {
     const entry = this.#length
-    this.#length += ENTRY.key + key.length
+    this.#length += ENTRY.key + to - from
     this.#count++
-    if (this.#length > this.#entries.length)
-      this.#entries = Buffer.concat([this.#entries], Math.ceil(1.5 * this.#length))
-    this.#entries.writeUInt32LE(hash, entry + ENTRY.hash)
-    this.#entries.writeUInt32LE(key.length, entry + ENTRY.length)
-    this.#entries.set(key, entry + ENTRY.key)
+    if (this.#length > this.#entries.byteLength) {
+      const grown = new Uint8Array(2 * this.#length)
+      grown.set(new Uint8Array(this.#entries.buffer))
+      this.#entries = new DataView(grown.buffer)
+    }
+    this.#entries.setUint32(entry + ENTRY.length, to - from, true)
+    for (let at = from; at < to; at++) this.#entries.setUint8(entry + ENTRY.key + at - from, bytes[at]!)
     return entry
   }
 
   #rehash(): void {
-    const slots = new Uint32Array(2 * this.#slots.length)
-    const mask = slots.length - 1
-    for (const entry of this.#slots) {
-      if (entry === 0) continue
-      let slot = this.#entries.readUInt32LE(entry + ENTRY.hash) & mask
-      while (slots[slot] !== 0) slot = (slot + 1) & mask
-      slots[slot] = entry
+    const old = this.#slots
+    const slots = new Int32Array(2 * old.length)
+    const mask = slots.length - 2
+    for (let from = 0; from < old.length; from += 2) {
+      if (old[from] === 0) continue
+      let slot = old[from + 1]! & mask
+      while (slots[slot] !== 0) slot = (slot + 2) & mask
+      slots[slot] = old[from]!
+      slots[slot + 1] = old[from + 1]!
     }
     this.#slots = slots
   }
