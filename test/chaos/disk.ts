@@ -8,6 +8,7 @@ import { scriptArguments } from '../script-arguments.ts'
 import { explorationPart } from './exploration.ts'
 import { FDATASYNC_PARTS } from './failing-fdatasync.ts'
 import { ROUND_PARTS } from './failing-round.ts'
+import { foldParts } from './folds.ts'
 import { FULL_DISK_PARTS } from './full-disk.ts'
 import { DEFECT_PARTS } from './planted-defects.ts'
 import { POWER_LOSS_PARTS } from './power-loss.ts'
@@ -20,8 +21,9 @@ const { values } = parseArgs({
 const seeds = Number(values.seeds)
 if (!Number.isSafeInteger(seeds) || seeds < 1) throw new RangeError(`--seeds ${values.seeds}: a number ≥ 1 is needed`)
 
+const onSimulatedDisks = [explorationPart(seeds), ...foldParts(seeds), ...DEFECT_PARTS]
 const onRealDisks = [...FULL_DISK_PARTS, ...ROUND_PARTS, ...FDATASYNC_PARTS, ...POWER_LOSS_PARTS]
-const parts = [explorationPart(seeds), ...DEFECT_PARTS, ...onRealDisks].filter(({ name }) => name.includes(values.only))
+const parts = [...onSimulatedDisks, ...onRealDisks].filter(({ name }) => name.includes(values.only))
 if (parts.length === 0) throw new RangeError(`--only ${values.only}: no part has this in its name`)
 const verdicts = await runParts(parts)
 const count = (kind: string): number => verdicts.filter(verdict => verdict.kind === kind).length

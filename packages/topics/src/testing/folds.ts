@@ -3,6 +3,7 @@
 import {
   type EncodedRecordSet,
   encodeRecordSet,
+  FEATURE_LEVEL,
   type Frame,
   FrameKind,
   NO_PRODUCER,
@@ -15,18 +16,25 @@ import { fileName, type KeptFile, type Manifest, NO_FILES } from '../features/co
 import { MemoryKeptStore } from '../features/compaction/files/memory-kept-store.ts'
 import { type FoldPlan, LocalFoldEngine } from '../features/compaction/fold/fold-engine.ts'
 import { type FoldIo, foldPass } from '../features/compaction/fold/fold-pass.ts'
+import { erasureMark } from '../partition/frame-marks.ts'
 
-const GROUP = 5
+export const GROUP = 5
 
-/** @param batches record sets, or lists of `key=value`, where a key alone is a tombstone. Frame n has the timestamp 1,000 × n */
-export function framesOf(batches: readonly (readonly string[] | EncodedRecordSet)[]): readonly Frame[] {
+/** A list has `key=value` for each record, where a key alone is a tombstone. */
+type Batch = readonly string[] | EncodedRecordSet | { readonly erase: string }
+
+const UNMARKED = { producerId: NO_PRODUCER, producerEpoch: 0, sequence: 0 }
+
+/** Frame n has the timestamp 1,000 × n. */
+export function framesOf(batches: readonly Batch[]): readonly Frame[] {
   let baseOffset = 0
   return batches.map((batch, i) => {
-    const { bytes, count, codec } = 'bytes' in batch ? batch : setOf(batch)
-    const producer = { producerId: NO_PRODUCER, producerEpoch: 0, sequence: 0 }
+    const { bytes, count, codec } = 'bytes' in batch ? batch : setOf('erase' in batch ? [batch.erase] : batch)
+    const mark = 'erase' in batch ? erasureMark(1) : UNMARKED
     const at = { group: GROUP, index: 2 + i, term: 1, baseOffset, timestamp: 1_000 * (i + 1), previousChain: 0 }
     baseOffset += count
-    return sealFrame({ kind: FrameKind.records, codec, recordCount: count, payload: bytes, ...producer }, at)
+    const body = { kind: FrameKind.records, codec, recordCount: count, payload: bytes, ...mark }
+    return sealFrame(body, { ...at, level: FEATURE_LEVEL })
   })
 }
 

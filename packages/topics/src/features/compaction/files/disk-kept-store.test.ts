@@ -1,52 +1,32 @@
-import { FaultDisk, seededRandom } from '@millrace/log-store/testing'
-import { expect, onTestFinished, test } from 'vitest'
-import { foldAgain, foldFrames, framesOf } from '../../../testing/folds.ts'
-import { COMPACTION_LIMITS } from '../compaction-limits.ts'
-import { DiskKeptStore } from './disk-kept-store.ts'
-import { chunksOf } from './kept-store.ts'
-import { fileName, type Manifest, NO_FILES, verify } from './manifest.ts'
+import { describe, expect, test } from 'vitest'
+import {
+  CRASHES,
+  copyAndInstall,
+  emptyDisk,
+  exploreFoldCrashes,
+  FOLD_KINDS,
+  openStore,
+  verifiedManifest,
+} from '../../../testing/fold-crashes.ts'
+import { foldFrames, framesOf, GROUP } from '../../../testing/folds.ts'
+import { NO_FILES } from './manifest.ts'
 
-const GROUP = 5
 const first = await foldFrames(framesOf([['a=1', 'b=1']]))
 const second = await foldFrames(framesOf([['a=1', 'b=1'], ['a=2']]))
-const open = (disk: FaultDisk) => DiskKeptStore.open(disk, '/data', () => undefined)
 
-async function emptyDisk(seed: number) {
-  const disk = new FaultDisk(seededRandom(seed))
-  await disk.makeFolder('/data')
-  await disk.syncFolder('')
-  return disk
-}
-
-async function install(store: DiskKeptStore, from: typeof first) {
-  for (const file of from.manifest.files)
-    await store.write(
-      GROUP,
-      fileName(file),
-      chunksOf(file, (at, length) => from.store.read(GROUP, fileName(file), at, length)),
-    )
-  await store.install(GROUP, from.manifest)
-}
-
-async function verifiedManifest(disk: FaultDisk): Promise<Manifest> {
-  const store = await open(disk)
-  for (const file of store.manifest(GROUP).files)
-    await verify(
-      file,
-      chunksOf(file, (at, length) => store.read(GROUP, fileName(file), at, length)),
-    )
-  return store.manifest(GROUP)
-}
-
-test.each(['losePower', 'kill'] as const)('%s at any operation leaves the old files or the new ones', async crash => {
+test.each(CRASHES)('%s at any operation leaves the old files or the new ones', async crash => {
   const states = [NO_FILES, first.manifest, second.manifest, NO_FILES]
   for (let run = 0, finished = 0; finished < 3; run++) {
     const disk = await emptyDisk(run)
-    const store = await open(disk)
+    const store = await openStore(disk)
     disk.faults.crashAt = disk.operations + 1 + Math.floor(run / 8)
     finished = 0
     void (async () => {
-      for (const step of [() => install(store, first), () => install(store, second), () => store.drop(GROUP)]) {
+      for (const step of [
+        () => copyAndInstall(store, first),
+        () => copyAndInstall(store, second),
+        () => store.drop(GROUP),
+      ]) {
         await step()
         finished++
       }
@@ -60,42 +40,15 @@ test.each(['losePower', 'kill'] as const)('%s at any operation leaves the old fi
   }
 })
 
-test.for(['losePower', 'kill'] as const)(
-  'a fold that frees old files survives %s at any operation',
-  { tags: ['slow'] },
-  async crash => {
-    const limits = { ...COMPACTION_LIMITS }
-    onTestFinished(() => void Object.assign(COMPACTION_LIMITS, limits))
-    Object.assign(COMPACTION_LIMITS, { frameBytes: 300, fileBytes: 500, runBytesMin: 1 })
-    const log = framesOf([...'abcdefghijkl', ...'adgj'].map(key => [`${key}=${'x'.repeat(100)}`]))
-    const [before, after] = [await foldFrames(log.slice(0, 12)), await foldFrames(log)]
-    const fold = async (store: DiskKeptStore) => {
-      const { manifest } = await foldAgain({ store, manifest: store.manifest(GROUP) }, log)
-      await store.install(GROUP, manifest)
-    }
-    const survivors = new Set<string>()
-    for (let operations = 1, isDone = false; !isDone; operations++) {
-      const disk = await emptyDisk(operations)
-      const store = await open(disk)
-      await install(store, before)
-      disk.faults.crashAt = disk.operations + operations
-      void fold(store).then(() => {
-        isDone = true
-      })
-      while (!disk.stopped && !isDone) await new Promise(resolve => setImmediate(resolve))
-      const next = disk[crash]()
-      survivors.add(JSON.stringify(await verifiedManifest(next)))
-      await fold(await open(next))
-      expect(await verifiedManifest(next.losePower())).toEqual(after.manifest)
-    }
-    // The old manifest, the new one, and one for each old file but the last.
-    expect(survivors.size).toBe(before.manifest.files.length + 1)
-  },
-)
+describe.for(FOLD_KINDS)('a %s that frees old files', kind => {
+  test.for(CRASHES)('survives %s at any operation', { tags: ['slow'] }, async crash => {
+    expect(await exploreFoldCrashes(kind, crash, 0)).toBeGreaterThan(100)
+  })
+})
 
 test('one copy of the manifest repairs the other, and the loss of both deletes nothing', async () => {
   const disk = await emptyDisk(1)
-  await install(await open(disk), first)
+  await copyAndInstall(await openStore(disk), first)
   const files = disk.files().toSorted()
   const damage = (name: string) => disk.replace(`/data/kept/${GROUP}/${name}`, Buffer.from('damaged'))
   for (const name of ['manifest', 'manifest-copy']) {
@@ -110,10 +63,10 @@ test('one copy of the manifest repairs the other, and the loss of both deletes n
 
 test('a fold that fails between the two copies is rolled back before its files are deleted', async () => {
   const disk = await emptyDisk(1)
-  const store = await open(disk)
-  await install(store, first)
+  const store = await openStore(disk)
+  await copyAndInstall(store, first)
   disk.faults.failing = (_, path) => (path.includes('manifest-copy') ? 'ENOSPC' : undefined)
-  await expect(install(store, second)).rejects.toThrow('ENOSPC')
+  await expect(copyAndInstall(store, second)).rejects.toThrow('ENOSPC')
   disk.faults.failing = () => undefined
   await store.install(GROUP, store.manifest(GROUP))
   expect(await verifiedManifest(disk.losePower())).toEqual(first.manifest)
