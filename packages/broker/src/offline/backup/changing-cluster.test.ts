@@ -33,7 +33,7 @@ async function call(method: string, url: string, body?: unknown): Promise<Answer
 
 /** Partitions of its topics belong to the groups 1, 2 and so on. */
 async function runningNode() {
-  const cluster = await durableCluster(1)
+  const cluster = await durableCluster(1, { 'retention.intervalMs': '1s' })
   onTestFinished(() => cluster.close())
   const { url } = await cluster.start(1)
   return { cluster, url, topics: `${url}/v1/topics` }
@@ -101,27 +101,38 @@ test('a partition is copied from where it is now, and not at all where it was de
   expect(copied).toEqual([0, 1, 0, 1, 2, 0, 0])
 })
 
-test('a record for later comes after a restore, although one of its key has moved between two copies', {
-  tags: ['slow'],
-}, async () => {
-  const { cluster, url, topics } = await runningNode()
-  await call('POST', topics, { name: 'mails', partitions: 1 })
-  await call('PATCH', `${topics}/mails`, { partitions: 2 })
-  const key = [...'abcdefgh'].find(each => partitionOf(keyHash(Buffer.from(each)), 2) === 1)
-  const remind = async (at: string, id: string): Promise<void> => {
-    const records = `${at}/v1/topics/mails/records`
-    await call('POST', `${records}?key=${key}&id=${id}&delayMs=1`, id)
-    await vi.waitFor(async () => expect(await (await fetch(records)).text()).toContain(id), { timeout: 10_000 })
-  }
-  // It waits in partition 0, which is copied already.
-  hooks.beforeCopy = async group => (group === 2 ? await remind(url, 'first') : undefined)
-  const out = join(temporaryFolder(), 'backup')
-  await createBackup({ urls: [url], out })
-  await cluster.close()
+test.for(['moved', 'moved and left the log'])(
+  'a scheduled record is released after a restore, although another has %s between two copies',
+  {
+    tags: ['slow'],
+  },
+  async fate => {
+    const { cluster, url, topics } = await runningNode()
+    await call('POST', topics, { name: 'mails', partitions: 1 })
+    await call('PATCH', `${topics}/mails`, { partitions: 2 })
+    const key = [...'abcdefgh'].find(each => partitionOf(keyHash(Buffer.from(each)), 2) === 1)
+    const remind = async (at: string, id: string): Promise<void> => {
+      const records = `${at}/v1/topics/mails/records`
+      await call('POST', `${records}?key=${key}&id=${id}&delayMs=1`, id)
+      await vi.waitFor(async () => expect(await (await fetch(records)).text()).toContain(id), { timeout: 10_000 })
+    }
+    // It waits in partition 0, which is copied already.
+    hooks.beforeCopy = async group => {
+      if (group !== 2) return
+      await remind(url, 'first')
+      if (fate === 'moved') return
+      const host = cluster.nodes[0]!.context.topics
+      await host.partition('mails', 1)!.startLogAt(1)
+      await expect.poll(() => host.retention().recordsTrimmed).toBe(1)
+    }
+    const out = join(temporaryFolder(), 'backup')
+    await createBackup({ urls: [url], out })
+    await cluster.close()
 
-  const configs = freshFolders(cluster.configs)
-  for (const config of configs) await restoreBackup(out, config, { clusterId: 'restored' })
-  const [restored] = await startAll(configs)
-  onTestFinished(() => restored!.close())
-  await remind(restored!.url, 'second')
-})
+    const configs = freshFolders(cluster.configs)
+    for (const config of configs) await restoreBackup(out, config, { clusterId: 'restored' })
+    const [restored] = await startAll(configs)
+    onTestFinished(() => restored!.close())
+    await remind(restored!.url, 'second')
+  },
+)

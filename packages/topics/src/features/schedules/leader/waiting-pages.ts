@@ -5,10 +5,10 @@ import { WORK_SIZES } from '../../../base/work-sizes.ts'
 import type { PartitionSchedules } from '../state/partition-schedules.ts'
 
 /**
- * More numbers than entries can have given that were given up. They are never given again: what was on its way with such an
- * entry, to another partition for example, is known by them.
+ * A partition skips this many numbers after it has lost entries. Those may have assigned numbers, which other partitions still use
+ * to detect duplicates.
  */
-const LOST_NUMBERS_MAX = 4_194_304
+export const LOST_NUMBERS_MAX = 4_194_304
 
 /** Tells all replicas which records wait, as the leader knows it. @throws what `propose` does */
 export async function tellWaiting(
