@@ -2,7 +2,7 @@
 
 export type { StateEntry } from '../checkpoints/state-store.ts'
 export { loadState } from '../checkpoints/stored-state.ts'
-export { readArchive } from '../features/compaction/files/archive.ts'
+export { installArchive, scanArchive } from '../features/compaction/files/archive.ts'
 export { KEPT_FOLDER } from '../features/compaction/files/disk-kept-store.ts'
 export { neededLogEnd } from '../features/compaction/files/manifest.ts'
 export { type ComparedResults, compareResults, type PartitionCopy, type ResultMismatch } from './compare-results.ts'
@@ -25,5 +25,6 @@ export {
   reconcileResults,
   reconcileSchedules,
 } from './reconcile-partition.ts'
+export { keptFrames, type SurvivingKept, survivingKept } from './surviving-kept.ts'
 export { dumpKept, ExpectedKept, type KeptItem, verifyKept } from './verify-kept.ts'
 export { type LogExtent, STATE_FOLDER, type StateDamage, type StateReport, verifyState } from './verify-state.ts'

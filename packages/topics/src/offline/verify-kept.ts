@@ -3,7 +3,7 @@
 import { nodeDisk } from '@millrace/log-store'
 import type { StateEntry } from '../checkpoints/state-store.ts'
 import { DiskKeptStore, KEPT_FOLDER, MANIFEST_NAMES } from '../features/compaction/files/disk-kept-store.ts'
-import { chunksOf } from '../features/compaction/files/kept-store.ts'
+import { storedChunks } from '../features/compaction/files/kept-store.ts'
 import { fileName, KeptDamage, type KeptFile, type Manifest, verify } from '../features/compaction/files/manifest.ts'
 import { isFoldEntry, needsKeptFiles } from '../features/compaction/fold-state.ts'
 import { isPositionEntry } from '../partition/partition-checkpoint.ts'
@@ -81,9 +81,8 @@ async function checkGroup(store: DiskKeptStore, group: number): Promise<{ items:
 async function checkFile(store: DiskKeptStore, group: number, file: KeptFile): Promise<KeptItem> {
   const name = fileName(file)
   const { first, end, records, bytes } = file
-  const chunks = chunksOf(file, (at, length) => store.read(group, name, at, length))
   try {
-    await verify(file, chunks)
+    await verify(file, storedChunks(store, group, file))
     return { type: 'kept', file: `${KEPT_FOLDER}/${group}/${name}`, group, first, end, records, bytes }
   } catch (error) {
     if (!(error instanceof KeptDamage)) throw error

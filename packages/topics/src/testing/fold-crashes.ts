@@ -5,7 +5,7 @@ import { setImmediate as turn } from 'node:timers/promises'
 import { FaultDisk, seededRandom } from '@millrace/log-store/testing'
 import { COMPACTION_LIMITS } from '../features/compaction/compaction-limits.ts'
 import { DiskKeptStore, KEPT_FOLDER, MANIFEST_NAMES } from '../features/compaction/files/disk-kept-store.ts'
-import { chunksOf, type KeptStore } from '../features/compaction/files/kept-store.ts'
+import { type KeptStore, storedChunks } from '../features/compaction/files/kept-store.ts'
 import { fileName, type Manifest, verify } from '../features/compaction/files/manifest.ts'
 import { type Folded, foldAgain, foldFrames, framesOf, GROUP } from './folds.ts'
 
@@ -72,22 +72,14 @@ export function openStore(disk: FaultDisk): Promise<DiskKeptStore> {
 
 export async function copyAndInstall(store: KeptStore, from: Folded): Promise<void> {
   for (const file of from.manifest.files)
-    await store.write(
-      GROUP,
-      fileName(file),
-      chunksOf(file, (at, length) => from.store.read(GROUP, fileName(file), at, length)),
-    )
+    await store.write(GROUP, fileName(file), storedChunks(from.store, GROUP, file))
   await store.install(GROUP, from.manifest)
 }
 
 /** The manifest that a start finds. @throws KeptDamage if one of its files is damaged */
 export async function verifiedManifest(disk: FaultDisk): Promise<Manifest> {
   const store = await openStore(disk)
-  for (const file of store.manifest(GROUP).files)
-    await verify(
-      file,
-      chunksOf(file, (at, length) => store.read(GROUP, fileName(file), at, length)),
-    )
+  for (const file of store.manifest(GROUP).files) await verify(file, storedChunks(store, GROUP, file))
   return store.manifest(GROUP)
 }
 

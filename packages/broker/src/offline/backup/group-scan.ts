@@ -1,7 +1,7 @@
 /**
  * Reads the files of a group completely, and checks checksums, chain, order, counts, and that replaying the frames
  * results in the stored state. The manifest is made of the results, and verification compares them with it. Holds one
- * chunk and the state of the group in memory.
+ * chunk or kept file, and the state of the group in memory.
  */
 import { createHash, type Hash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
@@ -20,8 +20,8 @@ import {
   lostForksIn,
   type MovedRecord,
   movedIn,
-  readArchive,
   readState,
+  scanArchive,
   type TopicEnds,
 } from '@millrace/topics/offline'
 import { isMissing } from '../../base/support/durable-file.ts'
@@ -67,7 +67,10 @@ export async function scanGroup(
 ): Promise<GroupScan> {
   const damage: BackupDamage[] = []
   const { state, results } = await scanState(dir, extent, damage, onBytes)
-  const scan = new FramesScan(extent)
+  const keptForks: LostFork[] = []
+  const kept =
+    extent.hasKept === true ? await scanKept(dir, extent, { damage, lostForks: keptForks }, onBytes) : undefined
+  const scan = new FramesScan(extent, kept?.end ?? 0)
   const file = groupFiles(extent.group).frames
   const hash = createHash('sha256')
   try {
@@ -79,14 +82,14 @@ export async function scanGroup(
   const { bytes, count, records, configuration, moved, forgotten, lostForks } = scan
   return {
     state,
-    ...(extent.hasKept === true && { kept: await scanKept(dir, extent, damage, onBytes) }),
+    ...(kept && { kept }),
     frames: { bytes, sha256: hash.digest('hex'), count, records },
     configuration,
     damage,
     moved,
     results,
     forgotten,
-    lostForks,
+    lostForks: [...keptForks, ...lostForks],
   }
 }
 
@@ -105,8 +108,8 @@ export async function* chunksOf(
 
 async function scanKept(
   dir: string,
-  { group }: GroupExtent,
-  damage: BackupDamage[],
+  { group, topicEnds }: GroupExtent,
+  { damage, lostForks }: { readonly damage: BackupDamage[]; readonly lostForks: LostFork[] },
   onBytes: (bytes: number) => void,
 ): Promise<NonNullable<GroupScan['kept']>> {
   const file = groupFiles(group).kept
@@ -117,7 +120,9 @@ async function scanKept(
     onBytes(length)
   }
   try {
-    const { start, end, files } = await readArchive(chunksOf(join(dir, file), hash, counted))
+    const { start, end, files } = await scanArchive(chunksOf(join(dir, file), hash, counted), frames => {
+      if (topicEnds !== undefined) lostForks.push(...frames.flatMap(frame => lostForksIn(frame, topicEnds)))
+    })
     Object.assign(found, { start, end, records: files.reduce((sum, { records }) => sum + records, 0) })
   } catch (error) {
     damage.push({ file, what: unreadable(error) })
@@ -157,6 +162,8 @@ async function scanState(
 
 class FramesScan {
   readonly #extent: GroupExtent
+  /** The log may still have the records below this offset, but the kept files replace them. */
+  readonly #keptEnd: number
   readonly #scanner: FrameScanner
   #replay: GroupReplay | undefined
   #replayFault: string | undefined
@@ -168,9 +175,10 @@ class FramesScan {
   readonly forgotten: ForgottenFlow[] = []
   readonly lostForks: LostFork[] = []
 
-  constructor(extent: GroupExtent) {
+  constructor(extent: GroupExtent, keptEnd: number) {
     const { group, base } = extent
     this.#extent = extent
+    this.#keptEnd = keptEnd
     this.#scanner = new FrameScanner(group, base)
     this.#replay = isReplayable(base) ? new GroupReplay(group, base) : undefined
     this.configuration = { index: base.configurationIndex, bytes: base64(base.configuration) }
@@ -206,13 +214,13 @@ class FramesScan {
   }
 
   #count(frame: Frame): void {
-    const { kind, recordCount, index, timestamp } = frame.header
+    const { kind, recordCount, index, timestamp, baseOffset } = frame.header
     const { group, topicEnds, forgottenSinceMs = Number.POSITIVE_INFINITY } = this.#extent
     this.count++
     this.records += recordCount
     this.moved.push(...movedIn(frame))
     if (group !== 0 && timestamp >= forgottenSinceMs) this.forgotten.push(...forgottenIn(frame))
-    if (topicEnds !== undefined) this.lostForks.push(...lostForksIn(frame, topicEnds))
+    if (topicEnds !== undefined && baseOffset >= this.#keptEnd) this.lostForks.push(...lostForksIn(frame, topicEnds))
     // The state was made without entries that an operator has given up, so a replay does not lead to it.
     if (kind === FrameKind.lostRange) this.#replay = this.#replayFault = undefined
     if (kind === FrameKind.configuration) this.configuration = { index, bytes: base64(framePayload(frame)) }

@@ -14,7 +14,7 @@ import { createReadStream } from 'node:fs'
 import { join } from 'node:path'
 import type { GroupLog } from '@millrace/log-store'
 import { checkOptions } from '@millrace/record'
-import { type LostFork, type ResultMismatch, readArchive, readState } from '@millrace/topics/offline'
+import { installArchive, type LostFork, type ResultMismatch, readState } from '@millrace/topics/offline'
 import pino from 'pino'
 import type { NodeConfig } from '../../base/config/node-config.ts'
 import { StartError } from '../../base/support/start-error.ts'
@@ -114,7 +114,7 @@ class GroupRestore {
     const base = baseOf(this.#group)
     const log = await logStore.create(group, { replicaId: this.#plan.replicaOn(node, this.#group)!, base })
     if (this.#group.kept !== undefined)
-      await readArchive(streamOf(this.#dir, groupFiles(group).kept), { store: this.#storage.kept, group })
+      await installArchive(streamOf(this.#dir, groupFiles(group).kept), this.#storage.kept, group)
     const { stored } = await readState(streamOf(this.#dir, groupFiles(group).state))
     await stateStore.commit(group, { applied: stored.applied, full: true, puts: stored.entries, deletes: [] })
     const { term, frames } = this.#plan.continuationOf(this.#group, stored.entries)

@@ -6,6 +6,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import type { NodeConfig } from '../../base/config/node-config.ts'
 import { durableCluster } from '../../testing/durable-cluster.ts'
 import { JobNode } from '../../testing/job-node.ts'
+import { purgeKey } from '../../testing/purge-key.ts'
 import { freshFolders, startAll } from '../../testing/restored-cluster.ts'
 import { temporaryFolder } from '../../testing/temporary-folder.ts'
 import { createBackup } from './create-backup.ts'
@@ -167,28 +168,33 @@ test('a flow goes on after a restore, and one that ended between two copies is r
   await expect.poll(() => after.node.records('reports'), { timeout: 20_000 }).toBe(2)
 })
 
-test('a fork that is newer than the copy of its source is named, and never shows other records', async () => {
-  const { node, backUp, url } = await original()
-  await node.call('POST', '', { name: 'chats', partitions: 2, keys: true })
-  const namesIn = (partition: number) =>
-    [...'abcdefghijklmnop'].filter(name => partitionOf(keyHash(Buffer.from(name)), 2) === partition)
-  const [[source = ''], [early = '', late = '', next = '']] = [namesIn(0), namesIn(1)]
-  const write = async (at: string, method: string, name: string, body: string, headers = {}) =>
-    (await fetch(`${at}/v1/streams/chats/${name}`, { method, body, headers })).status
-  const fork = (at: string, name: string, from = source) => write(at, 'PUT', name, '!', { 'stream-forked-from': from })
-  await write(url, 'PUT', source, 'pay')
-  await fork(url, early)
-  beforeCopy.set(2, async () => {
-    await write(url, 'POST', source, ' 10')
-    await fork(url, late)
-  })
-  const after = await backUp()
-  const read = async (name: string) => (await fetch(`${after.url}/v1/streams/chats/${name}`)).text()
-  expect(after.lostForks).toEqual([{ topic: 'chats', stream: late, source }])
-  expect(await read(late)).toContain('STREAM_GONE')
-  await write(after.url, 'POST', source, ' 9999')
-  const { error } = JSON.parse(await read(late))
-  expect(await read(`${late}?offset=${error.details.offset}`)).toBe('!')
-  expect([await fork(after.url, next, late), await fork(after.url, next)]).toEqual([410, 201])
-  expect([await read(early), await read(next)]).toEqual(['pay!', 'pay 9999!'])
-})
+test.for(['log', 'kept files'])(
+  'a fork in the %s that is newer than the copy of its source is named, and never shows other records',
+  async place => {
+    const { node, backUp, url } = await original()
+    await node.call('POST', '', { name: 'chats', partitions: 2, keys: true })
+    const namesIn = (partition: number) =>
+      [...'abcdefghijklmnop'].filter(name => partitionOf(keyHash(Buffer.from(name)), 2) === partition)
+    const [[source = ''], [early = '', late = '', next = '']] = [namesIn(0), namesIn(1)]
+    const write = async (at: string, method: string, name: string, body: string, headers = {}) =>
+      (await fetch(`${at}/v1/streams/chats/${name}`, { method, body, headers })).status
+    const fork = (at: string, name: string, from = source) =>
+      write(at, 'PUT', name, '!', { 'stream-forked-from': from })
+    await write(url, 'PUT', source, 'pay')
+    await fork(url, early)
+    beforeCopy.set(2, async () => {
+      await write(url, 'POST', source, ' 10')
+      await fork(url, late)
+      if (place !== 'log') await purgeKey(url, 'chats', next)
+    })
+    const after = await backUp()
+    const read = async (name: string) => (await fetch(`${after.url}/v1/streams/chats/${name}`)).text()
+    expect(after.lostForks).toEqual([{ topic: 'chats', stream: late, source }])
+    expect(await read(late)).toContain('STREAM_GONE')
+    await write(after.url, 'POST', source, ' 9999')
+    const { error } = JSON.parse(await read(late))
+    expect(await read(`${late}?offset=${error.details.offset}`)).toBe('!')
+    expect([await fork(after.url, next, late), await fork(after.url, next)]).toEqual([410, 201])
+    expect([await read(early), await read(next)]).toEqual(['pay!', 'pay 9999!'])
+  },
+)

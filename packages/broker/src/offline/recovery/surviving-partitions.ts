@@ -14,6 +14,7 @@ import {
   type ForgottenFlow,
   forgottenIn,
   framesOf,
+  keptFrames,
   type LogContinuation,
   type LostFork,
   lostForksIn,
@@ -68,7 +69,7 @@ export async function comparePartitions(
   return {
     // These two kinds are about topics that a backup leaves out. A partition that is lost here is reported as such.
     mismatches: mismatches.filter(({ kind }) => kind !== 'dropped' && kind !== 'flowWithoutJobs'),
-    lostForks: await findLostForks(catalogue, logs),
+    lostForks: await findLostForks(catalogue, logs, storage),
     unreconciled,
     reconcile(group, entries) {
       const state = read.get(group)?.state
@@ -94,17 +95,28 @@ async function readPartition(log: GroupLog, { stateStore, snapshots }: Storage):
   return { state, moved, copy: { group: log.group, timeMs, nextOffset, results, forgotten } }
 }
 
-async function findLostForks({ topics }: CatalogueContents, logs: readonly GroupLog[]): Promise<LostFork[]> {
+async function findLostForks(
+  { topics }: CatalogueContents,
+  logs: readonly GroupLog[],
+  storage: Storage,
+): Promise<LostFork[]> {
   const byGroup = new Map(logs.map(log => [log.group, log]))
   const found: LostFork[] = []
   for (const { info } of topics.filter(({ info }) => info.config.keys === true && info.partitions.length > 1)) {
     const own = info.partitions.map(({ group }) => byGroup.get(group))
     const topicEnds = { topic: info.name, ends: own.map(log => log?.end.nextOffset ?? 0) }
     for (const log of own.filter(log => log !== undefined))
-      for await (const frames of readableFrames(log))
+      for await (const frames of partitionFrames(log, storage))
         found.push(...frames.flatMap(frame => lostForksIn(frame, topicEnds)))
   }
   return found
+}
+
+/** The readable frames of the kept files, and then those of the log after them. */
+async function* partitionFrames(log: GroupLog, { kept }: Storage): AsyncGenerator<readonly Frame[]> {
+  yield* keptFrames(kept, log.group)
+  const { end } = kept.manifest(log.group)
+  for await (const frames of readableFrames(log)) yield frames.filter(({ header }) => header.baseOffset >= end)
 }
 
 async function* readableFrames(log: GroupLog, from: number = log.base.index + 1): AsyncGenerator<readonly Frame[]> {

@@ -4,11 +4,18 @@
  */
 import { type GroupLog, LogError } from '@millrace/log-store'
 import { MemorySnapshotStores } from '@millrace/log-store/memory'
-import { type AppliedPosition, decodeGroupConfiguration, type GroupConfiguration } from '@millrace/raft-node'
+import { decodeGroupConfiguration, type GroupConfiguration } from '@millrace/raft-node'
 import { type Frame, framePayload, nextOffsetAfter } from '@millrace/record'
-import { StateStoreError } from '@millrace/topics'
+import { StateStoreError, type StoredState } from '@millrace/topics'
 import { MemoryStateStore } from '@millrace/topics/memory'
-import { type CatalogueContents, catalogueAtEnd, isReplayable, neededLogEnd } from '@millrace/topics/offline'
+import {
+  type CatalogueContents,
+  catalogueAtEnd,
+  isReplayable,
+  neededLogEnd,
+  type SurvivingKept,
+  survivingKept,
+} from '@millrace/topics/offline'
 import { StartError } from '../../base/support/start-error.ts'
 import type { Storage } from '../../core/storage/node-storage.ts'
 import { RESTORE_GROUP } from '../../core/storage/restored.ts'
@@ -31,6 +38,8 @@ interface SurvivingLog {
   readonly goneUpTo?: number
   /** Ranges that cannot be read, from the first to the last entry. */
   readonly damaged: readonly (readonly [number, number])[]
+  /** Absent unless the partition was compacted or purged. */
+  readonly kept?: SurvivingKept
 }
 
 /** A group whose replica in this folder cannot run. */
@@ -129,7 +138,7 @@ export async function checkpointOf(
   log: GroupLog,
   { stateStore }: Pick<Storage, 'stateStore'>,
 ): Promise<{ readonly applied: number; readonly ahead: boolean }> {
-  const applied = appliedOf(stateStore, log.group)
+  const applied = storedState(stateStore, log.group)?.applied
   if (applied === undefined || applied.index <= log.base.index) return { applied: log.base.index, ahead: false }
   if (applied.index > log.end.index) return { applied: log.base.index, ahead: true }
   const [frame] = await unlessDamaged(log.read(applied.index, applied.index + 1, 1))
@@ -142,28 +151,31 @@ async function survivingLog(log: GroupLog, storage: Storage): Promise<SurvivingL
   const { uncertainUntil } = recovered
   const { applied, ahead } = await checkpointOf(log, storage)
   if (ahead && !isReplayable(base)) return { state: 'refused', reason: AHEAD }
-  const kept = storage.kept.manifest(log.group)
-  if (neededLogEnd(kept) > end.nextOffset) return { state: 'refused', reason: KEPT_AHEAD }
+  const manifest = storage.kept.manifest(log.group)
+  if (neededLogEnd(manifest) > end.nextOffset) return { state: 'refused', reason: KEPT_AHEAD }
   // A checkpoint includes committed entries only, and may be newer than the commit index in the log.
   const committed = Math.max(recovered.commit, applied)
+  const checkpoint = log.group === 0 ? undefined : storedState(storage.stateStore, log.group)
+  const kept = await survivingKept(storage.kept, log, checkpoint?.entries ?? [])
   return {
     state: 'log',
     replica: recovered.replicaId,
     lastIndex: end.index,
     lastTerm: end.term,
     lastTimestamp: end.timestamp,
-    firstOffset: kept.end > 0 && kept.end >= base.nextOffset ? kept.start : base.nextOffset,
-    committedOffset: await offsetAfter(log, committed),
+    firstOffset: kept === undefined ? base.nextOffset : manifest.start,
+    committedOffset: Math.max(manifest.end, await offsetAfter(log, committed)),
     nextOffset: end.nextOffset,
     ...(uncertainUntil !== undefined && { goneUpTo: uncertainUntil.index }),
     damaged: log.holes.map(({ before, last }) => [before.index + 1, last.index] as const),
+    ...(kept && { kept }),
   }
 }
 
 /** Undefined if there is no checkpoint, or a damaged one, which the next start reports and ignores. */
-function appliedOf(stateStore: Storage['stateStore'], group: number): AppliedPosition | undefined {
+function storedState(stateStore: Storage['stateStore'], group: number): StoredState | undefined {
   try {
-    return stateStore.load(group)?.applied
+    return stateStore.load(group)
   } catch (error) {
     if (error instanceof StateStoreError && error.code === 'CORRUPT') return undefined
     throw error

@@ -74,11 +74,11 @@ function groupTable(terminal: Terminal, { groups }: Recovery): string[] {
     groups.map(group => {
       const name = group.topic === '' ? '(catalogue)' : `${group.topic}/${group.partition}`
       if (group.state !== 'log') return [name, '', '', '', '', terminal.paint('red', lossOf(group))]
-      const { firstOffset, committedOffset, nextOffset, lastTimestamp, lastTerm, lastIndex } = group
+      const { firstOffset, committedOffset, nextOffset, lastTimestamp, lastTerm, lastIndex, kept } = group
       const records = (count: number): string => (group.topic === '' ? '' : formatCount(count))
       return [
         name,
-        records(committedOffset - firstOffset),
+        records(committedOffset - (kept?.endOffset ?? firstOffset) + (kept?.records ?? 0)),
         records(nextOffset - committedOffset),
         lastTimestamp === 0 ? '-' : new Date(lastTimestamp).toISOString(),
         `${lastTerm} ${lastIndex}`,
@@ -101,10 +101,13 @@ function lossOf(group: Exclude<Group, { readonly state: 'log' }>): string {
   }
 }
 
-function damageOf({ goneUpTo, damaged }: Extract<Group, { readonly state: 'log' }>): string {
+function damageOf({ goneUpTo, damaged, kept }: Extract<Group, { readonly state: 'log' }>): string {
   const gone = goneUpTo === undefined ? [] : [`entries up to ${goneUpTo} were on this disk once and are gone`]
   const ranges = damaged.map(([first, last]) => `entries ${first} to ${last} cannot be read, and stay so`)
-  return [...gone, ...ranges].join('; ')
+  const files = kept?.damaged.map(
+    ([first, last]) => `the kept files of offsets ${first} to ${last} are damaged or missing`,
+  )
+  return [...gone, ...(files ?? []), ...ranges].join('; ')
 }
 
 function unreconciledLines({ groups, unreconciled }: Recovery): string[] {

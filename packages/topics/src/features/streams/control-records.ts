@@ -3,7 +3,7 @@
 import { isUtf8 } from 'node:buffer'
 import {
   type Frame,
-  framePayload,
+  FrameRecords,
   MillraceError,
   type RecordSetIndex,
   RecordSetReader,
@@ -21,7 +21,8 @@ const NONE: readonly ControlRecord[] = []
 
 /** @param frame of the kind `records` */
 export function controlRecordsIn(frame: Frame): readonly ControlRecord[] {
-  return readStreams(framePayload(frame), ({ index }) => controlRecordsOf(index, frame.header.baseOffset)) ?? NONE
+  const records = new FrameRecords(frame)
+  return readStreams(records.setBytes, ({ index }) => controlRecordsOf(index, records)) ?? NONE
 }
 
 /** The stream that a key would name. */
@@ -44,11 +45,11 @@ function readStreams<T>(payload: Uint8Array, read: (set: RecordSetReader) => T):
   }
 }
 
-function controlRecordsOf(set: RecordSetIndex, baseOffset: number): readonly ControlRecord[] {
+function controlRecordsOf(set: RecordSetIndex, records: FrameRecords): readonly ControlRecord[] {
   const found: ControlRecord[] = []
   for (let i = 0; i < set.count; i++) {
     if (!set.isControl(i)) continue
-    const note = decodeStreamState(set.streamState(i)!, baseOffset + i, true)
+    const note = decodeStreamState(set.streamState(i)!, records.offset(i), true)
     found.push({ name: Buffer.from(set.key(i)!).toString(), note })
   }
   return found

@@ -1,5 +1,6 @@
 /** The kept files of a replica as one stream, for backups: the length of the manifest as u32, the manifest, then each file. */
 
+import type { Frame } from '@millrace/record'
 import { chunksOf, type KeptStore } from './kept-store.ts'
 import {
   decodeManifest,
@@ -9,8 +10,8 @@ import {
   type KeptFile,
   type Manifest,
   verified,
-  verify,
 } from './manifest.ts'
+import { verifiedFrames } from './stored-frames.ts'
 
 const LENGTH_BYTES = 4
 /** Enough for a terabyte of files. A damaged length must not make the reader buffer the whole archive. */
@@ -26,10 +27,29 @@ export async function* writeArchive(
   for (const file of manifest.files) yield* contentOf(file)
 }
 
-/** Verifies an archive, and installs its files if there is a `target`. @throws KeptDamage */
-export async function readArchive(
+/** Verifies an archive, and passes on the frames of each file. @throws KeptDamage */
+export function scanArchive(
   archive: AsyncIterable<Uint8Array>,
-  target?: { readonly store: KeptStore; readonly group: number },
+  onFrames: (frames: readonly Frame[]) => void,
+): Promise<Manifest> {
+  return readArchive(archive, async (file, content) => onFrames(await verifiedFrames(file, content)))
+}
+
+/** @throws KeptDamage */
+export async function installArchive(
+  archive: AsyncIterable<Uint8Array>,
+  store: KeptStore,
+  group: number,
+): Promise<void> {
+  const manifest = await readArchive(archive, (file, content) =>
+    store.write(group, fileName(file), verified(file, content)),
+  )
+  await store.install(group, manifest)
+}
+
+async function readArchive(
+  archive: AsyncIterable<Uint8Array>,
+  consume: (file: KeptFile, content: AsyncIterable<Uint8Array>) => Promise<void>,
 ): Promise<Manifest> {
   const chunks = archive[Symbol.asyncIterator]()
   let buffered: Buffer = Buffer.alloc(0)
@@ -46,13 +66,12 @@ export async function readArchive(
   try {
     const manifestBytes = Math.min((await take(LENGTH_BYTES)).readUInt32LE(), MANIFEST_BYTES_MAX)
     const manifest = decodeManifest(await take(manifestBytes))
-    for (const file of manifest.files) {
-      const content = chunksOf(file, (_, length) => take(length))
-      if (target === undefined) await verify(file, content)
-      else await target.store.write(target.group, fileName(file), verified(file, content))
-    }
+    for (const file of manifest.files)
+      await consume(
+        file,
+        chunksOf(file, (_, length) => take(length)),
+      )
     if (buffered.length > 0 || (await chunks.next()).done !== true) throw new KeptDamage('bytes follow the last file')
-    await target?.store.install(target.group, manifest)
     return manifest
   } finally {
     await chunks.return?.()

@@ -1,7 +1,7 @@
 /** Stores the kept files of all replicas on a node. Calls that change one Raft group must not overlap. */
 
 import { COMPACTION_LIMITS } from '../compaction-limits.ts'
-import type { KeptFile, Manifest } from './manifest.ts'
+import { fileName, type KeptFile, type Manifest } from './manifest.ts'
 
 export interface KeptStore {
   /** The same object until the next `install`. `NO_FILES` if the group has no readable manifest. */
@@ -22,4 +22,8 @@ export async function* chunksOf(
 ): AsyncGenerator<Uint8Array> {
   const { chunkBytes } = COMPACTION_LIMITS
   for (let at = 0; at < bytes; at += chunkBytes) yield await read(at, Math.min(chunkBytes, bytes - at))
+}
+
+export function storedChunks(store: KeptStore, group: number, file: KeptFile): AsyncGenerator<Uint8Array> {
+  return chunksOf(file, (at, length) => store.read(group, fileName(file), at, length))
 }
