@@ -45,3 +45,14 @@ test.each([
   const erasures = { size: 1, purge: create(PurgeRowSchema, { waiting: { time: 10_000n, isUrgent } }) }
   expect(isPurgeDue({ ...partition, rule: { ...NO_FOLD, end }, erasures }, { eraseWithinMs: 1_000 }, nowMs)).toBe(isDue)
 })
+
+test('tombstones begin to age again if a clock was ahead', () => {
+  const ahead = { below: 2, sinceMs: 9e12 }
+  const rule = { ...partition.rule, aging: ahead, erasuresAging: ahead }
+  const now = { below: 2, sinceMs: 5_000 }
+  expect(nextFold({ ...partition, rule, segments: [] }, { keep: 'latest' }, 5_000)).toEqual({
+    ...rule,
+    aging: now,
+    erasuresAging: now,
+  })
+})

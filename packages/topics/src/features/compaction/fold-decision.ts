@@ -82,6 +82,8 @@ function withAgedTombstones(
   nowMs: number,
 ): FoldRule {
   const advance = (removedBelow: number, aging: Aging, foldedBelow: number): readonly [number, Aging] => {
+    // A clock that was ahead must not postpone the removal.
+    if (aging.below > removedBelow && aging.sinceMs > nowMs) return [removedBelow, { ...aging, sinceMs: nowMs }]
     if (aging.below > removedBelow)
       return [nowMs - aging.sinceMs < tombstoneRetentionMs ? removedBelow : aging.below, aging]
     return [removedBelow, foldedBelow > removedBelow ? { below: foldedBelow, sinceMs: nowMs } : aging]
