@@ -134,6 +134,7 @@ test('when the call resolves, the key has only tombstones', LONG, async () => {
   expect(await Array.fromAsync(shop.schedules.list(), ({ key }) => key)).toEqual(Array(9).fill(null))
   await expect.poll(() => table.has(KEY), WAIT).toBe(false)
   expect(await shop.erasure(KEY)).toMatchObject({ state: 'pending', copies: ['jobs'] })
+  expect((await millrace('topics', 'describe', 'shop')).stdout).toContain('erased keys: the purge has not begun')
 
   const handled: unknown[] = []
   const worker = shop.consume({ group: 'late', start: 'earliest' }).run(({ key, value }) => {

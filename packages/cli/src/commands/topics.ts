@@ -191,6 +191,7 @@ function printTopic(terminal: Terminal, topic: Topic): void {
   for (const line of tableLines(columns, rows)) terminal.print(line)
   for (const { haltReason } of topic.partitions) if (haltReason) terminal.print(terminal.paint('red', haltReason))
   for (const line of topic.partitions.flatMap(compactionLines)) terminal.print(line)
+  for (const line of topic.partitions.flatMap(purgeLines)) terminal.print(line)
   for (const hint of growthHints([topic])) terminal.print(hint)
   const scheduled = topic.partitions.reduce((sum, partition) => sum + Number(partition.scheduled), 0)
   if (scheduled > 0)
@@ -199,10 +200,14 @@ function printTopic(terminal: Terminal, topic: Topic): void {
 
 function compactionLines({ partition, compaction }: Partition): readonly string[] {
   if (compaction === undefined) return []
-  const { endOffset, records, bytes, isFolding, problem } = compaction
+  const { endOffset, records, bytes, isFolding, problem, progress = 'a fold is running' } = compaction
   const kept = `${formatCounted(Number(records), 'record')} (${formatBytes(Number(bytes))})`
-  const state = problem === undefined ? (isFolding ? '; a fold is running' : '') : `; compaction fails: ${problem}`
+  const state = problem === undefined ? (isFolding ? `; ${progress}` : '') : `; compaction fails: ${problem}`
   return [`partition ${partition} is compacted to ${kept} below offset ${endOffset}${state}`]
+}
+
+function purgeLines({ partition, pendingPurge }: Partition): readonly string[] {
+  return pendingPurge === undefined ? [] : [`partition ${partition} still has bytes of erased keys: ${pendingPurge}`]
 }
 
 function recordsOf(topic: Topic): number {

@@ -26,10 +26,11 @@ interface Partition {
   readonly leaderNode: number
   readonly logStartOffset: number
   readonly highWatermark: number
+  readonly pendingPurge?: string
   readonly compaction?: {
     readonly endOffset: number
     readonly records: number
-    readonly isFolding: boolean
+    readonly progress?: string
     readonly problem?: string
   }
 }
@@ -159,9 +160,9 @@ function consequence(records: number): string {
   return `${counted(records, 'record')} ${records === 1 ? 'is' : 'are'} gone for good.`
 }
 
-function FoldNote({ compaction }: Partition): VNode | null {
+function FoldNote({ compaction, pendingPurge }: Partition): VNode | null {
+  if (compaction?.problem !== undefined) return <span class="bad"> · a fold fails: {compaction.problem}</span>
+  if (pendingPurge !== undefined) return <span> · erasing: {pendingPurge}</span>
   if (compaction === undefined) return null
-  const { endOffset, isFolding, problem } = compaction
-  if (problem !== undefined) return <span class="bad"> · a fold fails: {problem}</span>
-  return <span>{` · folded below offset ${count(endOffset)}${isFolding ? ', and folding' : ''}`}</span>
+  return <span> · {compaction.progress ?? `folded below offset ${count(compaction.endOffset)}`}</span>
 }

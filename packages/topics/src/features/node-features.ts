@@ -146,7 +146,7 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
       replicas,
       log,
       groups: options.retention.groups,
-      foldProblem: ({ group }) => this.compaction.status(group)?.problem,
+      foldStatus: ({ group }) => this.compaction.status(group),
       trimLog: replica => this.retention.trimSoon(replica),
     })
   }

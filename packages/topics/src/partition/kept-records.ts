@@ -12,6 +12,8 @@ export interface KeptRecords {
   readonly successorsBelow: number
   /** The log may be trimmed up to this offset. */
   readonly trimOffset: number
+  /** A running fold reads the log from this offset on, so even retention must not trim further. */
+  readonly trimOffsetMax: number
   readonly bytes: number
   /** The units in which retention removes the records, oldest first. */
   extents(): readonly SegmentExtent[]

@@ -86,6 +86,7 @@ export async function foldAgain<Store extends KeptStore>(
       ),
     mayHave: async () => true,
     mayInstall: () => true,
+    onProgress: () => undefined,
     pause: async () => undefined,
     ...io,
     install: async intermediate => {

@@ -12,6 +12,7 @@ export function topicMessage(topics: Topics, info: TopicInfo): Topic {
     partitions: info.partitions.map(({ partition, group, replicas }) => {
       const here = topics.partition(info.name, partition)
       const compaction = topics.compaction.status(group)
+      const purge = here?.erasures.pending
       return create(PartitionSchema, {
         partition,
         group: BigInt(group),
@@ -23,17 +24,19 @@ export function topicMessage(topics: Topics, info: TopicInfo): Topic {
         scheduled: BigInt(here?.scheduled ?? 0),
         ...(here?.halt && { haltReason: here.halt.error.message }),
         ...(compaction && { compaction: compactionMessage(compaction) }),
+        ...(purge && { pendingPurge: purge.reason }),
       })
     }),
   })
 }
 
-function compactionMessage({ endOffset, records, bytes, isFolding, problem }: CompactionStatus): Compaction {
+function compactionMessage({ endOffset, records, bytes, isFolding, problem, progress }: CompactionStatus): Compaction {
   return create(CompactionSchema, {
     endOffset: BigInt(endOffset),
     records: BigInt(records),
     bytes: BigInt(bytes),
     isFolding,
     ...(problem !== undefined && { problem }),
+    ...(progress !== undefined && { progress }),
   })
 }

@@ -11,7 +11,7 @@ import {
   SenderLogSchema,
 } from '@millrace/proto'
 import { TOPIC_FIELDS } from '@millrace/record'
-import type { Partition } from '@millrace/topics'
+import type { Partition, TopicConfig } from '@millrace/topics'
 import { toMillraceError } from '../../base/support/connect-error.ts'
 import { findTopic } from '../../core/catalogue/topic-lookup.ts'
 import { confirmLeadership } from '../../core/cluster/leader-confirmation.ts'
@@ -52,9 +52,7 @@ export const describeErasure: Handler<typeof LogService.method.describeErasure> 
   const answers = await Promise.all(Array.from(new Set(nodes), ask))
   const all = answers.flatMap(({ node, replicas }) => replicas.map(replica => ({ ...replica, node })))
   const eraseTime = all.reduce((newest, { eraseTime = 0n }) => (eraseTime > newest ? eraseTime : newest), 0n)
-  // An erasure whose tombstone has expired is at least that old.
-  const { tombstoneRetentionMs = TOPIC_FIELDS.tombstoneRetentionMs.fallback } = config
-  const timeMs = Number(eraseTime) || Math.max(0, context.topics.timeMs() - tombstoneRetentionMs)
+  const timeMs = Number(eraseTime) || Math.max(0, context.topics.timeMs() - forgottenAfterMs(config))
   const senders = answers.flatMap(answer => answer.senders).filter(({ startTime }) => startTime <= timeMs)
   return {
     ...(eraseTime > 0n && { eraseTime }),
@@ -85,6 +83,14 @@ export const listPurges: Handler<typeof ErasureService.method.listPurges> = asyn
       return sinceMs === undefined ? [] : { topic, startTime: BigInt(sinceMs) }
     }),
   }
+}
+
+/** An erasure whose tombstone has expired is older than the retention. That may have been raised since, so overdue purges count too. */
+function forgottenAfterMs({
+  tombstoneRetentionMs = TOPIC_FIELDS.tombstoneRetentionMs.fallback,
+  eraseWithinMs = TOPIC_FIELDS.eraseWithinMs.fallback,
+}: TopicConfig): number {
+  return Math.min(tombstoneRetentionMs, eraseWithinMs)
 }
 
 async function purgeOf(replica: Partition, key: Uint8Array): Promise<ReplicaPurge> {

@@ -8,7 +8,6 @@ import { proposeCommand } from '../../partition/propose-command.ts'
 import type { ClusterTime } from '../../time/cluster-time.ts'
 import type { HostedReplica } from '../hosted-replica.ts'
 import type { HashSeed } from '../keys/key-hash.ts'
-import { satisfies } from './files/manifest.ts'
 import { LocalFoldEngine } from './fold/fold-engine.ts'
 import { ThreadFoldEngine } from './fold/fold-thread.ts'
 import { isPurgeDue, nextFold } from './fold-decision.ts'
@@ -48,6 +47,7 @@ export interface CompactionStatus {
   readonly records: number
   readonly bytes: number
   readonly isFolding: boolean
+  readonly progress: string | undefined
   readonly problem: string | undefined
 }
 
@@ -134,12 +134,14 @@ export class Compaction {
     const found = this.#replicas.get(group)
     if (found?.replica.kept.isActive !== true) return undefined
     const { manifest, records, bytes } = found.replica.kept
+    const { progress, problem } = found.compactor
     return {
       endOffset: manifest.end,
       records,
       bytes,
-      isFolding: !satisfies(manifest, found.replica.machine.fold),
-      problem: found.compactor.problem,
+      isFolding: progress !== undefined,
+      progress,
+      problem,
     }
   }
 

@@ -14,7 +14,7 @@ function startPurger(dropped: readonly number[]) {
     snapshots: {},
     groups: () => [],
     replicas: () => [],
-    foldProblem: () => undefined,
+    foldStatus: () => undefined,
     trimLog: () => {},
     log: () => {},
   })

@@ -9,6 +9,7 @@ import type { LogStore, SnapshotStores } from '@millrace/log-store'
 import type { PurgeRow } from '@millrace/proto'
 import type { Clock, NodeEvent } from '@millrace/raft-node'
 import type { StateStore } from '../../checkpoints/state-store.ts'
+import type { CompactionStatus } from '../compaction/compaction.ts'
 import type { HostedReplica } from '../hosted-replica.ts'
 
 export interface PurgedStores {
@@ -22,7 +23,7 @@ export interface PurgerOptions extends PurgedStores {
   readonly replicas: () => readonly HostedReplica[]
   /** The groups that have a log on this node, whether or not their replicas run. */
   readonly groups: () => Iterable<number>
-  readonly foldProblem: (replica: HostedReplica) => string | undefined
+  readonly foldStatus: (replica: HostedReplica) => CompactionStatus | undefined
   readonly trimLog: (replica: HostedReplica) => void
   readonly log: (event: NodeEvent) => void
 }
@@ -124,8 +125,10 @@ export class Purger {
 
   #obstacle(replica: HostedReplica, { index, offset, purgedBelow }: PurgeRow): string | undefined {
     const { kept, handle } = replica
-    if (kept.settled.end < offset || kept.settled.purgedBelow < purgedBelow)
-      return this.#options.foldProblem(replica) ?? `the fold is at offset ${kept.coveredBelow} of ${offset}`
+    if (kept.settled.end < offset || kept.settled.purgedBelow < purgedBelow) {
+      const fold = this.#options.foldStatus(replica)
+      return fold?.problem ?? fold?.progress ?? 'old kept files are being deleted'
+    }
     if (handle.log.base.index >= index) return undefined
     // The damage may hide a configuration. A new purge lies after the newest one, which the replica knows.
     if (handle.log.holes.length > 0) return 'the log is damaged and not trimmed yet; if that lasts, erase the key again'

@@ -8,7 +8,6 @@
 import {
   checkRecordBytes,
   checkRecordParts,
-  decodeFrame,
   type Frame,
   FrameCodec,
   FrameRecords,
@@ -18,12 +17,12 @@ import {
   type RecordSetIndex,
   recordSetFlows,
 } from '@millrace/record'
-import { InvariantError } from '../../../base/invariant-error.ts'
 import { isErasure } from '../../../partition/frame-marks.ts'
 import type { HashSeed } from '../../keys/key-hash.ts'
 import type { BuiltFile } from '../files/file-builder.ts'
 import type { FoldBounds } from '../files/manifest.ts'
 import { readableIndex } from '../files/readable-index.ts'
+import { framesIn } from '../files/stored-frames.ts'
 import { FoldOutput, type KeptRecord } from './fold-output.ts'
 import { KeyMap } from './key-map.ts'
 
@@ -60,7 +59,7 @@ export class LocalFoldEngine implements FoldEngine {
   readonly #plan: FoldPlan
   readonly #newest: KeyMap
   readonly #erased: KeyMap
-  /** The keys in frames that compaction keeps whole. Their tombstones stay, and all tombstones do once this map is full. */
+  /** The first offset of each key in frames that compaction keeps whole. Later tombstones stay, and all do once this map is full. */
   readonly #pinned: KeyMap
   #output: FoldOutput
   /** The pass compacts the frames that begin below this offset. */
@@ -154,7 +153,7 @@ export class LocalFoldEngine implements FoldEngine {
     const tombstonesBelow = Math.min(this.#plan.tombstonesBelow, this.#latestBelow)
     index.eachKey((i, from, to) => {
       const offset = records.offset(i)
-      const isExpired = offset < tombstonesBelow && this.#expires(index, i)
+      const isExpired = offset < tombstonesBelow && this.#expires(index, i, offset)
       if (isExpired || this.#newest.get(index.keys, from, to) > offset) isRemoved[i] = 1
     })
   }
@@ -162,7 +161,8 @@ export class LocalFoldEngine implements FoldEngine {
   #pin(records: FrameRecords, index: RecordSetIndex, isRemoved: ArrayLike<number>): void {
     if (this.#pinned.isFull || records.first >= this.#latestBelow) return
     index.eachKey((i, from, to) => {
-      if (isRemoved[i] !== 1) this.#pinned.set(index.keys, from, to, records.offset(i))
+      if (isRemoved[i] !== 1 && this.#pinned.get(index.keys, from, to) < 0)
+        this.#pinned.set(index.keys, from, to, records.offset(i))
     })
   }
 
@@ -183,7 +183,7 @@ export class LocalFoldEngine implements FoldEngine {
           timestamp: records.timestamp(i),
           data,
           streamState: index.streamState(i),
-          expires: this.#expires(index, i),
+          expires: this.#expires(index, i, records.offset(i)),
           wasCompressed: index.codec !== FrameCodec.none,
           kafkaCompression: noted <= KAFKA_COMPRESSION_MAX ? noted : 0,
         })
@@ -196,9 +196,12 @@ export class LocalFoldEngine implements FoldEngine {
     }
   }
 
-  #expires(index: RecordSetIndex, i: number): boolean {
+  #expires(index: RecordSetIndex, i: number, offset: number): boolean {
     const key = index.isTombstone(i) ? index.key(i) : null
-    return key !== null && !this.#pinned.isFull && this.#pinned.get(key, 0, key.length) < 0
+    if (key === null || this.#pinned.isFull) return false
+    // A pass may rewrite a range twice, and then knows the pins after this offset.
+    const pinnedAt = this.#pinned.get(key, 0, key.length)
+    return pinnedAt < 0 || pinnedAt > offset
   }
 }
 
@@ -208,13 +211,4 @@ function tombstonesIn(index: RecordSetIndex): number {
     if (index.isTombstone(i) && !index.hasStreams) count++
   })
   return count
-}
-
-function* framesIn(bytes: Uint8Array): Generator<Frame> {
-  for (let at = 0; at < bytes.length; ) {
-    const frame = decodeFrame(bytes, at)
-    if (typeof frame === 'string') throw new InvariantError(`a fold was given an invalid frame: ${frame}`)
-    at += frame.bytes.length
-    yield frame
-  }
 }

@@ -72,6 +72,22 @@ describe('with many small files', () => {
     for (const manifest of installed) expect(manifest).toMatchObject({ end: 100, successorsBelow: log.length })
   })
 
+  test('a lease that begins during a run prevents its install, and changes no file', async () => {
+    const stream = new RecordSetBuilder()
+    stream.addToStream({ key: bytes('chat'), value: 'hello', createTime: 1 }, bytes('state'))
+    const withStream = framesOf([['chat'], stream.build(), ...changesOf([...keys, 1])])
+    const rule = { tombstonesBelow: 1 }
+    let isLeased = false
+    const folded = await foldAgain(await foldFrames(withStream.slice(0, -1)), withStream, rule, {
+      onProgress: phase => {
+        isLeased ||= phase === 'rewriting'
+      },
+      mayInstall: () => !isLeased,
+      install: () => Promise.reject(new Error('the install would wait for the lease')),
+    })
+    expect(folded.manifest).toEqual((await foldFrames(withStream, rule)).manifest)
+  })
+
   test('replicas have equal files, whichever folds they have skipped, interrupted or done under a lease', async () => {
     const { manifest } = await foldFrames(log)
     const first = () => foldFrames(log.slice(0, 100))

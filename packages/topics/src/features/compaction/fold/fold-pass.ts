@@ -20,6 +20,7 @@ export interface FoldIo {
   readonly mayInstall: () => boolean
   /** Installs an intermediate manifest, which frees old files. Later reads use its files. */
   readonly install: (manifest: Manifest) => Promise<void>
+  readonly onProgress: (phase: 'scanning' | 'rewriting', offset: number) => void
   /** Called after each step. It throws to abandon the pass. */
   readonly pause: () => Promise<void>
 }
@@ -93,7 +94,10 @@ async function compactFiles({ plan, old, engine, io, runBytes, replace }: Pass):
   for (const [at, file] of old.slice(0, -1).entries()) {
     replacedBytes += file.bytes
     if (replacedBytes < runBytes || !io.mayInstall()) continue
-    files.push(...(await rewrite([from, file.end], [], engine, io)))
+    const run = await rewrite([from, file.end], [], engine, io)
+    // A lease has begun meanwhile, so the next run covers this range again.
+    if (!io.mayInstall()) continue
+    files.push(...run)
     await replace([...files, ...old.slice(at + 1)])
     // The last file was cut short, so the next run begins with it.
     from = files.pop()!.first
@@ -146,6 +150,7 @@ async function rewrite(
   // A hole stays skipped even if it was repaired meanwhile, because the engine has not scanned its keys.
   for (const [holeFirst, holeEnd] of [...holes, [end, end] as const]) {
     while (offset < holeFirst) {
+      io.onProgress('rewriting', offset)
       const step = await readStep(offset, holeFirst, io)
       await write(await engine.rewrite(joined(step.frames)))
       await io.pause()
@@ -164,6 +169,7 @@ async function scan(plan: FoldPlan, engine: FoldEngine, io: FoldIo): Promise<Sca
   let offset = compacts(plan) ? Math.max(start, before.latestBelow) : logFrom
   let movedBytes = 0
   for (let hasMemory = true; hasMemory && offset < end && movedBytes < COMPACTION_LIMITS.passBytes; await io.pause()) {
+    io.onProgress('scanning', offset)
     try {
       const { frames, nextOffset } = await readStep(offset, end, io)
       erasedKeys.push(...frames.flatMap(frame => erasedKeyOf(frame) ?? []))

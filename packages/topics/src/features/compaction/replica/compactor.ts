@@ -62,6 +62,7 @@ export class Compactor {
   #running: Promise<void> | undefined
   /** The files must reach this offset, because a snapshot begins there or the log is damaged below it. */
   #neededEnd = 0
+  #position: string | undefined
   #failures = 0
   #retryAtMs = 0
 
@@ -70,6 +71,15 @@ export class Compactor {
     this.#options = options
     this.source = new FileSource(replica.kept, options.store, replica.group, options.clock)
     replica.machine.beforeSnapshot = (snapshot, stored) => this.#beforeSnapshot(snapshot, stored)
+  }
+
+  /** For operators. Undefined if the replica has carried out the newest rule. */
+  get progress(): string | undefined {
+    const { kept, machine } = this.#replica
+    if (satisfies(kept.manifest, machine.fold)) return undefined
+    const awaited =
+      this.source.leaseLeftMs > 0 ? 'a backup or a replica that copies its files' : 'other work of the node'
+    return `the fold is ${this.#position ?? `waiting for ${awaited}`}`
   }
 
   /** Starts the work that is due. */
@@ -181,6 +191,7 @@ export class Compactor {
     const { files: _, ...before } = manifest
     const plan = { ...furthest(machine.fold, before), group, seed: machine.fold.seed, start, logFrom, before }
     const engine = newEngine(plan)
+    kept.trimOffsetMax = logFrom
     let turnStartMs = clock.monotonicMs()
     try {
       return await foldPass(plan, manifest, engine, {
@@ -200,6 +211,9 @@ export class Compactor {
             chunksOf(file, (at, length) => bytes.subarray(at, at + length)),
             hasReserve(),
           ),
+        onProgress: (phase, offset) => {
+          this.#position = `${phase} offset ${offset} of ${plan.end}`
+        },
         pause: async () => {
           if (clock.monotonicMs() - turnStartMs < TURN_MS) return
           await this.#sleep(TURN_MS)
@@ -207,6 +221,8 @@ export class Compactor {
         },
       })
     } finally {
+      kept.trimOffsetMax = Number.POSITIVE_INFINITY
+      this.#position = undefined
       await engine.close()
     }
   }

@@ -21,6 +21,7 @@ export interface KeptPartition {
 
 export class KeptView implements KeptRecords {
   trimOffset = 0
+  trimOffsetMax: number = Number.POSITIVE_INFINITY
   /** The newest manifest whose predecessors' files are deleted. */
   settled: Manifest = NO_FILES
   /** The files that wait for a repair. */
