@@ -81,6 +81,21 @@ test('room comes back that was used for records which retention removed before t
   expect(await unusedRoom()).toBe(1)
 })
 
+test.for(['trimmed', 'erased'])('a member gets a hand-out only after its %s records have ended', async fate => {
+  const { cluster, url } = nodes[0]!
+  const replica = cluster.replica(1, 'jobs', 0)!
+  const { consumers } = replica.machine
+  const held = () => consumers.get(consumers.ids()[0]!)?.handedOut
+  await fetch(`${url}/v1/topics/jobs/records?key=ann`, { method: 'POST', body: 'b' })
+  say({ grant: 2 })
+  await until(() => held() === 2)
+  await (fate === 'trimmed' ? replica.startLogAt(1) : replica.appendErasure(Buffer.from('ann'), Date.now()))
+  const { events } = await hearEvent('handedOut')
+  const [handOut] = consumers.get(consumers.ids()[0]!)!.handOuts.values()
+  expect(events.at(-1)).toMatchObject({ event: { value: { fence: BigInt(handOut!.fence) } } })
+  expect(handOut!.records.offsets()).toEqual([fate === 'trimmed' ? 1 : 0])
+})
+
 test('room that comes together with a request to give some back is used', async () => {
   say({ grant: 1, withdraw: 1 })
   expect((await hear(({ withdrawn }) => withdrawn !== undefined)).withdrawn).toBe(0)

@@ -45,7 +45,7 @@ import { notLeader } from '../../core/cluster/not-leader.ts'
 import { countReads } from '../../core/read/open-reads.ts'
 import { keptRequest, ReadRoom } from '../../core/read/read-room.ts'
 import { ensureGroup } from './group-admin.ts'
-import { cancelCompacted, handedOutParts } from './handed-out.ts'
+import { handedOutParts, type Withheld } from './handed-out.ts'
 import { LaterRequests } from './later-requests.ts'
 import { joinedMember, type MemberCall, memberInfo } from './member-info.ts'
 import { keepReport } from './reports.ts'
@@ -440,16 +440,12 @@ class MemberStream {
   async *#records(number: number, handOut: HandOut) {
     const link = this.#links.get(number)
     if (link === undefined) return
-    const removed = (offsets: readonly number[]): void => {
-      this.credit.left += offsets.length
-      link.host.settle(this.#group.id, this.member, [{ fence: handOut.fence, offsets, outcome: 'returned' }])
-    }
-    const compacted = (offsets: readonly number[]): void => {
-      this.credit.left += offsets.length
-      void cancelCompacted(link.partition, this.#group, offsets)
+    const end = ({ trimmed, compacted }: Withheld): Promise<void> => {
+      this.credit.left += trimmed.length + compacted.length
+      return link.host.endWithheld(this.#group, handOut, trimmed, compacted)
     }
     try {
-      yield* handedOutParts(link.partition, handOut, removed, compacted)
+      yield* handedOutParts(link.partition, handOut, end)
     } catch (error) {
       if (this.#links.get(number) !== link) return
       link.host.leave(this.#group.id, link, false)

@@ -138,14 +138,12 @@ export class MemberStream {
   }
 
   /** Ends the records of the hand-out that the leader no longer has. @returns their offsets. @throws MillraceError */
-  async #endMissing({ fence, records }: HandOut): Promise<readonly number[]> {
+  async #endMissing(handOut: HandOut): Promise<readonly number[]> {
     const { replica, consumers } = this.#to
-    const { member, credit } = this.#channel
-    const { trimmed, removed } = await missingRecords(replica, records.offsets())
+    const { trimmed, removed } = await missingRecords(replica, handOut.records.offsets())
     if (!this.isOpen) return []
-    credit.left += trimmed.length + removed.length
-    if (trimmed.length > 0) consumers.settle(this.#group.id, member, [{ fence, offsets: trimmed, outcome: 'returned' }])
-    if (removed.length > 0) consumers.cancelAll(this.#group, removed).catch(ignoreRefusal)
+    this.#channel.credit.left += trimmed.length + removed.length
+    await consumers.endWithheld(this.#group, handOut, trimmed, removed)
     return [...trimmed, ...removed]
   }
 
