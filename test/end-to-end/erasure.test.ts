@@ -183,6 +183,14 @@ test('the key itself goes with its tombstone', LONG, async () => {
   expect((await topic().erasure(KEY)).state).toBe('none')
 })
 
+test('a list of keys can be erased at once', LONG, async () => {
+  await client.topics.create('many', { partitions: 12, keys: true })
+  const keys = Array.from({ length: 50 }, (_, i) => `customer-${i}`)
+  await Promise.all(keys.map(key => topic('many').erase(key)))
+  for (const key of keys) expect((await topic('many').latest(key))?.isTombstone).toBe(true)
+  await client.topics.delete('many')
+})
+
 test('erasing a stream ends its readers and its lease, and frees its name', LONG, async () => {
   await client.topics.create('chats', { partitions: 1, keys: true })
   const chats = client.topic('chats', { value: text })

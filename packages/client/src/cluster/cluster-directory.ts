@@ -77,6 +77,8 @@ export class ClusterDirectory {
   /** Number of times that a replica was asked for the leader, by topic and partition. */
   readonly #turns = new Map<string, number>()
   readonly #queues = new CallQueues()
+  /** A node makes up to 16 calls at once for each of these, and 256 in all by default. */
+  readonly #topicQueues = new CallQueues({ partition: 8, node: 12 })
   /** URLs to ask: given ones first, then those of nodes. The one that answered last is asked first. */
   #urls: string[]
   #closed: MillraceError | undefined
@@ -277,6 +279,11 @@ export class ClusterDirectory {
   inTurn<T>(topic: string, partition: number, call: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     const node = this.#topics.get(topic)?.leaderNodes[partition] ?? 0
     return this.#queues.run({ topic, partition, node }, call, signal).catch(toCaller)
+  }
+
+  /** As {@link inTurn}, for a call that a node passes on to all partitions of the topic. */
+  inTopicTurn<T>(topic: string, call: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+    return this.#topicQueues.run({ topic, partition: 0, node: 0 }, call, signal).catch(toCaller)
   }
 
   async #callAny<T>(make: AnyCall<T>, sent: Sent, signal: AbortSignal = new AbortController().signal): Promise<T> {

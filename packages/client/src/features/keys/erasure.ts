@@ -28,11 +28,13 @@ export async function eraseKey(
   target: ErasedKey,
   { now = false, signal }: EraseOptions,
 ): Promise<void> {
-  await directory.change(async (connection, call) => {
-    // A node that stands still must not use up the long time limit.
-    await checkAnswers(connection, call)
-    await connection.log.erase({ ...target, now }, { ...call, timeoutMs: ERASE_LIMIT_MS }).catch(ofOlderNode)
-  }, signal)
+  const erase = (): Promise<void> =>
+    directory.change(async (connection, call) => {
+      // A node that stands still must not use up the long time limit.
+      await checkAnswers(connection, call)
+      await connection.log.erase({ ...target, now }, { ...call, timeoutMs: ERASE_LIMIT_MS }).catch(ofOlderNode)
+    }, signal)
+  await directory.inTopicTurn(target.topic, erase, signal)
 }
 
 export async function describeErasure(
@@ -40,9 +42,9 @@ export async function describeErasure(
   target: ErasedKey,
   signal: AbortSignal | undefined,
 ): Promise<ErasureStatus> {
-  return erasureStatus(
-    await directory.call(({ log }, call) => log.describeErasure(target, call).catch(ofOlderNode), signal),
-  )
+  const describe = (): Promise<ErasureStatus> =>
+    directory.call(({ log }, call) => log.describeErasure(target, call).then(erasureStatus, ofOlderNode), signal)
+  return await directory.inTopicTurn(target.topic, describe, signal)
 }
 
 function ofOlderNode(cause: unknown): never {
