@@ -202,8 +202,8 @@ function compactionLines({ partition, compaction }: Partition): readonly string[
   if (compaction === undefined) return []
   const { endOffset, records, bytes, isFolding, problem, progress = 'a fold is running' } = compaction
   const kept = `${formatCounted(Number(records), 'record')} (${formatBytes(Number(bytes))})`
-  const state = problem === undefined ? (isFolding ? `; ${progress}` : '') : `; compaction fails: ${problem}`
-  return [`partition ${partition} is compacted to ${kept} below offset ${endOffset}${state}`]
+  const state = problem === undefined ? (isFolding ? `; ${progress}` : '') : `; a fold or repair fails: ${problem}`
+  return [`partition ${partition} keeps ${kept} below offset ${endOffset}${state}`]
 }
 
 function purgeLines({ partition, pendingPurge }: Partition): readonly string[] {

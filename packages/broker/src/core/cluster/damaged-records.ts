@@ -1,9 +1,18 @@
 /** Describes records that this node cannot read, and where they may still be found. */
 import type { StartedGroup, Topics } from '@millrace/topics'
 
-/** One message for each damaged range of a log on this node. */
+/** One message for each damaged range of a log or of kept files on this node. */
 export function damagedRecords(topics: Topics): readonly string[] {
-  return topics.replicas().flatMap(rangesOf)
+  return topics.replicas().flatMap(replica => [...keptRangesOf(replica, topics), ...rangesOf(replica)])
+}
+
+function keptRangesOf({ topic, partition, handle }: StartedGroup, { compaction }: Topics): readonly string[] {
+  const advice =
+    'The node asks the other replicas. If none has a copy, restore a backup or trim the partition past the damage'
+  return (compaction.status(handle.group)?.damagedRanges ?? []).map(
+    ({ first, end }) =>
+      `${topic}/${partition}: a kept file with offsets ${first} to ${end - 1} is damaged or missing. ${advice}`,
+  )
 }
 
 function rangesOf({ topic, partition, handle }: StartedGroup): readonly string[] {

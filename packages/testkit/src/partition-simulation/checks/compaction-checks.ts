@@ -84,7 +84,7 @@ export class CompactionChecks {
     const { records } = this.#partition
     if (erasures.pending !== undefined || awaitsSnapshot || process.id === FAULTY_DISK_NODE) return
     const { manifest } = kept
-    const { purgedBelow } = machine.fold
+    const { purgedBelow } = machine.erasures.purge
     const isPurged = (offset: number): boolean =>
       offset < purgedBelow || this.#isErased(records[offset]!, highWatermark)
     const left = records.slice(log.base.nextOffset, highWatermark).map(({ offset }) => offset)

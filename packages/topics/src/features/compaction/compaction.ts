@@ -1,5 +1,6 @@
 /** Compaction on one node: leaders propose folds, and every replica carries them out. See docs/internals/compaction.md. */
 
+import { FoldSchema } from '@millrace/proto'
 import { RateLimit } from '@millrace/raft-node'
 import { FrameKind, MillraceError, Semaphore } from '@millrace/record'
 import type { KeptBackup } from '../../backup/group-backup.ts'
@@ -49,6 +50,8 @@ export interface CompactionStatus {
   readonly isFolding: boolean
   readonly progress: string | undefined
   readonly problem: string | undefined
+  /** The offsets [first, end) whose files wait for a repair. */
+  readonly damagedRanges: readonly { readonly first: number; readonly end: number }[]
 }
 
 const FETCHES_MAX = 2
@@ -133,7 +136,7 @@ export class Compaction {
   status(group: number): CompactionStatus | undefined {
     const found = this.#replicas.get(group)
     if (found?.replica.kept.isActive !== true) return undefined
-    const { manifest, records, bytes } = found.replica.kept
+    const { manifest, records, bytes, damagedRanges } = found.replica.kept
     const { progress, problem } = found.compactor
     return {
       endOffset: manifest.end,
@@ -142,6 +145,7 @@ export class Compaction {
       isFolding: progress !== undefined,
       progress,
       problem,
+      damagedRanges,
     }
   }
 
@@ -173,8 +177,12 @@ export class Compaction {
     const { erasures } = replica.machine
     const config = replica.leading ? topicOf(replica)?.config : undefined
     if (config === undefined || !replica.usable) return undefined
-    if (config.keep !== 'latest' && erasures.size === 0 && erasures.purge.waiting === undefined) return undefined
-    const { machine, kept, handle, highWatermark } = replica
+    const { machine, kept, handle, highWatermark, level } = replica
+    const [first] = kept.manifest.files
+    const isFirstFileDamaged =
+      first !== undefined && kept.damaged.has(first) && level.allows(FoldSchema.field.purgedBelow)
+    const hasErasures = erasures.size > 0 || erasures.purge.waiting !== undefined
+    if (config.keep !== 'latest' && !hasErasures && !isFirstFileDamaged) return undefined
     // The manifest of one replica must never make the others remove records.
     const logStartOffset = kept.isActive ? Math.max(machine.logStartOffset, machine.fold.start) : replica.logStartOffset
     const rule = machine.fold.end === 0 ? { ...machine.fold, seed } : machine.fold
@@ -185,6 +193,7 @@ export class Compaction {
       logStartOffset,
       highWatermark,
       erasures,
+      isFirstFileDamaged,
     }
     if (isPurgeDue(partition, config, time.wallMs()))
       return { kind: FrameKind.purge, rule: { ...rule, start: logStartOffset } }

@@ -17,6 +17,7 @@ const segments = [10, 20, 30, 40].map(nextOffset => ({
 const partition = {
   rule: { ...NO_FOLD, end: 2, latestBelow: 2 },
   erasures: { size: 0, purge: create(PurgeRowSchema) },
+  isFirstFileDamaged: false,
   manifest,
   segments,
   logStartOffset: 0,

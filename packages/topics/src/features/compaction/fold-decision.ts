@@ -20,6 +20,7 @@ export interface FoldedPartition {
   readonly logStartOffset: number
   readonly highWatermark: number
   readonly erasures: Pick<ErasureState, 'size' | 'purge'>
+  readonly isFirstFileDamaged: boolean
 }
 
 type Settings = Pick<TopicConfig, 'keep' | 'compactionLagMs' | 'tombstoneRetentionMs' | 'eraseWithinMs'>
@@ -51,7 +52,11 @@ export function nextFold(
   const beforeMs = compactionLagMs === 0 ? Number.POSITIVE_INFINITY : (nowMs ?? 0) - compactionLagMs
   const latestBelow = (keep === 'latest' ? dueEnd(partition, beforeMs) : undefined) ?? rule.latestBelow
   const aged = nowMs === undefined ? rule : withAgedTombstones(partition, settings, nowMs)
-  const next = { ...aged, start: logStartOffset, latestBelow, end: Math.max(rule.end, latestBelow) }
+  // Backups and new replicas need whole files, so damage that a trim has passed must leave its file.
+  const isCut =
+    partition.isFirstFileDamaged && manifest.files[0]!.first < logStartOffset && logStartOffset < manifest.end
+  const purgedBelow = isCut ? logStartOffset : rule.purgedBelow
+  const next = { ...aged, start: logStartOffset, latestBelow, purgedBelow, end: Math.max(rule.end, latestBelow) }
   const isSame = satisfies(rule, next) && next.aging === rule.aging && next.erasuresAging === rule.erasuresAging
   return isSame ? undefined : next
 }

@@ -51,14 +51,18 @@ export function fetchFiles(io: FetchIo, wanted: FoldBounds): Promise<Manifest> {
 }
 
 async function fromAnyNode<T>({ nodes }: FetchIo, what: string, fetch: (node: number) => Promise<T>): Promise<T> {
-  const reasons: string[] = []
+  const reasons = new Map<string, readonly number[]>()
   for (const node of nodes) {
     try {
       return await fetch(node)
     } catch (error) {
       if (!(error instanceof MillraceError || error instanceof KeptDamage || error instanceof NotFetched)) throw error
-      reasons.push(`node ${node}: ${error.message}`)
+      reasons.set(error.message, [...(reasons.get(error.message) ?? []), node])
     }
   }
-  throw new NotFetched(`no other replica has sent ${what} (${reasons.join('; ') || 'there is none'})`)
+  const listed = Array.from(
+    reasons,
+    ([reason, from]) => `node ${from.toSorted((a, b) => a - b).join(' and ')}: ${reason}`,
+  )
+  throw new NotFetched(`no other replica has sent ${what} (${listed.join('; ') || 'there is none'})`)
 }

@@ -97,6 +97,12 @@ export class KeptView implements KeptRecords {
     return this.manifest.files.filter(file => this.damaged.has(file))
   }
 
+  /** The ranges of offsets whose files are damaged or lost. */
+  get damagedRanges(): readonly Pick<KeptFile, 'first' | 'end'>[] {
+    const lost = { first: this.coveredBelow, end: this.#partition.log.base.nextOffset }
+    return lost.first < lost.end ? [...this.damagedFiles, lost] : this.damagedFiles
+  }
+
   /** The first step of a file carries all of its bytes, so that a limit of size removes whole files only. */
   extents(): readonly SegmentExtent[] {
     return this.manifest.files.flatMap(({ ages, bytes }) =>
