@@ -12,11 +12,11 @@ export const COMPACTION_LIMITS = {
   runBytesMin: 25_165_824,
   /** Unless it compacts, a fold installs its files after this many bytes at most, and so frees what they replace. */
   passBytes: 1_073_741_824,
-  /** The frames that one step of a fold takes. */
-  stepBytes: 1_048_576,
+  /** What a fold reads, or writes and syncs, at a time. An append may have to wait for one such step. */
+  stepBytes: 262_144,
   /** The frames that one read takes. Readers decode them, so more would be read in vain. */
   readBytes: 262_144,
-  /** One write, or one message of a transfer. */
+  /** One message of a transfer or a backup. */
   chunkBytes: 1_048_576,
   /** A replica keeps its files for this long after a peer or a backup has read them. It exceeds the timeout of one chunk. */
   leaseMs: 12_000,

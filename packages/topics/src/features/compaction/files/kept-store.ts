@@ -19,8 +19,8 @@ export interface KeptStore {
 export async function* chunksOf(
   { bytes }: KeptFile,
   read: (position: number, length: number) => Promise<Uint8Array> | Uint8Array,
+  chunkBytes: number = COMPACTION_LIMITS.chunkBytes,
 ): AsyncGenerator<Uint8Array> {
-  const { chunkBytes } = COMPACTION_LIMITS
   for (let at = 0; at < bytes; at += chunkBytes) yield await read(at, Math.min(chunkBytes, bytes - at))
 }
 

@@ -44,6 +44,8 @@ export function compacts({ start, before, latestBelow, tombstonesBelow }: FoldPl
 
 /** One call runs at a time. `frames` are whole frames in sequence, and belong to the engine afterwards. */
 export interface FoldEngine {
+  /** Whether it computes on the caller's thread, which then has to pause between calls. */
+  readonly isLocal: boolean
   /** @returns false if the memory for keys is full, so that the pass has to end after these frames */
   scan(frames: Uint8Array): Promise<boolean>
   /** Begins a range, which `finish` ends. */
@@ -56,6 +58,7 @@ export interface FoldEngine {
 const KAFKA_COMPRESSION_MAX = 4
 
 export class LocalFoldEngine implements FoldEngine {
+  readonly isLocal = true
   readonly #plan: FoldPlan
   readonly #newest: KeyMap
   readonly #erased: KeyMap

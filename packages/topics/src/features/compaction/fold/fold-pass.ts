@@ -21,7 +21,7 @@ export interface FoldIo {
   /** Installs an intermediate manifest, which frees old files. Later reads use its files. */
   readonly install: (manifest: Manifest) => Promise<void>
   readonly onProgress: (phase: 'scanning' | 'rewriting', offset: number) => void
-  /** Called after each step. It throws to abandon the pass. */
+  /** Called after each step that has computed on this thread. It throws to abandon the pass. */
   readonly pause: () => Promise<void>
 }
 
@@ -153,7 +153,7 @@ async function rewrite(
       io.onProgress('rewriting', offset)
       const step = await readStep(offset, holeFirst, io)
       await write(await engine.rewrite(joined(step.frames)))
-      await io.pause()
+      if (engine.isLocal) await io.pause()
       offset = step.nextOffset
     }
     offset = holeEnd
@@ -168,7 +168,7 @@ async function scan(plan: FoldPlan, engine: FoldEngine, io: FoldIo): Promise<Sca
   const erasedKeys: Uint8Array[] = []
   let offset = compacts(plan) ? Math.max(start, before.latestBelow) : logFrom
   let movedBytes = 0
-  for (let hasMemory = true; hasMemory && offset < end && movedBytes < COMPACTION_LIMITS.passBytes; await io.pause()) {
+  for (let hasMemory = true; hasMemory && offset < end && movedBytes < COMPACTION_LIMITS.passBytes; ) {
     io.onProgress('scanning', offset)
     try {
       const { frames, nextOffset } = await readStep(offset, end, io)
@@ -185,6 +185,7 @@ async function scan(plan: FoldPlan, engine: FoldEngine, io: FoldIo): Promise<Sca
       holes.push([offset, holeEnd])
       offset = holeEnd
     }
+    if (engine.isLocal) await io.pause()
   }
   return { end: offset, holes, erasedKeys }
 }

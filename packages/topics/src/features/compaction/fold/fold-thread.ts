@@ -10,6 +10,7 @@ type Request =
   | { readonly method: 'begin' | 'finish'; readonly offset: number }
 
 export class ThreadFoldEngine implements FoldEngine {
+  readonly isLocal = false
   readonly #worker: Worker
   #call: PromiseWithResolvers<unknown> | undefined
   #failure: unknown

@@ -46,7 +46,7 @@ export interface CompactorOptions {
 /** Nodes know `Manifest.successorsBelow` from the feature level of this field on. */
 const INTERMEDIATE_MANIFESTS = FoldSchema.field.purgedBelow
 const RETRY_MS = 500
-/** A fold works and pauses in turns of this length. */
+/** On the node's thread, a fold works and pauses in turns of this length. */
 const TURN_MS = 5
 /** How long a snapshot waits for its files. After that the leader offers it again. */
 const SNAPSHOT_WAIT_MS = 5_000
@@ -208,7 +208,7 @@ export class Compactor {
         write: ({ file, bytes }) =>
           this.#write(
             file,
-            chunksOf(file, (at, length) => bytes.subarray(at, at + length)),
+            chunksOf(file, (at, length) => bytes.subarray(at, at + length), COMPACTION_LIMITS.stepBytes),
             hasReserve(),
           ),
         onProgress: (phase, offset) => {
