@@ -96,6 +96,19 @@ test.for(['trimmed', 'erased'])('a member gets a hand-out only after its %s reco
   expect(handOut!.records.offsets()).toEqual([fate === 'trimmed' ? 1 : 0])
 })
 
+test('a partition that cannot commit the end of withheld records leaves the stream', async () => {
+  const { cluster } = nodes[0]!
+  const replica = cluster.replica(1, 'jobs', 0)!
+  const { consumers } = replica.machine
+  say({ grant: 1 })
+  await until(() => consumers.ids().some(id => consumers.get(id)!.handOuts.size > 0))
+  await replica.startLogAt(1)
+  const releases = [2, 3].map(node => cluster.holdWrites(node))
+  const { events } = await hear(({ events }) => events.length > 0)
+  for (const release of releases) release()
+  expect(events).toMatchObject([{ event: { case: 'left', value: { code: 'LEADER_STARTING' } } }])
+})
+
 test('room that comes together with a request to give some back is used', async () => {
   say({ grant: 1, withdraw: 1 })
   expect((await hear(({ withdrawn }) => withdrawn !== undefined)).withdrawn).toBe(0)

@@ -21,7 +21,7 @@ import {
   type SettledRecords,
 } from '@millrace/proto'
 import { Condition, MillraceError } from '@millrace/record'
-import { wallMs } from '@millrace/record/real-timers'
+import { performance, wallMs } from '@millrace/record/real-timers'
 import type { ConsumerHost, MemberChannel, Partition, TopicInfo } from '@millrace/topics'
 import {
   CONSUMER_LIMITS,
@@ -38,6 +38,7 @@ import { isStepEnd } from '../../base/pieces/in-pieces.ts'
 import { errorDetail, toMillraceError } from '../../base/support/connect-error.ts'
 import { giveWay } from '../../base/support/give-way.ts'
 import { messageBytes } from '../../base/support/message-bytes.ts'
+import { inTime } from '../../core/calls/in-time.ts'
 import { catchUp, checkPartition, findTopic, localPartition } from '../../core/catalogue/topic-lookup.ts'
 import type { BrokerContext } from '../../core/cluster/broker-context.ts'
 import { checkHello, serverHello } from '../../core/cluster/hello.ts'
@@ -139,6 +140,8 @@ const WORK_AT_ONCE = 65_536
 const UNSENT_MAX = 131_072
 /** Of one response, which is encoded in one turn. */
 const EVENTS_MAX = 4_096
+/** The other partitions of a stream wait this long at most for the end of withheld records. Then the member joins again. */
+const WITHHELD_WAIT_MS = 1_000
 /** A response ends with the hand-out that brings its records to this size. */
 const RESPONSE_BYTES = 524_288
 
@@ -442,7 +445,10 @@ class MemberStream {
     if (link === undefined) return
     const end = ({ trimmed, compacted }: Withheld): Promise<void> => {
       this.credit.left += trimmed.length + compacted.length
-      return link.host.endWithheld(this.#group, handOut, trimmed, compacted)
+      const error = (): MillraceError =>
+        new MillraceError('LEADER_STARTING', `the leader of partition ${number} commits too slowly`)
+      const cutoff = { deadline: performance.now() + WITHHELD_WAIT_MS, error }
+      return inTime(link.host.endWithheld(this.#group, handOut, trimmed, compacted), [cutoff])
     }
     try {
       yield* handedOutParts(link.partition, handOut, end)
