@@ -20,15 +20,20 @@ export interface SurvivingKept {
 
 /**
  * @param checkpoint the entries of the partition's checkpoint; empty if it has none
+ * @param replay gives the entries at the end of the log. The checkpoint may precede the log start that explains a trim
  * @returns undefined if the log has all records
  */
 export async function survivingKept(
   store: KeptStore,
   { group, base }: GroupLog,
   checkpoint: readonly StateEntry[],
+  replay: () => Promise<readonly StateEntry[]>,
 ): Promise<SurvivingKept | undefined> {
   const { end, files } = store.manifest(group)
-  const lacksFiles = end < base.nextOffset && needsKeptFiles(checkpoint, base.nextOffset)
+  const lacksFiles =
+    end < base.nextOffset &&
+    needsKeptFiles(checkpoint, base.nextOffset) &&
+    needsKeptFiles(await replay(), base.nextOffset)
   if (!lacksFiles && (end === 0 || end < base.nextOffset)) return undefined
   const damaged: [number, number][] = []
   const addDamage = (first: number, last: number): void => {

@@ -116,6 +116,8 @@ test.for(['moved', 'moved and left the log'])(
       await call('POST', `${records}?key=${key}&id=${id}&delayMs=1`, id)
       await vi.waitFor(async () => expect(await (await fetch(records)).text()).toContain(id), { timeout: 10_000 })
     }
+    const pay = (at: string) => call('POST', `${at}/v1/topics/mails/records?id=paid&idWindowMs=600000&partition=0`, 1)
+    await pay(url)
     // It waits in partition 0, which is copied already.
     hooks.beforeCopy = async group => {
       if (group !== 2) return
@@ -134,5 +136,6 @@ test.for(['moved', 'moved and left the log'])(
     const [restored] = await startAll(configs)
     onTestFinished(() => restored!.close())
     await remind(restored!.url, 'second')
+    expect(await pay(restored!.url)).toMatchObject({ records: [{ duplicate: true }] })
   },
 )

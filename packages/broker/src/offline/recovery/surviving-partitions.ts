@@ -57,8 +57,7 @@ export async function comparePartitions(
     try {
       read.set(log.group, await readPartition(log, storage))
     } catch (error) {
-      if (!(error instanceof LogError || error instanceof StateStoreError || error instanceof InvariantError))
-        throw error
+      if (!isReplayFailure(error)) throw error
       unreconciled.push(log.group)
     }
   }
@@ -76,6 +75,11 @@ export async function comparePartitions(
       if (state !== undefined) for (const rule of restoreRules()) rule(entries, state, othersOf(group))
     },
   }
+}
+
+/** Whether the error means that a partition's entries are damaged or cannot be applied. */
+export function isReplayFailure(error: unknown): boolean {
+  return error instanceof LogError || error instanceof StateStoreError || error instanceof InvariantError
 }
 
 async function readPartition(log: GroupLog, { stateStore, snapshots }: Storage): Promise<ReadPartition> {

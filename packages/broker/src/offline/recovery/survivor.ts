@@ -13,12 +13,14 @@ import {
   catalogueAtEnd,
   isReplayable,
   neededLogEnd,
+  partitionAtEnd,
   type SurvivingKept,
   survivingKept,
 } from '@millrace/topics/offline'
 import { StartError } from '../../base/support/start-error.ts'
 import type { Storage } from '../../core/storage/node-storage.ts'
 import { RESTORE_GROUP } from '../../core/storage/restored.ts'
+import { isReplayFailure } from './surviving-partitions.ts'
 
 /** A group with a log in this folder. */
 interface SurvivingLog {
@@ -155,8 +157,7 @@ async function survivingLog(log: GroupLog, storage: Storage): Promise<SurvivingL
   if (neededLogEnd(manifest) > end.nextOffset) return { state: 'refused', reason: KEPT_AHEAD }
   // A checkpoint includes committed entries only, and may be newer than the commit index in the log.
   const committed = Math.max(recovered.commit, applied)
-  const checkpoint = log.group === 0 ? undefined : storedState(storage.stateStore, log.group)
-  const kept = await survivingKept(storage.kept, log, checkpoint?.entries ?? [])
+  const kept = log.group === 0 ? undefined : await keptOf(log, storage)
   return {
     state: 'log',
     replica: recovered.replicaId,
@@ -170,6 +171,16 @@ async function survivingLog(log: GroupLog, storage: Storage): Promise<SurvivingL
     damaged: log.holes.map(({ before, last }) => [before.index + 1, last.index] as const),
     ...(kept && { kept }),
   }
+}
+
+function keptOf(log: GroupLog, { kept, stateStore, snapshots }: Storage): Promise<SurvivingKept | undefined> {
+  const checkpoint = storedState(stateStore, log.group)?.entries ?? []
+  return survivingKept(kept, log, checkpoint, () =>
+    partitionAtEnd(log, stateStore, snapshots).catch((error: unknown) => {
+      if (isReplayFailure(error)) return checkpoint
+      throw error
+    }),
+  )
 }
 
 /** Undefined if there is no checkpoint, or a damaged one, which the next start reports and ignores. */
