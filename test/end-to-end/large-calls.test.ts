@@ -1,7 +1,7 @@
 /**
  * Every method and route answers requests with long lists and large texts, on a node with little memory, and the node serves
  * others meanwhile. The requests are made from the descriptors and the table of routes, so new ones are covered.
- * A normal run sends a fixed sample; `MILLRACE_TEST_ALL=1` sends all, and `TURNS=20` reports the 20 longest turns.
+ * A normal run sends a fixed sample; `TEST_ALL=1` sends all, and `TURNS=20` reports the 20 longest turns.
  */
 import { once } from 'node:events'
 import { type ClientHttp2Session, connect } from 'node:http2'

@@ -35,7 +35,7 @@ const commitMutants = mutantsOf(commit)
 
 /** Runs all tests of a project with all their cases, and with the commit's seed. */
 function exhaustive(name: string, project: string, variables: Suite['env'] = {}): Suite {
-  const env = { ...variables, MILLRACE_TEST_ALL: '1', TEST_SEED: String(nightTestSeed(commit)) }
+  const env = { ...variables, TEST_ALL: '1', TEST_SEED: String(nightTestSeed(commit)) }
   const assignments = Object.entries(env).map(entry => entry.join('='))
   return { name, run: 'night', command: vitest(project), env, repeat: `${assignments.join(' ')} pnpm unit FILE` }
 }

@@ -1,7 +1,7 @@
 // @module-tag slow
 /**
  * The conformance tests of the Durable Streams protocol. A normal run uses the first and the last kind of node, and
- * `MILLRACE_TEST_ALL=1` all four. Millrace has no subscriptions, so their tests count as not run.
+ * `TEST_ALL=1` all four. Millrace has no subscriptions, so their tests count as not run.
  */
 import { readFileSync } from 'node:fs'
 import { getCACertificates, setDefaultCACertificates } from 'node:tls'

@@ -4,7 +4,7 @@ import { samplePositions, sampleVariants, testSeed } from './sample.ts'
 afterEach(() => vi.unstubAllEnvs())
 
 test('a sample includes the first and the last position, each once', () => {
-  vi.stubEnv('MILLRACE_TEST_ALL', undefined)
+  vi.stubEnv('TEST_ALL', undefined)
   expect(samplePositions(13, 5)).toEqual([0, 5, 10, 12])
   expect(samplePositions(11, 5)).toEqual([0, 5, 10])
   expect(samplePositions(1, 5)).toEqual([0])
@@ -12,8 +12,8 @@ test('a sample includes the first and the last position, each once', () => {
   expect(sampleVariants(['a', 'b'])).toEqual(['a'])
 })
 
-test('MILLRACE_TEST_ALL selects all positions and variants', () => {
-  vi.stubEnv('MILLRACE_TEST_ALL', '1')
+test('TEST_ALL selects all positions and variants', () => {
+  vi.stubEnv('TEST_ALL', '1')
   expect(samplePositions(4, 5)).toEqual([0, 1, 2, 3])
   expect(sampleVariants(['a', 'b'])).toEqual(['a', 'b'])
 })

@@ -1,8 +1,8 @@
 /** Fixed choices for tests that cannot try every case in a normal run. `pnpm test --night` widens them. */
 
-/** Whether tests try all their cases instead of a sample: `MILLRACE_TEST_ALL=1`. */
+/** Whether tests try all their cases instead of a sample: `TEST_ALL=1`. */
 export function isExhaustive(): boolean {
-  return process.env.MILLRACE_TEST_ALL === '1'
+  return process.env.TEST_ALL === '1'
 }
 
 /**
