@@ -207,7 +207,9 @@ function compactionLines({ partition, compaction }: Partition): readonly string[
 }
 
 function purgeLines({ partition, pendingPurge }: Partition): readonly string[] {
-  return pendingPurge === undefined ? [] : [`partition ${partition} still has bytes of erased keys: ${pendingPurge}`]
+  return pendingPurge === undefined
+    ? []
+    : [`partition ${partition} may still have bytes of erased keys: ${pendingPurge}`]
 }
 
 function recordsOf(topic: Topic): number {
