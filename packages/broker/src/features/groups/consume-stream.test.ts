@@ -96,6 +96,20 @@ test.for(['trimmed', 'erased'])('a member gets a hand-out only after its %s reco
   expect(handOut!.records.offsets()).toEqual([fate === 'trimmed' ? 1 : 0])
 })
 
+test('a trimmed record counts as removed, and takes no later record of its key with it', async () => {
+  const { cluster, url } = nodes[0]!
+  const replica = cluster.replica(1, 'jobs', 0)!
+  const state = () => replica.machine.consumers.get(replica.machine.consumers.ids()[0]!)
+  for (const body of 'bc') await fetch(`${url}/v1/topics/jobs/records?key=ann`, { method: 'POST', body })
+  say({ grant: 3 })
+  await until(() => state()?.handedOut === 3)
+  const fence = [...state()!.handOuts.keys()].at(-1)!
+  await replica.startLogAt(2)
+  await hearEvent('ended')
+  expect(state()!.handOuts.get(fence)?.records.offsets()).toEqual([2])
+  expect([state()!.removed, state()!.listed.size]).toEqual([2, 0])
+})
+
 test('a partition that cannot commit the end of withheld records leaves the stream', async () => {
   const { cluster } = nodes[0]!
   const replica = cluster.replica(1, 'jobs', 0)!
