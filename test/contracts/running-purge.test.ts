@@ -1,5 +1,5 @@
 // @module-tag slow
-/** What other calls and retention see and do while a purge is held in its fold. */
+/** Status calls and retention, while the test holds the fold of a purge. */
 import { startBroker } from '@millrace/broker'
 import { connect, text } from '@millrace/client'
 import { expect, test, vi } from 'vitest'

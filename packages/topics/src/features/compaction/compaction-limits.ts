@@ -12,7 +12,7 @@ export const COMPACTION_LIMITS = {
   runBytesMin: 25_165_824,
   /** Unless it compacts, a fold installs its files after this many bytes at most, and so frees what they replace. */
   passBytes: 1_073_741_824,
-  /** What a fold reads, or writes and syncs, at a time. An append may have to wait for one such step. */
+  /** Bytes that a fold reads, or writes and syncs, in one step. An append may have to wait for one step. */
   stepBytes: 262_144,
   /** The frames that one read takes. Readers decode them, so more would be read in vain. */
   readBytes: 262_144,
