@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import { packageTrouble } from '../release/check.ts'
 import { brokenArrows } from './arrows.ts'
 import { defectMisfits } from './chaos/planted-defects.ts'
+import { exceededWordLimits, untestedGuarantees } from './docs/wording.ts'
 import { GUARDS } from './guards/guards.ts'
 import { MEETING_DEFECTS } from './meetings/defects.ts'
 import { misfitsOf } from './simulation/mutant-copy.ts'
@@ -95,34 +96,27 @@ const nothingIsPostponed: Step = {
   },
 }
 
-const importArrows: Step = {
-  name: 'imports of packages and folders go down only',
-  run() {
-    const broken = brokenArrows()
-    return broken.length === 0 ? undefined : broken.join('\n')
-  },
+/** A step that passes if `find` returns no problems. */
+function problems(name: string, find: () => readonly string[]): Step {
+  return { name, run: () => find().join('\n') || undefined }
 }
 
 /**
  * The text that a defect replaces must still exist. Only a few defects are planted for each commit, so their runs would
  * notice late.
  */
-const mutantsFit: Step = {
-  name: 'every mutant and every planted defect still applies',
-  run() {
-    const ofMutants = [...MUTANTS, ...GUARDS, ...MEETING_DEFECTS].flatMap(mutant =>
-      misfitsOf(mutant).map(misfit => `${mutant.name}: ${misfit}`),
-    )
-    const misfits = [...ofMutants, ...defectMisfits()]
-    return misfits.length === 0 ? undefined : misfits.join('\n')
-  },
-}
+const mutantsFit = problems('every mutant and every planted defect still applies', () => [
+  ...[...MUTANTS, ...GUARDS, ...MEETING_DEFECTS].flatMap(mutant =>
+    misfitsOf(mutant).map(misfit => `${mutant.name}: ${misfit}`),
+  ),
+  ...defectMisfits(),
+])
 
 const STEPS: readonly Step[] = [
   command('tsc', ['-p', 'test/tsconfig.json']),
   command('tsc', ['-p', 'packages/raft-core/conformance/tsconfig.json']),
   command('biome', ['ci', '--colors=off', '--error-on-warnings', '.']),
-  importArrows,
+  problems('imports of packages and folders go down only', brokenArrows),
   command('buf', ['lint']),
   protocolIsCompatible,
   generatedCodeIsCurrent,
@@ -130,6 +124,8 @@ const STEPS: readonly Step[] = [
   { name: 'the package that is published', run: packageTrouble },
   nothingIsPostponed,
   mutantsFit,
+  problems('the manual stays within its word limits', () => exceededWordLimits('.')),
+  problems('every guarantee names its tests', () => untestedGuarantees('.')),
 ]
 
 async function main(): Promise<void> {

@@ -1,4 +1,5 @@
 /** Relative links of the documentation point to files that exist, and their anchors to headings of those pages. */
+import { execFileSync } from 'node:child_process'
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -51,6 +52,29 @@ function problemOf({ file, anchor }: Link): string | undefined {
 
 test.each(pages)('%s has no broken links', page => {
   expect(linksOf(page).flatMap(link => problemOf(link) ?? [])).toEqual([])
+})
+
+test('the pages that sources and alerts name exist', () => {
+  const grep = [
+    'grep',
+    '-hoE',
+    'docs/[a-z0-9/-]+[.]md(#[a-z0-9-]+)?',
+    '--',
+    'packages',
+    'proto',
+    'deploy',
+    'examples',
+    ':!*.md',
+  ]
+  const targets = execFileSync('git', grep, { cwd: ROOT, encoding: 'utf8' }).trim().split('\n')
+  const links = targets.map(target => target.split('#')).map(([file = '', anchor]) => ({ file, anchor }))
+  expect(links.flatMap(link => problemOf(link) ?? [])).toEqual([])
+})
+
+test('the README leads to every page of the manual', () => {
+  const reached = new Set(['README.md'])
+  for (const page of reached) for (const { file } of linksOf(page)) if (pages.includes(file)) reached.add(file)
+  expect(pages.filter(page => page.startsWith('docs/') && !reached.has(page))).toEqual([])
 })
 
 test('broken links are found', () => {

@@ -1,9 +1,10 @@
-/** The commands and files of docs/operate/production.md, for the tests that follow that page. */
+/** The commands and files of the manual's steps for a secure cluster and for Keycloak, for the tests that follow them. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-const PAGE = readFileSync(join(import.meta.dirname, '../../docs/operate/production.md'), 'utf8')
-/** By their headings, of the second and third level. */
+const read = (page: string): string => readFileSync(join(import.meta.dirname, '../../docs/operate', page), 'utf8')
+const PAGE = read('production.md') + /^## Keycloak.*?(?=^## )/ms.exec(read('sign-in.md'))![0]
+/** The sections by their second- and third-level headings. */
 const SECTIONS: ReadonlyMap<string, string> = new Map(
   PAGE.split(/^###? /m)
     .slice(1)
@@ -40,6 +41,6 @@ export function settingsOf(title: string): string {
 
 function sectionOf(title: string): string {
   const section = SECTIONS.get(title)
-  if (section === undefined) throw new Error(`production.md has no section "${title}"`)
+  if (section === undefined) throw new Error(`the manual has no section "${title}"`)
   return section
 }

@@ -1,4 +1,4 @@
-/** Runs the programs of docs/concepts/service-accounts.md against a node with the settings of that page. */
+/** Runs the programs of docs/operate/sign-in.md#service-accounts against a node with the settings of that page. */
 import { execFile } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { stripTypeScriptTypes } from 'node:module'
@@ -12,9 +12,10 @@ import { parse } from 'yaml'
 import { createAuthority, createNodeCertificate, openAuthority } from '../../packages/certificates/src/index.ts'
 import { temporaryFolder } from '../../packages/testkit/src/index.ts'
 
-const PAGE = readFileSync(join(import.meta.dirname, '../../docs/concepts/service-accounts.md'), 'utf8')
+const PAGE = readFileSync(join(import.meta.dirname, '../../docs/operate/sign-in.md'), 'utf8')
+const SECTION = PAGE.split(/^## /m).find(section => section.startsWith('Service accounts'))!
 const blocks = (language: string): string[] =>
-  [...PAGE.matchAll(new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\`$`, 'gms'))].map(([, block]) => block!)
+  [...SECTION.matchAll(new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\`$`, 'gms'))].map(([, block]) => block!)
 const TOKEN_URL = /https:\/\/login\.example\.com\/\S+\/token/
 const clients = { billing: { secret: 'open sesame' } }
 

@@ -14,15 +14,13 @@ import { expect, it, onTestFinished } from 'vitest'
 const ROOT = join(import.meta.dirname, '../..')
 const URL_IN_DOCS = 'http://127.0.0.1:7070'
 
-/** These leave out imports and helpers; packages/client/src/scenarios/docs.test.ts runs them. */
-const CLIENT_PAGES = ['docs/concepts/append.md', 'docs/concepts/observables.md']
-/** Its programs need providers; service-accounts.test.ts runs them. */
-const ACCOUNTS_PAGE = 'docs/concepts/service-accounts.md'
+/** The programs of this page need providers; service-accounts.test.ts runs them. */
+const ACCOUNTS_PAGE = 'docs/operate/sign-in.md'
 
 function pages(): readonly string[] {
   const docs = readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' })
   const files = docs.filter(file => file.endsWith('.md')).map(file => join('docs', file))
-  return ['README.md', ...files.filter(file => !CLIENT_PAGES.includes(file) && file !== ACCOUNTS_PAGE)]
+  return ['README.md', ...files.filter(file => file !== ACCOUNTS_PAGE)]
 }
 
 function programOf(page: string): string {
@@ -37,17 +35,17 @@ const PRINTS: Readonly<Record<string, RegExp>> = {
   'docs/concepts/browser.md': /^hello$/m,
   'docs/concepts/results.md': /^packed mill\nplaced \d \d audit\na mill costs 12$/m,
   'docs/concepts/flows.md':
-    /^Your import is done: 50000 rows$.*^published mill.jpg$.*^bound 9\nimport-7 finished\nimport-8 waiting\ncancelled$/ms,
+    /^Your import is done: 50000 rows$.*^bound 9\nimport-7 finished\nimport-8 waiting\ncancelled$/ms,
   'docs/concepts/erasing.md': /^true\nthe bytes are gone$/m,
-  'docs/concepts/keys.md': /^left: 10\n\{ balance: 10 \} 1$/m,
+  'docs/concepts/keys.md': /^left: 10\nplaced\n(paid\ninvoiced|cancelled)\n\{ balance: 10 \} 1$/m,
   'docs/concepts/streams.md': /^world\nHello\nagain\n.*^user-7\/answer-1 Hello$.*^user-7\/answer-2 true$/ms,
-  'docs/concepts/event-sourcing.md': /^placed\n(paid\ninvoiced|cancelled)\nthe program/,
+  'docs/concepts/append.md': /^true$/m,
   'docs/concepts/outbox.md': /^relayed to ann: Welcome!$/m,
-  'docs/concepts/projections.md': /^caught up: 7$/m,
+  'docs/concepts/reading.md': /^caught up: 7$/m,
 }
 
 /** These have no end, and are killed when they have printed what they should. */
-const ENDLESS = ['docs/concepts/browser.md', 'docs/concepts/projections.md']
+const ENDLESS = ['docs/concepts/browser.md', 'docs/concepts/reading.md']
 const LAST_LINE = 'the program has reached its last line'
 
 interface Running {

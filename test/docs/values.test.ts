@@ -1,7 +1,7 @@
-/** The tables of docs/reference/ with values that users meet by name. */
+/** Compares the manual's tables of limits and defaults with the product. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { LIMITS } from '@millrace/client'
+import { CLIENT_DEFAULTS, LIMITS } from '@millrace/client'
 import { NUMBER_RANGES, type NumberName, rangeText } from '@millrace/record'
 import { expect, test } from 'vitest'
 
@@ -23,4 +23,11 @@ test('limits.md lists the range of every number', () => {
     range,
   ])
   expect(rows).toEqual(Object.keys(NUMBER_RANGES).map(name => [name, rangeText(name as NumberName)]))
+})
+
+test('append.md lists every default of the client', () => {
+  const text = readFileSync(join(import.meta.dirname, '../../docs/concepts/append.md'), 'utf8')
+  const rows = [...text.matchAll(/^\| `(\w+)` \| (\w+) \| /gm)].map(([, name, value]) => `${name} ${value}`)
+  const defaults = Object.entries(CLIENT_DEFAULTS).map(entry => entry.join(' '))
+  expect(rows.toSorted()).toEqual(defaults.toSorted())
 })

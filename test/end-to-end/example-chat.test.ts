@@ -36,7 +36,7 @@ async function prepare(cluster: TestCluster): Promise<NodeJS.ProcessEnv> {
 it('the manual quotes the example', ({ expect }) => {
   const read = (file: string) => readFileSync(join(EXAMPLE, file), 'utf8').replace(/^ +/gm, '')
   const source = ['src/answer.ts', 'src/api.ts', 'page/conversation.tsx'].map(read).join('')
-  const blocks = [...read('../../docs/concepts/chat.md').matchAll(/^```tsx\n(.*?)^```$/gms)]
+  const blocks = [...read('../../docs/concepts/streams.md').matchAll(/^```tsx\n(.*?)^```$/gms)]
   expect(blocks.map(([, block]) => source.includes(block!))).toEqual([true, true, true])
 })
 

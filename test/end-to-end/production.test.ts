@@ -79,7 +79,7 @@ page('leads from empty machines to a secure cluster, and through its maintenance
   await expect
     .poll(() => machines.run('millrace cluster status || true'))
     .toMatch(/node 1: it has no keys of https:\/\/localhost\/realms\/company.*ECONNREFUSED/)
-  expect([...left]).toEqual([...ACCOUNT_STEPS, CHANGE_TO_TLS])
+  expect([...left]).toEqual([CHANGE_TO_TLS, ...ACCOUNT_STEPS])
 })
 
 /** Appends until SIGTERM, and then prints how many records were acknowledged. */

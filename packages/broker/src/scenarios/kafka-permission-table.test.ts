@@ -298,7 +298,7 @@ function documentOf(lines: readonly string[]): string {
 
 Measured with \`auth.enabled\`: the answer to every request for identities with these
 [permissions](../operate/permissions.md#kafka-clients). \`one topic\` has all four for \`news\`, \`one group\` has
-\`consume:news/mail\`, and \`everything\` has all four for \`*\`. An [account](../operate/accounts.md) with
+\`consume:news/mail\`, and \`everything\` has all four for \`*\`. An [account](../operate/sign-in.md) with
 the same permissions gets the same answers; one that matches no line cannot log in.
 
 Each request is sent about three groups and their topics: \`news/mail\`, \`news/archive\` and \`orders/payments\`. Where the

@@ -462,7 +462,7 @@ Measured with \`tls.cert\` and \`auth.enabled\`: the answer of every call and ro
 \`UNAUTHENTICATED\`, 403 is \`PERMISSION_DENIED\`; \`refused\` is how nodes answer strangers. Most needs are
 [permissions](../operate/permissions.md). \`known\` is any identity, \`know topic\` any permission for the topic, and
 \`node\` and \`join\` are certificates of nodes. \`only stream\` and \`signed token\` are for the stream that is asked for.
-An [account](../operate/accounts.md) gets the same answers as a token with its permissions, unless it matches no line.
+An [account](../operate/sign-in.md) gets the same answers as a token with its permissions, unless it matches no line.
 
 ${[line(['Port', 'Needs', 'Calls', ...CALLERS]), line(Array(3 + CALLERS.length).fill('---')), ...lines].join('\n')}
 `

@@ -1,4 +1,4 @@
-/** What damage costs, and what to do about it, by the kind of file. docs/operate/log-tools.md says the same in a table. */
+/** What damage costs, and what to do about it, by the kind of file. docs/operate/troubleshooting.md#verify-a-data-folder says the same in a table. */
 import type { Damage } from '@millrace/log-store/offline'
 
 const MADE_DURABLE = 'is known to have been durable'

@@ -248,7 +248,7 @@ describe('processEach', () => {
   })
 })
 
-// Each row of the table in docs/concepts/observables.md, by its name there.
+// Each row of the table in docs/concepts/reading.md, by its name there.
 describe('operators', () => {
   /** `shrinks`: places of dropped deliveries are lost, the rest goes on; `stalls`: nothing comes any more. */
   type Effect = 'flows' | 'shrinks' | 'stalls'
@@ -356,7 +356,7 @@ describe('operators', () => {
   })
 
   test('the table has a row for each', () => {
-    const doc = readFileSync(new URL('../../../../docs/concepts/observables.md', import.meta.url), 'utf8')
+    const doc = readFileSync(new URL('../../../../docs/concepts/reading.md', import.meta.url), 'utf8')
     for (const { operator, effect } of rows) expect(doc).toContain(`| ${operator} | ${effect} |`)
   })
 })

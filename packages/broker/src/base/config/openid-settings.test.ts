@@ -89,8 +89,8 @@ test('it is refused where it would do nothing', () => {
   expect(() => loadConfig({ flags: { 'auth.openid': PROVIDER } })).toThrow('set auth.enabled')
 })
 
-test('the examples of its page load', () => {
-  const page = readFileSync(new URL('../../../../../docs/operate/accounts.md', import.meta.url), 'utf8')
-  const examples = [...page.matchAll(/```yaml\n([\s\S]*?)```/g)].map(([, text]) => parse(text!).auth.openid)
-  expect(examples.flatMap(load).length).toBeGreaterThan(0)
+test('the first example of its page loads', () => {
+  const page = readFileSync(new URL('../../../../../docs/operate/sign-in.md', import.meta.url), 'utf8')
+  const [, example] = /```yaml\n(.*?)```/s.exec(page)!
+  expect(load(parse(example!).auth.openid)).toHaveLength(1)
 })

@@ -1,0 +1,44 @@
+import { execFileSync } from 'node:child_process'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { docstringsWithoutSubject, exceededWordLimits, untestedGuarantees } from './wording.ts'
+
+function repositoryWith(files: Record<string, string>): string {
+  const root = mkdtempSync(join(tmpdir(), 'millrace-wording-'))
+  onTestFinished(() => rmSync(root, { recursive: true }))
+  execFileSync('git', ['init', '--quiet'], { cwd: root, stdio: 'ignore' })
+  for (const [file, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(root, file)), { recursive: true })
+    writeFileSync(join(root, file), text)
+  }
+  return root
+}
+
+test('one word too many exceeds the limits of a folder and of its parent', () => {
+  const full = { 'docs/concepts/a.md': 'word\n'.repeat(18_000), 'docs/b.md': 'word '.repeat(67_000) }
+  expect(exceededWordLimits(repositoryWith(full))).toEqual([])
+  expect(exceededWordLimits(repositoryWith({ ...full, 'docs/concepts/c.md': 'word' }))).toEqual([
+    'docs has 85001 words; the limit is 85000',
+    'docs/concepts has 18001 words; the limit is 18000',
+  ])
+})
+
+test('a guarantee needs a test that exists', () => {
+  const problemsOf = (page: string) =>
+    untestedGuarantees(repositoryWith({ 'docs/concepts/guarantees.md': page, 'a.ts': "test('is synced')" }))
+  expect(problemsOf('- Durable\n  <!-- a.ts: is synced -->\n- Fast\n')).toEqual(['this guarantee names no test: Fast'])
+  expect(problemsOf('- Durable\n  <!-- a.ts: renamed -->\n  <!-- b.ts: is synced -->')).toEqual([
+    'a.ts has no test "renamed"',
+    'b.ts has no test "is synced"',
+  ])
+  expect(problemsOf('| Durable |')).toEqual(['docs/concepts/guarantees.md lists no guarantee'])
+})
+
+test('a docstring may not begin with "Of", on one line or several', () => {
+  const source = [' Offset of a record. ', ' Of a record. ', '\n * Of a record.\n '].map(text => `/**${text}*/\n`)
+  expect(docstringsWithoutSubject(repositoryWith({ 'src/a.ts': source.join('') }))).toEqual(
+    [2, 3].map(line => `src/a.ts:${line}: name the subject before "Of"`),
+  )
+})
