@@ -83,7 +83,7 @@ export const INTENDED_DIFFERENCES: readonly IntendedDifference[] = [
     path: /\/cleanup\.policy\/value$/,
     here: ['compact,delete'],
     reason: 'The policy is stored, not the text that named it.',
-    manual: '`delete,compact` is shown in this order, too',
+    manual: '`delete,compact` is reported as `compact,delete`',
   },
   {
     request: /^IncrementalAlterConfigs: a node/,
@@ -174,7 +174,7 @@ export const INTENDED_DIFFERENCES: readonly IntendedDifference[] = [
     path: /^errorCode$/,
     here: [KafkaError.REBALANCE_IN_PROGRESS],
     reason: 'A new coordinator knows no members. They join again with the ids that they have.',
-    manual: 'When another one does, all groups rebalance',
+    manual: 'When that changes, all groups rebalance',
   },
   {
     request: /^OffsetCommit: a member of an unknown group/,
