@@ -8,64 +8,65 @@ packages:
 # One version of each dependency for the whole workspace.
 catalog:
   '@ai-sdk/react': 4.0.192
-  '@biomejs/biome': 2.6.8
-  '@bufbuild/buf': 1.75.0
+  '@biomejs/biome': 2.6.12
+  '@bufbuild/buf': 1.76.0
   '@bufbuild/protobuf': 2.17.0
   '@bufbuild/protoc-gen-es': 2.17.0
   # All three Connect packages move together.
-  '@connectrpc/connect': 2.2.0
-  '@connectrpc/connect-node': 2.2.0
-  '@connectrpc/connect-web': 2.2.0
+  '@connectrpc/connect': 2.4.1
+  '@connectrpc/connect-node': 2.4.1
+  '@connectrpc/connect-web': 2.4.1
   '@durable-streams/aisdk-transport': 0.0.7
-  '@durable-streams/client': 0.2.6
+  '@durable-streams/client': 0.2.7
   '@durable-streams/server-conformance-tests': 0.3.6
   '@durable-streams/state': 0.3.1
   '@durable-streams/tanstack-ai-transport': 0.0.9
   '@durable-streams/y-durable-streams': 0.2.7
   # Exact: flow-control.ts works around two private names of this version.
   '@grpc/grpc-js': 1.14.7
+  # The oldest API that millrace/opentelemetry supports, and the SDK that goes with it.
   '@opentelemetry/api': 1.9.1
   '@opentelemetry/context-async-hooks': 2.12.1
   '@opentelemetry/core': 2.12.2
   '@opentelemetry/sdk-trace-base': 2.12.2
   '@peculiar/x509': 3.1.0
-  '@platformatic/kafka': 2.12.1
+  '@platformatic/kafka': 2.15.0
+  '@prometheus-io/client': 0.16.1
   '@tanstack/db': 0.15.2
-  '@types/node': 24.19.2
+  '@types/node': 24.19.3
   '@types/pg': 8.23.1
   '@types/react': 19.3.4
   '@types/react-dom': 19.3.0
-  '@vitest/coverage-v8': 5.1.0
+  '@vitest/coverage-v8': 5.1.2
   ai: 7.1.5
   axe-core: 4.14.1
   commander: 15.1.0
   croner: 11.2.0
-  fast-check: 4.10.2
+  fast-check: 5.0.1
   jose: 6.3.1
   kafkajs: 2.2.4
-  knip: 6.44.2
+  knip: 6.56.0
   lmdb: 3.5.9
   # Development and CI run this Node, whatever is installed on the machine.
-  node: 24.21.0
+  node: 24.24.0
   oauth4webapi: 3.8.9
   pg: 8.23.1
   pino: 10.4.0
   playwright-core: 1.66.1
   preact: 11.3.0
-  prom-client: 15.1.3
   react: 19.3.1
   react-dom: 19.3.1
   # Needed by @peculiar/x509.
   reflect-metadata: 0.2.2
   # The one that vitest brings along.
-  rolldown: 1.2.19
+  rolldown: 1.6.0
   # Newer ones do not run with Node 20, which builds the package for some who install it from git.
   rolldown-plugin-dts: 0.23.2
   rxjs: 7.8.2
-  typescript: 7.0.2
-  valibot: 1.5.0
+  typescript: 7.1.2
+  valibot: 1.6.0
   # vitest and its coverage provider move together.
-  vitest: 5.1.0
+  vitest: 5.1.2
   yaml: 2.9.1
   yjs: ^13.6.33
 
@@ -99,6 +100,6 @@ publicHoistPattern:
   - vitest
 
 # What packages ask of Node is compared with the one that runs them (the catalog's), not with the one that runs pnpm.
-nodeVersion: 24.21.0
+nodeVersion: 24.24.0
 
 verifyDepsBeforeRun: install

@@ -20,9 +20,7 @@ interface Versioned {
 
 /** A response; `refused`: nothing was written or read; `unknown`: the outcome is unknown. */
 type Answer =
-  | { readonly status: number; readonly text: string; readonly etag?: string | undefined }
-  | 'refused'
-  | 'unknown'
+  { readonly status: number; readonly text: string; readonly etag?: string | undefined } | 'refused' | 'unknown'
 
 export class KeyValueClients {
   readonly history: RegisterOperation[] = []

@@ -1,5 +1,5 @@
 /** Runs before each file of unit tests. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { testSeed } from '../../packages/log-store/src/testing/sample.ts'
 import './kafkajs-timer.ts'
 

@@ -155,15 +155,7 @@ export interface VerifyOrder {
 }
 
 export type Order =
-  | AppendOrder
-  | ReadOrder
-  | PaceOrder
-  | WorkOrder
-  | ChainOrder
-  | JoinOrder
-  | LaterOrder
-  | FailoverOrder
-  | VerifyOrder
+  AppendOrder | ReadOrder | PaceOrder | WorkOrder | ChainOrder | JoinOrder | LaterOrder | FailoverOrder | VerifyOrder
 
 export type ToClient =
   /** `windowed`: the client says when what it measures begins and ends, of appends, reads and work. */

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { type Envelope, EnvelopeReader, EnvelopeTooLongError } from './envelope-reader.ts'
 
@@ -10,11 +10,11 @@ function envelope(flags: number, message: Uint8Array): Uint8Array {
 }
 
 describe('EnvelopeReader', () => {
-  test('finds the same messages with any chunks', () => {
+  test('finds the same messages with any chunks', async () => {
     const messages = fc.array(fc.record({ flags: fc.nat(3), message: fc.uint8Array({ maxLength: 40 }) }), {
       maxLength: 8,
     })
-    fc.assert(
+    await fc.assert(
       fc.property(messages, fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 1 }), (sent, cuts) => {
         const bytes = Buffer.concat(sent.map(({ flags, message }) => envelope(flags, message)))
         const found: Envelope[] = []

@@ -1,5 +1,5 @@
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   type ConsumeEvent,
@@ -49,8 +49,8 @@ const requests: fc.Arbitrary<AppendStreamRequest> = fc
   )
 
 describe('message parts', () => {
-  test('an AppendStreamRequest has the same bytes as from protobuf-es, with the record set by reference', () => {
-    fc.assert(
+  test('an AppendStreamRequest has the same bytes as from protobuf-es, with the record set by reference', async () => {
+    await fc.assert(
       fc.property(requests, request => {
         const parts = appendStreamRequestParts(request)
         expect(Buffer.concat(parts)).toEqual(Buffer.from(toBinary(AppendStreamRequestSchema, request)))
@@ -60,10 +60,10 @@ describe('message parts', () => {
     )
   })
 
-  test('a ReadResponse has the same bytes as from protobuf-es, with the frames by reference', () => {
+  test('a ReadResponse has the same bytes as from protobuf-es, with the frames by reference', async () => {
     const frames = fc.array(fc.uint8Array({ minLength: 1, maxLength: 300 }), { minLength: 1, maxLength: 5 })
     const highWatermarks = fc.oneof(fc.constant(0), fc.maxSafeNat())
-    fc.assert(
+    await fc.assert(
       fc.property(frames, highWatermarks, (list, highWatermark) => {
         const parts = frameBatchParts(list, highWatermark)
         const value = create(FrameBatchSchema, { frames: Buffer.concat(list), highWatermark: BigInt(highWatermark) })
@@ -73,10 +73,10 @@ describe('message parts', () => {
       }),
     )
   })
-  test('a ConsumeResponse is read as it was, with the frames of each hand-out by reference', () => {
+  test('a ConsumeResponse is read as it was, with the frames of each hand-out by reference', async () => {
     const frames = fc.uint8Array({ maxLength: 300 })
     const events = fc.array(fc.record({ partition: u32, fence: u64, frames, more: fc.boolean() }), { maxLength: 4 })
-    fc.assert(
+    await fc.assert(
       fc.property(events, u64, fc.option(u32, { nil: undefined }), (list, pong, withdrawn) => {
         const response = create(ConsumeResponseSchema, {
           events: list.map(({ partition, fence, ...rest }): ConsumeEvent => {

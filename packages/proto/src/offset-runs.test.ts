@@ -1,14 +1,14 @@
 import { fromBinary, toBinary } from '@bufbuild/protobuf'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { OffsetRunsSchema } from './gen/millrace/v1alpha1/groups_pb.ts'
 import { countOffsets, decodeOffsets, decodeSpans, encodeOffsets, encodeSpans } from './offset-runs.ts'
 
-test('offsets come back, however far apart they are', () => {
+test('offsets come back, however far apart they are', async () => {
   const offset = fc.oneof(fc.nat(50), fc.maxSafeNat(), fc.constantFrom(2 ** 32 - 1, 2 ** 32, 2 ** 32 + 1, 2 ** 33))
   const offsets = fc.uniqueArray(offset).map(all => all.toSorted((a, b) => a - b))
   const few = offsets.filter(all => all.every((at, i) => i === 0 || at - all[i - 1]! < 2 ** 40))
-  fc.assert(
+  await fc.assert(
     fc.property(few, all => {
       const encoded = fromBinary(OffsetRunsSchema, toBinary(OffsetRunsSchema, encodeOffsets(all)))
       expect(decodeOffsets(encoded)).toEqual(all)

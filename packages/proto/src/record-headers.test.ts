@@ -1,5 +1,5 @@
 import { create, fromBinary, fromJson, toBinary, toJson } from '@bufbuild/protobuf'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { ReadRecordSchema } from './gen/millrace/v1alpha1/log_pb.ts'
 import { decodeHeaders, encodeHeaders } from './record-headers.ts'
@@ -10,8 +10,8 @@ const header = fc.oneof(
   fc.record({ name, value: fc.constant(new Uint8Array(0)), isNull: fc.constant<true>(true) }),
 )
 
-test('headers come back in their order, also where names repeat, in binary and in JSON', () => {
-  fc.assert(
+test('headers come back in their order, also where names repeat, in binary and in JSON', async () => {
+  await fc.assert(
     fc.property(fc.array(header, { maxLength: 6 }), headers => {
       const message = create(ReadRecordSchema, encodeHeaders(headers))
       for (const received of [

@@ -25,7 +25,7 @@ import {
   TopicService,
 } from '@millrace/proto'
 import { crc32, encodeRecordSet } from '@millrace/record'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { SETTINGS } from '../base/config/settings.ts'
 import { type Broker, startBroker } from '../node/start-broker.ts'
@@ -105,7 +105,7 @@ describe('in calls', () => {
       .subarray([...paths(method.input)], { minLength: 1 })
       .chain(chosen => fc.tuple(...chosen.map(path => fc.constantFrom(...NUMBERS).map(number => ({ path, number })))))
       .map(all => all.reduce((message, { path, number }) => set(message, path, number), baseOf(method)))
-    const property = fc.asyncProperty(several, async message => {
+    const property = fc.property(several, async message => {
       for (const answer of await callBoth(method, message)) expectAnswer(answer, `${name} ${JSON.stringify(message)}`)
     })
     const examples = alone.map((message): [Json] => [message])

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { simulate } from '../testing/simulated-partition.ts'
 import type { Answer, Failure } from './answer.ts'
@@ -426,9 +426,9 @@ test('closing settles what is left, truly', () => {
 // throttling, producers that are forgotten. The seed decides which of them and when.
 test('against a simulated partition: no duplicates, order kept, every batch settled once and truly', {
   tags: ['slow'],
-}, () => {
+}, async () => {
   const seeds = Number(process.env.MILLRACE_SIMULATIONS ?? 500)
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 0x7fff_ffff }), seed => {
       expect(simulate(seed).problems).toEqual([])
     }),

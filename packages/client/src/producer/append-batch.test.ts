@@ -1,5 +1,5 @@
 import { recordInputs } from '@millrace/record'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type AppendBatch, type AppendWaiter, BatchBuilder } from './append-batch.ts'
 import { defaultPartitioner } from './route.ts'
@@ -10,8 +10,8 @@ const DAY_MS = 86_400_000
 /** `day`: a record of that day is appended. `dropped`: the caller of an earlier one gives up. */
 const step = fc.oneof(fc.record({ day: fc.constantFrom(0, 10, 20, 30, 40) }), fc.record({ dropped: fc.nat(5) }))
 
-test('what callers give up is stored exactly where they hear so, however far apart the times are', () => {
-  fc.assert(
+test('what callers give up is stored exactly where they hear so, however far apart the times are', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 20 }), steps => {
       const builder = new BatchBuilder('none', 1_000_000)
       const batches: AppendBatch[] = []

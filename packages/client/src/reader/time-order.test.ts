@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { PartitionBatch, PartitionCursor } from './partition-cursor.ts'
 import { type BatchSource, inTimeOrder } from './time-order.ts'
@@ -30,7 +30,7 @@ function sourcesOf(log: readonly (readonly number[])[], size: number): BatchSour
 test('records of all partitions come in order of time, each once', async () => {
   const log = fc.array(fc.array(fc.nat(50), { maxLength: 12 }), { minLength: 1, maxLength: 5 })
   await fc.assert(
-    fc.asyncProperty(log, fc.integer({ min: 1, max: 5 }), async (partitions, size) => {
+    fc.property(log, fc.integer({ min: 1, max: 5 }), async (partitions, size) => {
       const sorted = partitions.map(times => times.toSorted((a, b) => a - b))
       const sources = sourcesOf(sorted, size)
       const ends = new Map(sources.map(({ cursors }, i) => [cursors[0]!, sorted[i]!.length]))

@@ -1,5 +1,5 @@
 import { CompressionAlgorithms, createRecordsBatch, Reader, readRecordsBatch } from '@platformatic/kafka'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { BatchError } from './batch-error.ts'
 import { crc32c } from './crc32c.ts'
@@ -28,7 +28,7 @@ const records = fc.array(
 test('records come back as they were, whatever is missing and however far apart their times are', async () => {
   const offsets = fc.integer({ min: 0, max: 2 ** 50 })
   await fc.assert(
-    fc.asyncProperty(offsets, records, async (offset, list) => {
+    fc.property(offsets, records, async (offset, list) => {
       const bytes = encodeBatch(offset, list)
       expect(readBatch(bytes)).toMatchObject({
         baseOffset: offset,
@@ -83,7 +83,7 @@ describe.each(Object.values(CompressionAlgorithms))('compressed with %s', compre
   test('damaged ones are refused, also where their checksum is right', { tags: ['slow'] }, async () => {
     const position = fc.integer({ min: 12, max: bytes.length - 1 })
     await fc.assert(
-      fc.asyncProperty(position, fc.integer({ min: 1, max: 255 }), fc.boolean(), async (at, change, isSealed) => {
+      fc.property(position, fc.integer({ min: 1, max: 255 }), fc.boolean(), async (at, change, isSealed) => {
         const damaged = Buffer.from(bytes)
         damaged[at]! ^= change
         if (isSealed) damaged.writeUInt32BE(crc32c(damaged.subarray(21)), 17)
@@ -112,7 +112,7 @@ test.each(['gzip', 'snappy', 'lz4', 'zstd'] as const)(
       fc.constantFrom(1, 1, 2, 3, 20, 300),
     )
     await fc.assert(
-      fc.asyncProperty(fc.array(part, { maxLength: 8 }), async parts => {
+      fc.property(fc.array(part, { maxLength: 8 }), async parts => {
         const value = Buffer.concat(parts.map(([bytes, times]) => Buffer.alloc(bytes.length * times, bytes)))
         const plain = encodeBatch(7, [{ timestamp: NOW_MS, key: null, value, headers: [] }])
         const packed = await compressBatch(plain, compression, () => undefined)
@@ -126,7 +126,7 @@ test.each(['gzip', 'snappy', 'lz4', 'zstd'] as const)(
   },
 )
 
-test('the checksum is that of the protocol, wherever the bytes begin', () => {
+test('the checksum is that of the protocol, wherever the bytes begin', async () => {
   expect(crc32c(Buffer.from('123456789'))).toBe(0xe3069283)
   const bitwise = (bytes: Uint8Array): number => {
     let crc = -1
@@ -136,7 +136,7 @@ test('the checksum is that of the protocol, wherever the bytes begin', () => {
     }
     return ~crc >>> 0
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat(20), (bytes, from) => {
       const part = bytes.subarray(from)
       expect(crc32c(part)).toBe(bitwise(part))

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Api, DraftOf, Field, Fields } from '../messages/fields.ts'
 import { APIS } from '../messages/index.ts'
@@ -69,8 +69,8 @@ function bytesOf(write: (writer: Writer) => void): Buffer {
   return bytes
 }
 
-test('every message of every version is read as it was written', () => {
-  fc.assert(
+test('every message of every version is read as it was written', async () => {
+  await fc.assert(
     fc.property(calls, ({ api, version, request, answer }) => {
       const sent = bytesOf(writer => writeRequest(api, version, request, writer))
       expect(readRequest(api, version, new Reader(sent))).toEqual(request)
@@ -81,12 +81,12 @@ test('every message of every version is read as it was written', () => {
   )
 })
 
-test('damaged requests are refused, or read as another one, and nothing else happens', { tags: ['slow'] }, () => {
+test('damaged requests are refused, or read as another one, and nothing else happens', { tags: ['slow'] }, async () => {
   const damage = fc.array(fc.record({ at: fc.nat(), byte: fc.integer({ min: 0, max: 255 }) }), {
     minLength: 1,
     maxLength: 4,
   })
-  fc.assert(
+  await fc.assert(
     fc.property(calls, damage, fc.nat({ max: 20 }), ({ api, version, request }, changes, cut) => {
       const whole = bytesOf(writer => writeRequest(api, version, request, writer))
       const bytes = whole.subarray(0, Math.max(0, whole.length - cut))

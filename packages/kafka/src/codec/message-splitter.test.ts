@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { MessageSplitter } from './message-splitter.ts'
 import { ProtocolError } from './protocol-error.ts'
@@ -9,9 +9,9 @@ function withLength(message: Uint8Array): Buffer {
   return Buffer.concat([length, message])
 }
 
-test('messages come out whole, however the connection cuts them', () => {
+test('messages come out whole, however the connection cuts them', async () => {
   const messages = fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 8 })
-  fc.assert(
+  await fc.assert(
     fc.property(messages, fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 1 }), (sent, cuts) => {
       const bytes = Buffer.concat(sent.map(withLength))
       const splitter = new MessageSplitter()

@@ -147,7 +147,7 @@ test('the segmented log equals the log in memory', { tags: ['slow'] }, async () 
     { arbitrary: compare, weight: 2 },
   )
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(operation, { minLength: 5, maxLength: 40, size: 'max' }),
       fc.boolean(),
       async (operations, hasJournal) => {

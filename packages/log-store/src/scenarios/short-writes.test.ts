@@ -1,7 +1,7 @@
 /** A system that writes less than requested: every byte must still be written once, in its place. */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, expect, test, vi } from 'vitest'
 import { nodeDisk } from '../disk/node-disk.ts'
 import { openSegmentedLogStore } from '../store/segmented-log-store.ts'
@@ -36,7 +36,7 @@ test('writes buffers of any size completely', async () => {
   const sizes = fc.array(fc.integer({ min: 0, max: 40 }), { minLength: 1, maxLength: 8 })
   const counts = fc.array(fc.integer({ min: 1, max: 50 }), { minLength: 1, maxLength: 8 })
   await fc.assert(
-    fc.asyncProperty(sizes, counts, async (lengths, taken) => {
+    fc.property(sizes, counts, async (lengths, taken) => {
       system.counts = taken
       const path = join(folder, String(files++))
       const file = await nodeDisk.open(path, 'create')

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { TermIndex } from './term-index.ts'
 
@@ -23,8 +23,8 @@ const operation = fc.oneof(
 )
 
 describe('TermIndex', () => {
-  it('behaves like a list of terms after any appends, truncations and removals', () => {
-    fc.assert(
+  it('behaves like a list of terms after any appends, truncations and removals', async () => {
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 60 }), operations => {
         const index = new TermIndex([])
         const naive = new NaiveTerms()

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { ConfigChangeStep, Configuration } from '../interface/configuration.ts'
 import { applyChange, type ChangeResult, changeSimply, EMPTY_CONFIGURATION, enterJoint, leaveJoint } from './changer.ts'
@@ -18,8 +18,8 @@ const step: fc.Arbitrary<ConfigChangeStep> = fc.record({
 })
 
 describe('configuration changes', () => {
-  it('through a joint configuration have the same result as the same steps one by one', () => {
-    fc.assert(
+  it('through a joint configuration have the same result as the same steps one by one', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 1, maxLength: 8 }), fc.boolean(), (steps, autoLeave) => {
         const start = configuration([1, 2, 3], [4])
         const joint = enterJoint(start, autoLeave, steps)
@@ -41,8 +41,8 @@ describe('configuration changes', () => {
     )
   })
 
-  it('list every member exactly once', () => {
-    fc.assert(
+  it('list every member exactly once', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 1, maxLength: 8 }), steps => {
         const result = enterJoint(configuration([1, 2, 3], [4]), true, steps)
         if (result.type === 'refused') return

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { Inflights } from './inflights.ts'
 import { Progress } from './progress.ts'
@@ -79,12 +79,12 @@ describe('Inflights', () => {
     expect([window.count, window.bytes]).toEqual([1, 1])
   })
 
-  it('never exceeds its limits by more than one message', () => {
+  it('never exceeds its limits by more than one message', async () => {
     const step = fc.oneof(
       fc.record({ add: fc.integer({ min: 0, max: 60 }) }),
       fc.record({ free: fc.integer({ min: 0, max: 40 }) }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 5 }),
         fc.integer({ min: 0, max: 100 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { jointCommitted, jointVote } from './joint.ts'
 import { majorityCommitted, majorityVote } from './majority.ts'
@@ -26,8 +26,8 @@ function bySubsets(voters: readonly number[], of: (id: number) => number | undef
 }
 
 describe('committed index', () => {
-  it('is the same in three independent computations', () => {
-    fc.assert(
+  it('is the same in three independent computations', async () => {
+    await fc.assert(
       fc.property(ids, indexes, (voters, known) => {
         const of = (id: number): number | undefined => known[id]
         const index = majorityCommitted(voters, of)
@@ -37,8 +37,8 @@ describe('committed index', () => {
     )
   })
 
-  it('of a joint configuration is the lower of both halves, whichever comes first', () => {
-    fc.assert(
+  it('of a joint configuration is the lower of both halves, whichever comes first', async () => {
+    await fc.assert(
       fc.property(ids, ids, indexes, (voters, votersOutgoing, known) => {
         const of = (id: number): number | undefined => known[id]
         const joint = jointCommitted({ voters, votersOutgoing }, of)
@@ -48,8 +48,8 @@ describe('committed index', () => {
     )
   })
 
-  it('never falls when an acknowledgement rises', () => {
-    fc.assert(
+  it('never falls when an acknowledgement rises', async () => {
+    await fc.assert(
       fc.property(ids, ids, indexes, fc.integer({ min: 1, max: 9 }), (voters, votersOutgoing, known, riser) => {
         const sets = { voters, votersOutgoing }
         const before = jointCommitted(sets, id => known[id])
@@ -65,8 +65,8 @@ describe('committed index', () => {
 })
 
 describe('vote', () => {
-  it('is decided exactly when no missing answer could change it', () => {
-    fc.assert(
+  it('is decided exactly when no missing answer could change it', async () => {
+    await fc.assert(
       fc.property(ids, ids, votes, (voters, votersOutgoing, cast) => {
         const sets = { voters, votersOutgoing }
         const result = jointVote(sets, id => cast[id])
@@ -78,7 +78,7 @@ describe('vote', () => {
     )
   })
 
-  it('of a joint configuration is won in both halves, and lost in either', () => {
+  it('of a joint configuration is won in both halves, and lost in either', async () => {
     const by = (voters: readonly number[], of: (id: number) => boolean | undefined): [yes: boolean, no: boolean] => {
       const counted = (wanted: boolean): number => voters.filter(id => of(id) === wanted).length
       return [
@@ -86,7 +86,7 @@ describe('vote', () => {
         counted(false) * 2 >= Math.max(1, voters.length),
       ]
     }
-    fc.assert(
+    await fc.assert(
       fc.property(ids, ids, votes, (voters, votersOutgoing, cast) => {
         const halves = [voters, votersOutgoing].map(half => by(half, id => cast[id]))
         const isWon = halves.every(([yes]) => yes)

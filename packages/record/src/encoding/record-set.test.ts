@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
 import { RecordSetSchema, ValueBlockSchema } from '@millrace/proto'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { LIMITS } from '../base/limits.ts'
 import { keyHash } from '../partitions/partitioner.ts'
@@ -87,16 +87,16 @@ function asMessage(inputs: readonly RecordInput[]): Uint8Array {
 }
 
 describe('compatibility with protobuf-es', () => {
-  test('the builder writes the same bytes as protobuf-es', () => {
-    fc.assert(
+  test('the builder writes the same bytes as protobuf-es', async () => {
+    await fc.assert(
       fc.property(records, inputs => {
         expect(Buffer.from(encodeRecordSet(inputs).bytes).equals(asMessage(inputs))).toBe(true)
       }),
     )
   })
 
-  test('the reader reads sets from protobuf-es', () => {
-    fc.assert(
+  test('the reader reads sets from protobuf-es', async () => {
+    await fc.assert(
       fc.property(records, inputs => {
         expect([...new RecordSetReader(asMessage(inputs))].map(plain)).toEqual(inputs.map(expected).map(plain))
       }),
@@ -123,10 +123,10 @@ describe('states of streams', () => {
     })
   }
 
-  test('are written as protobuf-es writes them, within the measured size, and are read back', () => {
+  test('are written as protobuf-es writes them, within the measured size, and are read back', async () => {
     const builder = new RecordSetBuilder()
     const lengthOf = ({ length }: Uint8Array) => (length < 128 ? [length] : [(length & 127) | 128, length >> 7])
-    fc.assert(
+    await fc.assert(
       fc.property(inStreams, pairs => {
         for (const [each, state] of pairs) builder.addToStream(each, state)
         const bound = builder.byteLength
@@ -170,8 +170,8 @@ describe('states of streams', () => {
 })
 
 describe('round trip', () => {
-  test('with both codecs', () => {
-    fc.assert(
+  test('with both codecs', async () => {
+    await fc.assert(
       fc.property(records, fc.constantFrom('none' as const, 'zstd' as const), (inputs, codec) => {
         const reader = new RecordSetReader(encodeRecordSet(inputs, { codec }).bytes)
         expect([...reader].map(plain)).toEqual(inputs.map(expected).map(plain))
@@ -179,9 +179,9 @@ describe('round trip', () => {
     )
   })
 
-  test('a builder can be reused, and its size limit holds', () => {
+  test('a builder can be reused, and its size limit holds', async () => {
     const builder = new RecordSetBuilder()
-    fc.assert(
+    await fc.assert(
       fc.property(records, inputs => {
         for (const input of inputs) expect(builder.add(input)).toBe(true)
         const bound = builder.byteLength
@@ -286,7 +286,7 @@ describe('corrupt bytes', () => {
     { value: 'two', contentType: 'a/b', createTime: 9, headers: [{ name: 'h', value: utf8.encode('v') }] },
   ]).bytes
 
-  test('every truncation and every flipped bit is read or refused, never read out of bounds', () => {
+  test('every truncation and every flipped bit is read or refused, never read out of bounds', async () => {
     const verdict = (set: Uint8Array): void => {
       try {
         for (const data of new RecordSetReader(set)) expect(data.value === null || data.value.length < 100).toBe(true)
@@ -302,7 +302,7 @@ describe('corrupt bytes', () => {
       flipped[bit >> 3]! ^= 1 << (bit & 7)
       verdict(flipped)
     }
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), verdict))
+    await fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), verdict))
   })
 
   const message = (fields: object): Uint8Array =>
@@ -352,9 +352,9 @@ test('reads keys and hashes without opening values', () => {
   expect(() => reader.value(0)).toThrow(expect.objectContaining({ code: 'CORRUPT_BATCH' }))
 })
 
-test('records of one set may have any times where that is allowed', () => {
+test('records of one set may have any times where that is allowed', async () => {
   const times = fc.array(fc.integer({ min: 0, max: 4e15 }), { minLength: 2, maxLength: 10 })
-  fc.assert(
+  await fc.assert(
     fc.property(times, all => {
       const list = all.map(createTime => ({ value: 'x', createTime }))
       const { bytes: set } = encodeRecordSet(list, { anyTimes: true })

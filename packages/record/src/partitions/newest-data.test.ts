@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { newestData, type OffsetQuestions } from './newest-data.ts'
 
@@ -32,7 +32,7 @@ test('finds the newest records that are no control records', async () => {
   const newestFirst = (records: readonly Stored[]) =>
     records.flatMap(({ timeMs, isControl }) => (isControl ? [] : [timeMs])).toSorted((a, b) => b - a)
   await fc.assert(
-    fc.asyncProperty(logs, fc.integer({ min: 1, max: 15 }), fc.nat(50_000), async (log, count, nowMs) => {
+    fc.property(logs, fc.integer({ min: 1, max: 15 }), fc.nat(50_000), async (log, count, nowMs) => {
       const offsets = await newestData(rangesOf(log), count, questionsTo(log, 3), nowMs)
       const chosen = log.flatMap((records, i) => records.slice(offsets[i]! - 10 * i))
       expect(newestFirst(chosen)).toEqual(newestFirst(log.flat()).slice(0, count))

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { newestRecords, type OffsetsAt } from './newest-records.ts'
 
@@ -22,7 +22,7 @@ test('finds the newest records of all partitions together', async () => {
     { minLength: 1, maxLength: 5 },
   )
   await fc.assert(
-    fc.asyncProperty(log, fc.integer({ min: 1, max: 30 }), fc.nat(50_000), async (partitions, count, nowMs) => {
+    fc.property(log, fc.integer({ min: 1, max: 30 }), fc.nat(50_000), async (partitions, count, nowMs) => {
       const sorted = partitions.map(times => times.toSorted((a, b) => a - b))
       const offsets = await newestRecords(rangesOf(sorted), count, offsetsIn(sorted), nowMs)
       const chosen = sorted.flatMap((times, i) => times.slice(offsets[i]! - 10 * i))

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { fmix32, keyHash, partitionOf } from './partitioner.ts'
 
@@ -35,8 +35,8 @@ describe('test vectors', () => {
   })
 })
 
-test('every hash has a valid partition', () => {
-  fc.assert(
+test('every hash has a valid partition', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 0xffff_ffff }), fc.integer({ min: 1, max: 1024 }), (hash, partitions) => {
       const partition = partitionOf(hash, partitions)
       expect(Number.isInteger(partition) && partition >= 0 && partition < partitions).toBe(true)

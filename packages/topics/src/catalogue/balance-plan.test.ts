@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { TopicInfo } from '../base/topic-config.ts'
 import { TOPIC_DEFAULTS } from '../base/topic-config.ts'
@@ -44,10 +44,10 @@ test('replicas of one rack are taken apart, and none come together', () => {
   for (const { nodes } of after) expect(new Set(nodes.map(rackOf)).size).toBe(2)
 })
 
-test('whatever is where: every node has about as much, and no node has a partition twice', () => {
+test('whatever is where: every node has about as much, and no node has a partition twice', async () => {
   const nodes = [1, 2, 3, 4, 5]
   const place = fc.uniqueArray(fc.constantFrom(...nodes), { minLength: 1, maxLength: 3 })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(place, { minLength: 1, maxLength: 40 }), places => {
       const topics = [topic(places)]
       const moved = new Map(movedGroups(topics, balancePlan(topics, nodes)).map(group => [group.group, group.nodes]))

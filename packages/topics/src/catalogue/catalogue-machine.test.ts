@@ -1,6 +1,6 @@
 /** The catalogue: what commands do, what is refused, and that every replica ends up with the same state. */
 import { FEATURE_LEVEL, type Frame, type FrameBody, FrameKind } from '@millrace/record'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { TopicConfig } from '../base/topic-config.ts'
 import { resolveConfig, TOPIC_DEFAULTS } from '../base/topic-config.ts'
@@ -282,7 +282,7 @@ test('restart from any checkpoint and replay gives the same state', async () => 
     fc.record({ type: fc.constantFrom('revokeAccount' as const, 'readmitAccount' as const), name }),
   )
   await fc.assert(
-    fc.asyncProperty(fc.array(command, { maxLength: 30 }), fc.nat(30), fc.nat(30), async (commands, one, two) => {
+    fc.property(fc.array(command, { maxLength: 30 }), fc.nat(30), fc.nat(30), async (commands, one, two) => {
       const source = await FakeGroup.create(0, log => newMachine(log.base, new MemoryStateStore()))
       const frames: Frame[] = commands.map(c => source.append(body(c)))
       const whole = source.machine as CatalogueMachine

@@ -1,5 +1,5 @@
 /** Producers retry while leaders change: every batch is stored once, in order, at the offset in its answer. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { idempotent, PartitionFixture } from '../testing/partition-fixture.ts'
 import type { Appended } from './partition.ts'
@@ -92,7 +92,7 @@ function elect({ group }: PartitionFixture): void {
 
 test('every acknowledged batch is stored exactly once, in order, at the offset in its answer', async () => {
   await fc.assert(
-    fc.asyncProperty(steps, async script => {
+    fc.property(steps, async script => {
       const at = await PartitionFixture.create()
       const ids = [new Uint8Array(16).fill(1), new Uint8Array(16).fill(2), kafkaProducerId(3)]
       const producers = ids.map(id => new ModelProducer(id))

@@ -3,7 +3,7 @@
  * Runs on a model of a group that accepts changes like raft-core.
  */
 import type { GroupConfiguration, MemberChange, ReplicaPlace } from '@millrace/raft-node'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { DesiredMembers } from '../catalogue/desired-members.ts'
 import { extended, replaced, withoutNodes } from '../catalogue/desired-members.ts'
@@ -239,12 +239,12 @@ describe('any sequence of desired members', () => {
     return targets
   }
 
-  test('leads to the last ones, even if leaders know only earlier ones', () => {
+  test('leads to the last ones, even if leaders know only earlier ones', async () => {
     const steps = fc.array(fc.record({ target: fc.nat(100), leader: fc.nat(100), caughtUp: fc.boolean() }), {
       maxLength: 60,
     })
     const limits = fc.constantFrom(Number.POSITIVE_INFINITY, 1, 3, 4)
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(change, { maxLength: 8 }), steps, limits, (changes, schedule, votersMax) => {
         const targets = targetsOf(changes)
         const last = targets.at(-1)!

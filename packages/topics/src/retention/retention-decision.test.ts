@@ -1,6 +1,6 @@
 /** How much of a log may be deleted, for any sizes and ages of its segments. */
 import type { SegmentExtent } from '@millrace/log-store'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { type LogCopies, logStartAfterRetention, type RetainedLog } from './retention-decision.ts'
 
@@ -77,7 +77,7 @@ test('entries of consumer groups do not count towards retentionBytes', () => {
   expect(logStartAfterRetention(log, { ...NONE, retentionBytes: 101 }, undefined)).toBe(10)
 })
 
-test('every log keeps unexpired records and at least retentionBytes', () => {
+test('every log keeps unexpired records and at least retentionBytes', async () => {
   const logs = fc.array(
     fc.record({ entries: fc.integer({ min: 1, max: 5 }), bytes: fc.integer({ min: 1, max: 50 }), ms: fc.nat(100) }),
     {
@@ -85,7 +85,7 @@ test('every log keeps unexpired records and at least retentionBytes', () => {
     },
   )
   const limits = fc.record({ retentionMs: fc.nat(300), retentionBytes: fc.nat(300) })
-  fc.assert(
+  await fc.assert(
     fc.property(logs, limits, fc.nat(2_000), fc.nat(60), (parts, config, wallMs, appliedIndex) => {
       let [index, offset, time] = [1, 0, 0]
       const all = parts.map(({ entries, bytes, ms }) => {

@@ -1,5 +1,5 @@
 /** The time of day that a node uses when clocks are changed or wrong. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { beforeEach, expect, test } from 'vitest'
 import { ClusterTime } from './cluster-time.ts'
 
@@ -94,14 +94,14 @@ test('nothing that waits comes early while two clocks disagree, also when one of
   expect(time.dueMs(false)).toBe(NOW_MS - DAY_MS + 1_000)
 })
 
-test('is in whole milliseconds, however the clocks are compared, set and suspended', () => {
+test('is in whole milliseconds, however the clocks are compared, set and suspended', async () => {
   const ms = fc.double({ min: -2 * DAY_MS, max: 2 * DAY_MS, noNaN: true })
   const step = fc.record({
     kind: fc.constantFrom('pass', 'set', 'suspend', 'compare'),
     ms,
     skewsMs: fc.array(ms, { maxLength: 4 }),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 20 }), steps => {
       for (const { kind, ms, skewsMs } of steps) {
         if (kind === 'pass') pass(Math.abs(ms))

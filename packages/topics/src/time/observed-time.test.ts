@@ -1,5 +1,5 @@
 /** However the clock is changed and the node restarted, records never look older than they are. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { ObservedTime } from './observed-time.ts'
 
@@ -13,8 +13,8 @@ const step = fc.record({
   back: fc.boolean(),
 })
 
-test('ages are never above the time that has really passed', () => {
-  fc.assert(
+test('ages are never above the time that has really passed', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), steps => {
       // The true time starts at 0, and the uptime at 0 with each restart.
       let [trueMs, uptimeMs, offMs] = [0, 0, 1_700_000_000_000]

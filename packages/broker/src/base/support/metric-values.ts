@@ -1,5 +1,5 @@
 /** Metrics without labels whose values are read for each page. */
-import { Counter, Gauge, type Registry } from 'prom-client'
+import { Counter, Gauge, type Registry } from '@prometheus-io/client'
 
 export function addGauge(registry: Registry, name: string, help: string, read: () => number): void {
   new Gauge({

@@ -4,7 +4,7 @@
  */
 import type { Topics } from '@millrace/topics'
 import type { RestoreRule } from '@millrace/topics/offline'
-import type { Registry } from 'prom-client'
+import type { Registry } from '@prometheus-io/client'
 import type { RequestLimits } from '../../core/calls/core-limits.ts'
 import type { AnyRow } from '../../core/calls/row.ts'
 import type { BrokerContext, FeatureStates } from '../../core/cluster/broker-context.ts'

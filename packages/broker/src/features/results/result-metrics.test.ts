@@ -1,4 +1,4 @@
-import { Registry } from 'prom-client'
+import { Registry } from '@prometheus-io/client'
 import { expect, test, vi } from 'vitest'
 import { JobNode } from '../../testing/job-node.ts'
 import { startMemoryNodes } from '../../testing/memory-nodes.ts'

@@ -1,7 +1,7 @@
 /** Metrics of scheduled records, for the partitions that this node leads, and of what partitions have forgotten. */
 
 import type { ScheduleProgress } from '@millrace/topics'
-import { Counter } from 'prom-client'
+import { Counter } from '@prometheus-io/client'
 import { addCounter, addGauge } from '../../base/support/metric-values.ts'
 import type { AddMetrics } from '../contract/broker-feature.ts'
 

@@ -2,7 +2,7 @@
 import { connect } from 'node:net'
 import { APIS, BatchError, encodeBatch, ProtocolError, readBody, readHead } from '@millrace/kafka'
 import { MillraceError } from '@millrace/record'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { startBroker } from '../../node/start-broker.ts'
 import { Effort } from './effort.ts'
@@ -21,8 +21,8 @@ const message = fc
     return Buffer.concat([head, bytes])
   })
 
-test('a request is read, or refused by name', () => {
-  fc.assert(
+test('a request is read, or refused by name', async () => {
+  await fc.assert(
     fc.property(fc.oneof(message, fc.uint8Array({ maxLength: 60 })), bytes => {
       try {
         const { head, reader } = readHead(bytes)
@@ -42,7 +42,7 @@ test('a batch is stored whole, or refused', async () => {
   const batch = encodeBatch(0, records)
   const damage = fc.record({ at: fc.nat(batch.length - 1), byte: fc.nat(255), cut: fc.nat(batch.length) })
   await fc.assert(
-    fc.asyncProperty(damage, async ({ at, byte, cut }) => {
+    fc.property(damage, async ({ at, byte, cut }) => {
       const bytes = Buffer.from(batch)
       bytes[at] = byte
       const store = async () =>

@@ -1,7 +1,7 @@
 /** A missing node or replica shows in the metrics of the others. */
 import type { GroupHandle } from '@millrace/raft-node'
 import type { Topics } from '@millrace/topics'
-import { Registry } from 'prom-client'
+import { Registry } from '@prometheus-io/client'
 import { beforeEach, expect, test } from 'vitest'
 import { seeReplicas } from '../../core/cluster/seen-replicas.ts'
 import { addPartitionMetrics } from './partition-metrics.ts'

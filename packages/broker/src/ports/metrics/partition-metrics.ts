@@ -2,7 +2,7 @@
  * Whether partitions and nodes are missing, as far as this node can tell. A partition without a leader has nobody who
  * would count it, so every node counts those that it knows of.
  */
-import type { Registry } from 'prom-client'
+import type { Registry } from '@prometheus-io/client'
 import { addGauge } from '../../base/support/metric-values.ts'
 import {
   countLeaderless,

@@ -1,5 +1,5 @@
 /** The metrics of OpenID providers, with a row for each. */
-import { Gauge, type Registry } from 'prom-client'
+import { Gauge, type Registry } from '@prometheus-io/client'
 import type { ProviderState, ProvidersView } from '../../access/openid/account.ts'
 
 type Label = 'issuer' | 'digest'

@@ -1,6 +1,6 @@
 /** Metrics of the replicas on this node. Every page looks at each of them once, which takes a while with thousands. */
 import type { GroupStatus } from '@millrace/raft-node'
-import type { Registry } from 'prom-client'
+import type { Registry } from '@prometheus-io/client'
 import { addGauge } from '../../base/support/metric-values.ts'
 import type { SeenReplica } from '../../core/cluster/seen-replicas.ts'
 

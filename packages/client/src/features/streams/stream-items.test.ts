@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { bytes, type Codec, text } from '../../base/codec.ts'
 import { json } from '../../base/json-codec.ts'
@@ -14,12 +14,12 @@ const chunk = (data: string | Uint8Array, offset: string, isPacked = false) => (
   isPacked,
 })
 
-test('a packed chunk becomes its messages, and a read goes on behind each of them', () => {
+test('a packed chunk becomes its messages, and a read goes on behind each of them', async () => {
   const messages = fc.array(fc.oneof(fc.jsonValue(), fc.constantFrom('\\', '",[', '\\"}')), {
     minLength: 1,
     maxLength: 12,
   })
-  fc.assert(
+  await fc.assert(
     fc.property(messages, fc.constantFrom(0, 1), (values, indent) => {
       const packed = chunk(JSON.stringify(values, null, indent), '02', true)
       const items = [...itemsFrom(json(), '01').of(packed)]
@@ -48,14 +48,14 @@ test('a codec gets packed messages as they were sent', () => {
   expect(items.map(({ value }) => value)).toEqual(['12345678901234567890', '{"a":1.0}'])
 })
 
-test('text that is cut anywhere comes whole, with offsets between characters', { tags: ['slow'] }, () => {
-  fc.assert(
-    fc.property(fc.string({ unit: 'binary' }), fc.infiniteStream(fc.integer({ min: 1, max: 5 })), (whole, sizes) => {
+test('text that is cut anywhere comes whole, with offsets between characters', { tags: ['slow'] }, async () => {
+  await fc.assert(
+    fc.property(fc.string({ unit: 'binary' }), fc.iterator(fc.integer({ min: 1, max: 5 })), (whole, sizes) => {
       const data = utf8.encode(whole)
       const items = itemsFrom(text)
       let seen = ''
       for (let at = 0; at < data.length; ) {
-        const part = data.subarray(at, at + sizes.next().value)
+        const part = data.subarray(at, at + sizes.next().value!)
         at += part.length
         for (const { value, offset } of items.of(chunk(part, String(at)))) {
           seen += value

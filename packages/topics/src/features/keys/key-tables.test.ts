@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { useSmallKeyTables } from '../../testing/small-keys.ts'
 import { DamagedTable } from './key-table.ts'
@@ -31,7 +31,7 @@ async function* once(bytes: Uint8Array) {
 test('tables answer as a list does, through any merges', async () => {
   useSmallKeyTables()
   const batch = fc.array(fc.constantFrom(...HASHES, undefined), { minLength: 1, maxLength: 130, size: 'max' })
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(batch, { maxLength: 6 }),
     fc.nat(300),
     fc.nat(500),

@@ -19,7 +19,7 @@ test.each([
 
 test('any array is cut into its items, and put together again', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.jsonValue()), fc.nat(2), async (items, indent) => {
+    fc.property(fc.array(fc.jsonValue()), fc.nat(2), async (items, indent) => {
       const array = jsonArray(jsonMessages(Buffer.from(JSON.stringify(items, null, indent))))
       expect(JSON.stringify(JSON.parse(Buffer.from(array).toString()))).toBe(JSON.stringify(items))
     }),

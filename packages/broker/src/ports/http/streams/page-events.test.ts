@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { StreamPage } from '../../../features/streams/streams.ts'
 import { parseEvents } from '../../../testing/http-streams.ts'
@@ -22,7 +22,7 @@ function textOf(sent: string): string {
 
 const PIECES = ['a', ' ', '\n', '\r', 'é', '€', '😀', '\ufeff', 'data: ', 'id:', ':']
 
-test('text arrives whole however it is cut, and each id is where the text so far ends', () => {
+test('text arrives whole however it is cut, and each id is where the text so far ends', async () => {
   const texts = fc.array(fc.constantFrom(...PIECES), { minLength: 1, size: 'medium' }).map(pieces => pieces.join(''))
   const pageSizes = fc.array(fc.array(fc.integer({ min: 1, max: 6 }), { minLength: 1, maxLength: 3 }), { minLength: 1 })
   const property = fc.property(texts, pageSizes, (text, sizes) => {
@@ -41,7 +41,7 @@ test('text arrives whole however it is cut, and each id is where the text so far
     }
     expect(textOf(sent)).toBe(expectedUpTo(bytes.length))
   })
-  fc.assert(property, { numRuns: 300 })
+  await fc.assert(property, { numRuns: 300 })
 })
 
 test('a reader is not up to date while a chunk waits for the rest of its character', () => {

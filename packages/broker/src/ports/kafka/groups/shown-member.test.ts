@@ -3,7 +3,7 @@
 import { APIS } from '@millrace/kafka'
 import { ConsoleService, GroupService } from '@millrace/proto'
 import { crc32, encodeRecordSet } from '@millrace/record'
-import { Registry } from 'prom-client'
+import { Registry } from '@prometheus-io/client'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { HeldBytes } from '../../../access/held-bytes.ts'
 import { addGroupMetrics } from '../../../features/groups/group-metrics.ts'

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { LowestFirst, type QueuedItem } from './lowest-first.ts'
 
@@ -6,8 +6,8 @@ const steps = fc.array(
   fc.record({ which: fc.nat(30), by: fc.nat(50), does: fc.constantFrom('add', 'add', 'raise', 'remove') }),
 )
 
-test('the first item is always the one with the lowest offset', () => {
-  fc.assert(
+test('the first item is always the one with the lowest offset', async () => {
+  await fc.assert(
     fc.property(steps, script => {
       const queue = new LowestFirst()
       const here: QueuedItem[] = []

@@ -1,9 +1,9 @@
 import { Fifo } from '@millrace/record'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
 import { PendingOffsets } from './pending-offsets.ts'
 
-test('the lowest offset comes first, whatever the order in which they came', () => {
+test('the lowest offset comes first, whatever the order in which they came', async () => {
   const property = fc.property(fc.uniqueArray(fc.nat(50)), fc.func(fc.boolean()), (offsets, takes) => {
     const pending = new PendingOffsets()
     const expected: number[] = []
@@ -17,7 +17,7 @@ test('the lowest offset comes first, whatever the order in which they came', () 
     while (expected.length > 0) expect(pending.shift()).toBe(expected.shift())
     expect([pending.length, pending.first, pending.shift()]).toEqual([0, undefined, undefined])
   })
-  fc.assert(property)
+  await fc.assert(property)
 })
 
 test('records that come back pass over none of the thousands behind them', () => {

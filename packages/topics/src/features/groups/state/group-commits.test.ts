@@ -1,6 +1,6 @@
 /** Positions that members of Kafka groups commit, alone and beside members of the SDK. */
 import { FEATURE_LEVEL } from '@millrace/record'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { GroupChange } from './consumer-change.ts'
 import { decodeConsumersEntry, encodeConsumersEntry } from './consumer-entry-codec.ts'
@@ -146,7 +146,7 @@ class BothKinds {
   }
 }
 
-test('whatever members of both kinds do, and in whatever order: no record is over that nobody has handled', () => {
+test('whatever members of both kinds do, and in whatever order: no record is over that nobody has handled', async () => {
   const count = fc.integer({ min: 1, max: 8 })
   const step: fc.Arbitrary<(members: BothKinds) => void> = fc.oneof(
     count.map(taken => (members: BothKinds) => members.take(taken)),
@@ -154,7 +154,7 @@ test('whatever members of both kinds do, and in whatever order: no record is ove
     count.map(read => (members: BothKinds) => members.read(read)),
     fc.constant((members: BothKinds) => members.replace()),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), steps => {
       state = ConsumerGroupState.startingAt(2)
       const members = new BothKinds()

@@ -1,9 +1,9 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { DueQueue } from './due-queue.ts'
 
-test('gives numbers by their time, and those of one time by number', () => {
-  fc.assert(
+test('gives numbers by their time, and those of one time by number', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.option(fc.integer({ min: 0, max: 20 }), { freq: 3 }), { maxLength: 300 }), steps => {
       const queue = new DueQueue()
       let model: { readonly dueMs: number; readonly number: number }[] = []

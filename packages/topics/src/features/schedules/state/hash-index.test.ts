@@ -1,12 +1,12 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { HashIndex } from './hash-index.ts'
 
 /** Few hashes with few starts, so that many of them meet. */
 const hash = fc.record({ start: fc.integer({ min: 0, max: 5 }), end: fc.integer({ min: 0, max: 9 }) })
 
-test('finds what was set last under a hash, until that is deleted', () => {
-  fc.assert(
+test('finds what was set last under a hash, until that is deleted', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.record({ hash, isDeleted: fc.boolean() }), { maxLength: 300 }), steps => {
       const hashes = new Map<number, Buffer>()
       const index = new HashIndex(number => hashes.get(number)!)
