@@ -17,23 +17,23 @@ import type { StateEntry } from '../checkpoints/state-store.ts'
 
 /** The records that precede the log of a compacted partition. */
 export interface KeptBackup {
-  /** @throws as {@link GroupBackup.frames} */
+  /** Streams the kept files. Throws the same errors as {@link GroupBackup.frames}. */
   content(): AsyncIterable<Uint8Array>
   /** Keeps compaction from trimming the log for a while. */
   renewLease(): void
 }
 
-/** A group up to one point. */
+/** The log and state of a Raft group up to the backup point. */
 export interface GroupBackup {
   readonly group: number
   /** The base of the log. The frames begin after it. */
   readonly base: BaseRecord
   /** Position of the last frame; the base when there is none. */
   readonly point: LogPosition
-  /** Checksum of the state at the point; equal on all replicas. */
+  /** Checksum of the state at the backup point; equal on all replicas. */
   readonly stateHash: number
   readonly kept: KeptBackup | undefined
-  /** The state at the point, in the form of a snapshot's content. */
+  /** The state at the backup point, encoded as snapshot content. */
   state(): AsyncIterable<Uint8Array>
   /**
    * All frames after the base up to the point, in order, in batches of at least one frame and about `bytesMax` bytes.
@@ -52,7 +52,9 @@ export interface BackedUpMachine {
 }
 
 /**
- * @throws MillraceError NO_LEADER, THROTTLED, PARTITION_HALTED, SHUTTING_DOWN, and those of {@link GroupBackup.frames}
+ * Starts a backup after a ReadIndex barrier.
+ * @throws MillraceError NO_LEADER, THROTTLED, PARTITION_HALTED, SHUTTING_DOWN, and the errors of
+ * {@link GroupBackup.frames}
  */
 export async function openGroupBackup(
   handle: GroupHandle,

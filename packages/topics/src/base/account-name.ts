@@ -8,32 +8,32 @@ import { MillraceError } from '@millrace/record'
 
 /** An account that is refused, whatever token it has. */
 export interface RevokedAccount {
-  /** `ISSUER#SUB` */
+  /** The account name, `ISSUER#SUB`. */
   readonly name: string
   /** Milliseconds since 1970. */
   readonly revokeTimeMs: number
 }
 
-/** Half of a surrogate pair has no UTF-8, so the catalogue would store another name. */
+/** Rejects lone surrogates: they have no UTF-8 encoding, so the catalogue would store a different name. */
 const SUBJECT = /^[^\p{Cc}\p{Cs}]{1,255}$/u
 const ISSUER = /^[^#\p{Cc}\p{Cs}]{1,255}$/u
 
-/** What {@link isSubject} requires, for messages. */
+/** The rule of {@link isSubject}, as error messages state it. */
 export const SUBJECT_RULE = '1 to 255 characters, and no control characters'
-/** What {@link isIssuer} requires, for messages. */
+/** The rule of {@link isIssuer}, as error messages state it. */
 export const ISSUER_RULE = '1 to 255 characters, and neither # nor control characters'
 
-/** Whether the value of the claim `sub` can be a part of a name. */
+/** Whether a token's `sub` claim is valid in an account name. */
 export function isSubject(value: unknown): value is string {
   return typeof value === 'string' && SUBJECT.test(value)
 }
 
-/** Whether an issuer can be a part of a name. */
+/** Whether an issuer is valid in an account name. */
 export function isIssuer(issuer: string): boolean {
   return ISSUER.test(issuer)
 }
 
-/** For parts that have passed {@link isIssuer} and {@link isSubject}. */
+/** The arguments must have passed {@link isIssuer} and {@link isSubject}. */
 export function accountName(issuer: string, subject: string): string {
   return `${issuer}#${subject}`
 }
@@ -43,7 +43,7 @@ export function isAccountName(name: string): boolean {
   return name.includes('#')
 }
 
-/** @throws MillraceError INVALID_ARGUMENT with the rule. It does not show the name, which may be a token by mistake */
+/** @throws MillraceError INVALID_ARGUMENT. The message omits the name, which may be a token passed by mistake */
 export function parseAccountName(name: string): { readonly issuer: string; readonly subject: string } {
   if (!isAccountName(name))
     throw invalid('must be ISSUER#SUB: the claims iss and sub of its tokens, with # between them')

@@ -1,8 +1,8 @@
 /**
- * The feature level of the cluster, as those need it who store something: encoders get it from here, and what they refuse
- * becomes an error that says what to do. The levels of fields stand in `proto/` alone.
+ * Supplies the cluster's feature level to encoders, and turns their refusals into errors with a remedy. The level that
+ * each field requires is declared only in `proto/`.
  *
- * The level is that of this node's replica of the catalogue. It may lag, and never is too high.
+ * The level comes from the local catalogue replica. It may lag, but is never too high.
  */
 import { AboveLevelError, type StoredPart, storedLevel, storedName } from '@millrace/proto'
 import { FEATURE_LEVEL, MillraceError } from '@millrace/record'
@@ -10,13 +10,13 @@ import { FEATURE_LEVEL, MillraceError } from '@millrace/record'
 /** The feature level that a node supports. */
 export interface NodeLevel {
   readonly node: number
-  /** 0: unknown, because this node has not heard from it since it started. */
+  /** 0 if the local node has not heard from that node since startup. */
   readonly known: number
-  /** Whether its configuration keeps the cluster at the current level. */
+  /** Whether the node's configuration pins the cluster to the current feature level. */
   readonly holds: boolean
 }
 
-/** What users call that which encoders refuse. */
+/** User-facing names of the stored fields that require a feature level. */
 const USER_NAMES: Readonly<Record<string, string>> = {
   'CatalogueCommand.alter_consumer_group': 'consumer groups',
   'CatalogueCommand.alter_topic': 'changes of topics',
@@ -68,8 +68,8 @@ export class ClusterLevel {
   readonly #nodes: () => readonly NodeLevel[]
 
   /**
-   * @param current default: the level of this version
-   * @param nodes of the cluster; asked only when something is refused
+   * @param current defaults to the feature level of this version
+   * @param nodes returns the levels of all nodes; called only to build an error
    */
   constructor(current: () => number = () => FEATURE_LEVEL, nodes: () => readonly NodeLevel[] = () => []) {
     this.#current = current
@@ -80,16 +80,16 @@ export class ClusterLevel {
     return this.#current()
   }
 
-  /** For what a leader leaves out, or does in another way, until every node can read it. */
+  /** Whether every node can read `part`. Until then a leader omits it or uses an older encoding. */
   allows(part: StoredPart): boolean {
     return storedLevel(part) <= this.current
   }
 
   /**
-   * Runs an encoder with the level.
+   * Runs an encoder at the current feature level.
    *
-   * @throws MillraceError, not stored, where it refuses: UNSUPPORTED, naming the nodes to upgrade; CHANGE_IN_PROGRESS where
-   *   the level is about to rise, as in a new cluster
+   * @throws MillraceError (not stored) if the level is too low: UNSUPPORTED, naming the nodes to upgrade;
+   * CHANGE_IN_PROGRESS if the level is about to rise, as in a new cluster
    */
   encode<T>(encoder: (level: number) => T): T {
     const { current } = this
@@ -101,24 +101,27 @@ export class ClusterLevel {
     }
   }
 
-  /** For what is encoded by hand, elsewhere or later. @returns the error of {@link encode}; undefined: it is allowed */
+  /**
+   * Checks the feature level for data that does not go through {@link encode}.
+   * @returns the error that `encode` would throw, or undefined if `part` is allowed
+   */
   refusal(part: StoredPart): MillraceError | undefined {
     const { current } = this
     const needed = storedLevel(part)
     return needed <= current ? undefined : tooEarly({ what: storedName(part), needed }, current, this.#nodes())
   }
 
-  /** @throws MillraceError as {@link refusal} returns it */
+  /** Throws the error of {@link refusal} if the feature level is too low for `part`. */
   assert(part: StoredPart): void {
     const refusal = this.refusal(part)
     if (refusal !== undefined) throw refusal
   }
 
   /**
-   * For a call that stores nothing new, and that every node has to know.
+   * Checks the feature level for an RPC that stores nothing new but that every node must support. Throws like
+   * {@link assert}.
    *
-   * @param what in the plural
-   * @throws MillraceError as {@link assert}
+   * @param what a plural noun for the error message
    */
   assertReached(needed: number, what: string): void {
     if (this.current < needed) throw tooEarly({ what, needed }, this.current, this.#nodes())

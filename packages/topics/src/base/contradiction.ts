@@ -1,12 +1,16 @@
 /**
- * An entry that contradicts what a partition knows beside its records. From {@link PARTS_LEVEL} on it ends only the part
- * that it contradicts, on every replica alike, and the leader says what holds.
+ * A contradiction is a committed entry that is inconsistent with a partition's state. From {@link PARTS_LEVEL} on it
+ * invalidates only the affected part of the state, identically on every replica, and the leader resynchronizes that
+ * part.
  */
 
-/** Replicas halt at such an entry until an entry of their log has named this feature level. */
+/** A contradicting entry halts the replicas, unless an earlier entry in their log has declared this feature level. */
 export const PARTS_LEVEL = 8
 
-/** `schedules`: the ids of records, and what waits. `results`: the outbox, and flows. */
+/**
+ * The parts of a partition's state. `schedules` has record ids and scheduled records; `results` has the outbox and
+ * flows.
+ */
 export const PARTITION_PARTS = [
   'producers',
   'groups',
@@ -20,7 +24,7 @@ export type PartitionPart = (typeof PARTITION_PARTS)[number]
 
 export interface Contradiction {
   readonly part: PartitionPart
-  /** Of the entry. */
+  /** Log index of the contradicting entry. */
   readonly index: number
   readonly reason: string
 }
@@ -36,7 +40,7 @@ const CONSEQUENCES: Readonly<Record<PartitionPart, string>> = {
   erasures: 'the replicas ignore this entry; erase the key again',
 }
 
-/** For operators. */
+/** Describes the contradiction and its consequences for operators. */
 export function describeContradiction({ part, index, reason }: Contradiction): string {
   return `entry ${index} contradicts what the partition knows (${reason}): ${CONSEQUENCES[part]}`
 }

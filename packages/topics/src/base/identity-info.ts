@@ -11,27 +11,27 @@ import {
 } from '@millrace/record'
 import { TOPIC_LIMITS } from './topic-limits.ts'
 
-/** What an identity can be allowed to do. `administer` includes all others. */
+/** The permissions that an identity can be granted. `administer` includes all others. */
 export type GrantedPermission = 'append' | 'read' | 'consume' | 'manage' | 'erase' | 'stream' | 'monitor' | 'administer'
 
 export interface GrantInfo {
   readonly permission: GrantedPermission
   /**
-   * The name of a topic, or the beginning of names, followed by `*`. '' for `monitor` and `administer`. For `consume`, `/`
-   * and the same for consumer groups may follow: `orders/billing`. For `stream`, `/` and the streams must follow: `*`
-   * for all, `user-7/*` for those below a prefix, or the name of one.
+   * A topic name, or a prefix followed by `*`. Empty for `monitor` and `administer`. For `consume`, `/` and a consumer
+   * group pattern may follow: `orders/billing`. For `stream`, `/` and a stream pattern must follow: `*`, a prefix such
+   * as `user-7/*`, or one name.
    */
   readonly topics: string
 }
 
 export interface IdentityInfo {
-  /** Never used again. */
+  /** Ids are never reused. */
   readonly id: number
   readonly name: string
   readonly grants: readonly GrantInfo[]
-  /** Counted by each node. 0: no limit. */
+  /** Each node enforces these limits separately. 0 means no limit. */
   readonly limits: {
-    /** Of records, appended and read. */
+    /** Counts the bytes of both appended and read records. */
     readonly bytesPerSecond: number
     readonly requestsPerSecond: number
     readonly connections: number
@@ -44,9 +44,9 @@ export interface IdentityInfo {
   readonly signerKey?: string
   /** Milliseconds since 1970. */
   readonly createTimeMs: number
-  /** Milliseconds since 1970, from which on it is refused. Absent: none. */
+  /** The identity is refused from this time on, in milliseconds since 1970. Absent if it never expires. */
   readonly expireTimeMs?: number
-  /** The last day on which a node accepted it, in days since 1970 (UTC). Absent: none is known. */
+  /** The last day on which a node accepted the identity, in days since 1970 (UTC). Absent if no use is known. */
   readonly lastUsedDay?: number
 }
 
@@ -56,24 +56,24 @@ export interface CreateIdentity {
   readonly identity: NewIdentity
   /** SHA-256 of the token, 32 bytes. Empty with `usesCertificate` or `signerKey`. */
   readonly tokenHash: Uint8Array
-  /** Only if there has never been an identity. */
+  /** Create the identity only if the cluster has never had one. */
   readonly onlyFirst: boolean
 }
 
-/** E-mail addresses and host names fit, which client certificates often have as their common name. */
+/** Allows e-mail addresses and host names, which client certificates often have as their common name. */
 const NAME = /^[a-zA-Z0-9][a-zA-Z0-9._@-]{0,127}$/
 const NAME_RULE = '1 to 128 of the characters a–z A–Z 0–9 . _ - @ and a letter or digit first'
 const SHOWN_MAX = 140
 const TOKEN_HASH_BYTES = 32
 const SIGNER_KEY_BYTES = 32
-/** The permissions that include streams. */
+/** The permissions that give access to streams, and so can be granted to a signer. */
 const FOR_SIGNERS: readonly GrantedPermission[] = ['stream', 'read', 'append']
 /** The latest time that `Date` can show. */
 const TIME_MS_MAX = 8_640_000_000_000_000
 
 /**
- * @param nowMs for its end, which must be in the future
- * @throws MillraceError INVALID_ARGUMENT naming the rule that is broken
+ * @param nowMs the expiry time must be later than this
+ * @throws MillraceError INVALID_ARGUMENT naming the violated rule
  */
 export function checkNewIdentity({ identity, tokenHash }: CreateIdentity, nowMs: number): void {
   const { name, grants, limits, usesCertificate, signerKey, expireTimeMs } = identity
@@ -94,7 +94,7 @@ export function checkNewIdentity({ identity, tokenHash }: CreateIdentity, nowMs:
     )
 }
 
-/** @throws MillraceError INVALID_ARGUMENT with the name and the rule */
+/** @throws MillraceError INVALID_ARGUMENT if the name is invalid */
 export function checkIdentityName(name: string): void {
   if (!NAME.test(name)) throw invalid(`identity name ${shown(name)}: must be ${NAME_RULE}`)
 }
@@ -122,8 +122,8 @@ function checkEnd(name: string, expireTimeMs: number, nowMs: number): void {
 }
 
 /**
- * @param where begins the message
- * @throws MillraceError INVALID_ARGUMENT naming the rule that is broken
+ * @param where prefix of the error message
+ * @throws MillraceError INVALID_ARGUMENT naming the violated rule
  */
 export function checkGrant(where: string, { permission, topics }: GrantInfo): void {
   if (permission === 'monitor' || permission === 'administer') {
@@ -150,7 +150,7 @@ function checkTopicGrant(where: string, { permission, topics }: GrantInfo): void
   }
 }
 
-/** A `*` stands only for whole parts of a name, since `user-7*` would also be for the streams of `user-70`. */
+/** A `*` matches only whole path segments, because `user-7*` would also grant the streams of `user-70`. */
 function checkStreamGrant(where: string, topics: string): void {
   const { topic, group: streams } = grantedNames(topics)
   const refused = (why: string, cause?: unknown): MillraceError =>
@@ -172,8 +172,8 @@ function checkPattern(pattern: string, validate: (name: string) => void): void {
 }
 
 /**
- * The parts of `orders/billing`. Names of topics have no slash. `group` is undefined for all groups; in a grant of `stream`
- * it has the streams.
+ * Splits a grant such as `orders/billing`; topic names contain no slash. `group` is undefined if all consumer groups
+ * are granted. In a `stream` grant it holds the stream pattern.
  */
 export function grantedNames(topics: string): { readonly topic: string; readonly group: string | undefined } {
   const slash = topics.indexOf('/')
@@ -181,7 +181,7 @@ export function grantedNames(topics: string): { readonly topic: string; readonly
   return { topic: topics.slice(0, slash), group: topics.slice(slash + 1) }
 }
 
-/** @param pattern a name, or the beginning of names, followed by `*` */
+/** @param pattern an exact name, or a prefix followed by `*` */
 export function matchesName(pattern: string, name: string): boolean {
   return pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : pattern === name
 }

@@ -24,12 +24,12 @@ export function wirePermission(permission: GrantedPermission): Permission {
   return PERMISSIONS[permission]
 }
 
-/** Undefined for a permission that cannot be granted: a call can only need it, or this version does not know it. */
+/** Undefined if the permission is unknown to this version, or is one that calls require but that cannot be granted. */
 export function grantedPermission(permission: Permission): GrantedPermission | undefined {
   return PERMISSION_NAMES.get(permission)
 }
 
-/** `createTimeMs` is left out of requests and commands: the time of the log entry counts. */
+/** Requests and commands omit `createTimeMs`: the timestamp of the log entry is used. */
 export function identityMessage(
   identity: NewIdentity & Partial<Pick<IdentityInfo, 'createTimeMs' | 'lastUsedDay'>>,
 ): Identity {
@@ -62,7 +62,7 @@ export function newIdentityOf({ name, grants, limits, usesCertificate, signerKey
     grants: grants.map(({ permission, topics }) => {
       const granted = grantedPermission(permission)
       if (granted === 'stream') return { permission: granted, topics }
-      // For all groups, which clusters of any level can store.
+      // A trailing `/*` means all consumer groups. Without it the grant can be stored at any feature level.
       if (granted !== undefined) return { permission: granted, topics: topics.replace(/\/\*$/, '') }
       const known = GRANTED_PERMISSIONS.join(', ')
       const what = PermissionSchema.value[permission]?.name ?? permission

@@ -1,26 +1,30 @@
 /**
- * The node's one account of the memory that features keep between calls, in all its replicas, followers included.
+ * Accounts for the memory that feature state occupies in all replicas of the node, followers included.
  *
- * Only a leader asks it, before it proposes. It is never asked in `apply` or at a start, so what was accepted is always loaded.
+ * Only a leader checks the account, before it proposes. `apply` and startup never check it, so accepted state always
+ * loads.
  *
- * A full account must not block the work that empties it:
- * - New things are refused at the limit ({@link MemoryAccount.take}).
- * - What open flows need in order to end may use a reserve above the limit.
- * - An early step of those flows can use up the reserve. Later steps then get an overdraft, a few flows at a time.
- * - Readers, members and their work go on, unless their kind has more than its share ({@link MemoryAccount.isOverShare}).
+ * A full account must not block the work that frees memory:
+ * - New state is refused at the limit ({@link MemoryAccount.take}).
+ * - State that open flows need in order to finish may use a reserve above the limit.
+ * - An early step of those flows can exhaust the reserve. Later steps then get an overdraft, a few flows at a time.
+ * - Readers and consumers continue unless their kind of state exceeds its share ({@link MemoryAccount.isOverShare}).
  *
- * The reserve and all shares together are less than the limit once more.
+ * With the reserve and all shares, usage stays below twice the limit.
  */
 import type { Clock } from '@millrace/raft-node'
 import { MillraceError } from '@millrace/record'
 import type { MemoryLevel, PeerMemory } from './peer-memory.ts'
 
-/** The sizes are summed at most this often, and only when somebody asks. */
+/** Memory usage is measured on demand, at most once per this interval. */
 const MEASURE_MS = 250
 const RESERVE_PER_LIMIT = 1 / 4
-/** Includes the reserve. */
+/** The overdraft as a fraction of the memory limit, including the reserve. */
 const OVERDRAFT_PER_LIMIT = 1 / 2
-/** The last request may end in the reserve. Otherwise a node would refuse just below its limit, and never report that it is full. */
+/**
+ * The last request may exceed the limit by this fraction. Otherwise a node would refuse just below its limit and never
+ * report that it is full.
+ */
 const EXCESS_PER_LIMIT = 1 / 16
 const SHARE_PER_LIMIT = 1 / 8
 const SETTING = 'limits.stateBytesMax'
@@ -39,7 +43,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
 
 export interface MemoryRequest {
   readonly bytes: number
-  /** For the message of a refusal, such as `new flows`. */
+  /** Names the request in the error message, such as `new flows`. */
   readonly what: string
   readonly code: 'SCHEDULE_FULL' | 'THROTTLED'
   readonly mayUseReserve?: boolean
@@ -47,7 +51,7 @@ export interface MemoryRequest {
   readonly mayOverdraw?: () => boolean
 }
 
-/** Must be called once, when the entry is applied or has failed. */
+/** Ends a memory reservation. Must be called once, when the entry is applied or has failed. */
 export type EndRequest = () => void
 
 export class MemoryAccount {
@@ -57,7 +61,7 @@ export class MemoryAccount {
   readonly #measures = new Map<string, () => number>()
   readonly #byKind = new Map<string, number>()
   #measuredMs = Number.NEGATIVE_INFINITY
-  /** The last sum, and the requests that have ended since. */
+  /** The last measured total, plus the reservations that have ended since. */
   #keptBytes = 0
   /** Bytes reserved for entries that are not applied yet, and so are not measured. */
   #pendingBytes = 0
@@ -97,10 +101,10 @@ export class MemoryAccount {
   }
 
   /**
-   * Accounts for something that is about to be proposed.
+   * Reserves memory for state that is about to be proposed.
    *
-   * @param nodes all nodes that will keep it
-   * @throws MillraceError with the code of the request, if this node or one of `nodes` has no memory for it
+   * @param nodes all nodes that will hold the state
+   * @throws MillraceError with the request's code if this node or one of `nodes` lacks the memory
    */
   take(request: MemoryRequest, nodes: readonly number[]): EndRequest {
     const { bytes } = request
@@ -114,17 +118,17 @@ export class MemoryAccount {
     }
   }
 
-  /** Whether the account is full, and this kind takes so much of it that it must not grow. */
+  /** Whether the memory account is full and this kind of state exceeds its share, so that it must not grow. */
   isOverShare(kind: string): boolean {
     return this.level !== 'free' && this.exceedsShare(kind)
   }
 
-  /** As {@link isOverShare}, but also while the account is not full. For data that may be dropped. */
+  /** Whether this kind of state exceeds its share, even if the account is not full. Used for evictable data. */
   exceedsShare(kind: string): boolean {
     return this.#usedBytes() > 0 && this.#byKind.get(kind)! > this.bytesMax * SHARE_PER_LIMIT
   }
 
-  /** Whether the account is full, and other kinds than this one have filled it. */
+  /** Whether the memory account is full because of other kinds of state. */
   isCrowdedOut(kind: string): boolean {
     return this.level !== 'free' && !this.isOverShare(kind)
   }
@@ -153,7 +157,9 @@ export class MemoryAccount {
     return undefined
   }
 
-  /** Peers report only their level, so this node's own account bounds the overdraft. It can do so only if it is full too. */
+  /**
+   * Peers report only how full they are, so the local account bounds the overdraft. That works only if it is full too.
+   */
   #allowsOverdraft({ bytes, mayOverdraw }: MemoryRequest): boolean {
     const fits = this.#usedBytes() + bytes <= this.bytesMax * (1 + OVERDRAFT_PER_LIMIT)
     return fits && this.level !== 'free' && mayOverdraw?.() === true

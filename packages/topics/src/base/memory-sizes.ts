@@ -4,22 +4,25 @@
  */
 export const MEMORY_SIZES = {
   scheduledRecord: 150,
-  /** In addition, for `until`, `times`, `overlap` or `atLatest`. */
+  /** Extra bytes of a scheduled record with `until`, `times`, `overlap` or `atLatest`. */
   scheduleRules: 35,
   recordId: 160,
   /** A flow that has jobs in a partition. */
   flowWithJobs: 850,
-  /** In addition, for each run of jobs that follow each other, and for each consumer group of the topic. */
+  /** Extra bytes of a flow per range of consecutive jobs, and per consumer group of the topic. */
   jobRange: 100,
   jobsOfGroup: 350,
-  /** In the home of a flow: the report of a partition, each consumer group in it, and each partition in its added jobs. */
+  /**
+   * Bytes in a flow's home partition: per reporting partition, per consumer group in its report, and per partition to
+   * which it added jobs.
+   */
   jobSource: 900,
   groupOfSource: 300,
   addedJobs: 200,
   waitingFlow: 750,
-  /** Without its encoded row. */
+  /** An ended flow, excluding its encoded row. */
   endedFlow: 100,
-  /** In each partition that refuses its jobs. */
+  /** A cancelled flow, in each partition that refuses its jobs. */
   cancelledFlow: 600,
   flowCondition: 200,
   /** The records of one job or call for one partition, in an outbox. */
@@ -29,15 +32,15 @@ export const MEMORY_SIZES = {
   call: 250,
   /** A consumer group, in each partition of its topic. */
   group: 2_000,
-  /** In addition, on the leader while it has members. */
+  /** Extra bytes on the leader while the consumer group has members. */
   activeGroup: 10_500,
-  /** For each partition that the member has joined. */
+  /** A consumer group member, in each partition that it has joined. */
   member: 1_050,
   handOut: 500,
   heldRecord: 100,
   /** A record that is parked or waits for another attempt. */
   listedRecord: 300,
-  /** A range of records that a group has cancelled, dropped or lost to retention. */
+  /** A range of records that a consumer group has cancelled, dropped or lost to retention. */
   outcomeRange: 60,
   stream: 800,
   lease: 400,

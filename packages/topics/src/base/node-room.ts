@@ -1,4 +1,4 @@
-/** How many rows of a kind a node may have in memory, in all its replicas. They are counted now and then. */
+/** Limits the in-memory rows of one kind across all replicas of a node. The rows are recounted periodically. */
 import type { Clock } from '@millrace/raft-node'
 
 export class NodeRoom {
@@ -9,7 +9,7 @@ export class NodeRoom {
   #countedMs = Number.NEGATIVE_INFINITY
   #count = 0
 
-  /** @param periodMs how long they are not counted again */
+  /** @param periodMs minimum interval between recounts */
   constructor(clock: Pick<Clock, 'monotonicMs'>, max: number, periodMs: number, counted: () => number) {
     this.#clock = clock
     this.#max = max
@@ -17,7 +17,10 @@ export class NodeRoom {
     this.#counted = counted
   }
 
-  /** @returns false: there is no room for so many more */
+  /**
+   * Reserves capacity for `rows` more rows.
+   * @returns false if that would exceed the limit
+   */
   take(rows: number): boolean {
     const nowMs = this.#clock.monotonicMs()
     if (nowMs - this.#countedMs > this.#periodMs) {

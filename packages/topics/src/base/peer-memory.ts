@@ -1,8 +1,9 @@
 /**
- * How full the memory accounts of other nodes are. A follower must apply whatever is committed, so its leaders refuse for it.
+ * Tracks how full the memory accounts of other nodes are. A follower must apply every committed entry, so leaders
+ * refuse requests on its behalf.
  *
- * A node is asked while its level is wanted, and until it is free again. One that does not answer counts as free: a node that is
- * down must not stop the others.
+ * A node is polled while callers need its level, and until it has free memory again. An unresponsive node counts as
+ * free, so that it cannot stop the others.
  */
 import type { Clock } from '@millrace/raft-node'
 
@@ -13,7 +14,7 @@ const ASK_MS = 500
 
 interface Peer {
   level: MemoryLevel
-  /** Whether the level was wanted since the last question. */
+  /** Whether a caller has read the peer's memory level since the last poll. */
   isWanted: boolean
   timer?: { cancel(): void }
 }
@@ -30,7 +31,7 @@ export class PeerMemory {
     this.#ask = ask
   }
 
-  /** The last answer of the node; `free` until there is one. */
+  /** The memory level that the node last reported; `free` before its first response. */
   levelOf(node: number): MemoryLevel {
     let peer = this.#peers.get(node)
     if (peer === undefined) {

@@ -1,16 +1,15 @@
-/** The errors that clients get when a group on this node does not accept a proposal. */
+/** The errors that clients get when a local Raft group does not accept a proposal. */
 import type { GroupHandle, ProposeResult } from '@millrace/raft-node'
 import { MillraceError } from '@millrace/record'
 import { haltOf } from './replica-halt.ts'
 
-/** The part of a group handle that the errors are made from. */
 export type Leadership = Pick<GroupHandle, 'leaderNode' | 'term' | 'status'>
 
 /**
  * The error for a replica that does not lead: NOT_LEADER with the leader's node, LEADER_STARTING or NO_LEADER;
- * PARTITION_HALTED where no replica can go on.
+ * PARTITION_HALTED if all replicas have halted.
  *
- * @param what name of the group in the message, such as `orders/3`
+ * @param what name of the Raft group in the message, such as `orders/3`
  */
 export function notLeading(group: Leadership, what: string, reason?: string): MillraceError {
   const halt = haltOf(group, what)

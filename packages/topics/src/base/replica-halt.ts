@@ -1,11 +1,11 @@
-/** What a replica that has halted tells its callers. Programs do not try again after PARTITION_HALTED. */
+/** The errors that a halted replica returns. Clients do not retry after PARTITION_HALTED. */
 import type { GroupHandle } from '@millrace/raft-node'
 import { MillraceError } from '@millrace/record'
 
 export interface ReplicaHalt {
-  /** PARTITION_HALTED once no other replica can go on either; until then NOT_LEADER or NO_LEADER. */
+  /** PARTITION_HALTED once no other replica can continue either; until then NOT_LEADER or NO_LEADER. */
   readonly refusal: MillraceError
-  /** Whether the records that are applied can be read. */
+  /** Whether the halted replica still serves reads of applied records. */
   readonly serves: boolean
 }
 

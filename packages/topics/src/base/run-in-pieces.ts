@@ -1,13 +1,16 @@
-/** Runs long work that is written as a generator: it yields wherever other tasks may get their turn, or a promise to wait for. */
+/**
+ * Runs long work that is written as a generator. The generator yields wherever it may be paused, or yields a promise to
+ * wait for.
+ */
 
-/** Returns a promise if other tasks get their turn first. It may throw or reject, which ends the work. */
+/** Returns a promise if the work should yield to the event loop first. Throwing or rejecting aborts the work. */
 export type GiveWay = () => Promise<void> | undefined
 
 type Work<T> = Generator<Promise<void> | undefined, T>
 
 /**
- * Passes on the result, or what was thrown, in the same tick as the last step. Without a pause that is before this function
- * returns, so appends keep their order.
+ * Calls `ended` or `failed` in the same tick as the last step. Work that never pauses completes synchronously, so
+ * appends keep their order.
  */
 export async function runInPieces<T>(
   steps: Work<T>,
@@ -27,7 +30,7 @@ export async function runInPieces<T>(
   ended(step.value)
 }
 
-/** As {@link runInPieces}, with the result as a promise. */
+/** The promise form of {@link runInPieces}. */
 export function resultInPieces<T>(steps: Work<T>, giveWay: GiveWay): Promise<T> {
   return new Promise((resolve, reject) => void runInPieces(steps, giveWay, resolve, reject))
 }

@@ -1,4 +1,4 @@
-/** A group that runs on this node, as `Topics.replicas` lists it. */
+/** A Raft group that runs on this node, as `Topics.replicas` lists it. */
 import type { GroupHandle } from '@millrace/raft-node'
 
 export interface StartedGroup {

@@ -24,21 +24,26 @@ export interface TopicConfig {
   readonly retentionMs: number
   /** 0: no limit. */
   readonly retentionBytes: number
-  /** Remove a record when every consumer group has done it, and not before. Then the two limits above are 0. */
+  /** Remove a record only once every consumer group has processed it. `retentionMs` and `retentionBytes` are then 0. */
   readonly untilConsumed?: boolean
-  /** Who has chosen `replication`. `default`: it grows with the cluster. Absent: unknown, the topic is older than this. */
+  /**
+   * Whether the user chose `replication`. A `default` value grows with the cluster. Absent if the topic predates this
+   * field.
+   */
   readonly replicationBy?: 'default' | 'choice'
-  /** Every replica keeps an index by key. Absent where it is off. Such a topic has never got more partitions. */
+  /**
+   * Whether every replica keeps an index by key; absent if not. Partitions have never been added to an indexed topic.
+   */
   readonly keys?: boolean
-  /** `compact`: the two limits do not count (see `retentionLimits`). Absent: `delete`. */
+  /** With `compact`, `retentionMs` and `retentionBytes` are ignored (see `retentionLimits`). Defaults to `delete`. */
   readonly cleanupPolicy?: 'compact' | 'compact,delete'
-  /** Compaction removes a record when its key has a newer one. Absent: `all`. */
+  /** Compaction removes a record when its key has a newer one. Defaults to `all`. */
   readonly keep?: 'latest'
-  /** Absent: a day. */
+  /** Defaults to one day. */
   readonly tombstoneRetentionMs?: number
-  /** Absent: 0. */
+  /** Defaults to 0. */
   readonly compactionLagMs?: number
-  /** Absent: a day. */
+  /** Defaults to one day. */
   readonly eraseWithinMs?: number
 }
 
@@ -50,11 +55,11 @@ export interface PartitionInfo {
 
 export interface TopicInfo {
   readonly name: string
-  /** Never reused. */
+  /** Topic ids are never reused. */
   readonly id: number
   readonly config: TopicConfig
   readonly partitions: readonly PartitionInfo[]
-  /** Where each restore or recovery ended the partitions, by partition. Absent if there was none. See `timelinesOf`. */
+  /** The end offsets of the partitions at each restore or recovery. Absent if there was none. See `timelinesOf`. */
   readonly timelines?: readonly TopicTimeline[]
 }
 
@@ -70,18 +75,18 @@ export interface TopicChanges extends Partial<Omit<TopicConfig, 'cleanupPolicy' 
   readonly cleanupPolicy?: NonNullable<TopicConfig['cleanupPolicy']> | 'delete'
 }
 
-/** `replication` at most: fewer where there are fewer nodes. */
+/** The default `replication` is capped at the number of nodes. */
 export const TOPIC_DEFAULTS: TopicConfig = withoutDefaults(defaultsOf(numbersOf(TOPIC_FIELDS)))
 
 /**
- * The whole configuration of a topic to be made on a cluster of `nodes` nodes.
+ * Validates a new topic's configuration and fills in the defaults for a cluster of `nodes` nodes.
  *
  * @throws MillraceError INVALID_NAME; INVALID_ARGUMENT naming the setting, its value and its range
  */
 export function resolveConfig({ name, config = {} }: CreateTopic, nodes: number): TopicConfig {
   validateTopicName(name)
   const replication = Math.min(TOPIC_DEFAULTS.replication, nodes)
-  // A policy decides itself whether the default limit counts.
+  // With a compacting cleanup policy, the policy decides whether the default retention applies.
   const keepsState = config.keep === 'latest' && (config.cleanupPolicy ?? 'delete') === 'delete'
   const limits = config.untilConsumed === true || keepsState ? { retentionMs: 0 } : {}
   const resolved = { ...TOPIC_DEFAULTS, replication, ...limits, ...definedOnly(config) }
@@ -92,7 +97,7 @@ export function resolveConfig({ name, config = {} }: CreateTopic, nodes: number)
   return stored
 }
 
-/** What is off is left out, so that a topic without these settings can be stored at every feature level. */
+/** Omits disabled settings, so that a topic without them can be stored at every feature level. */
 function withoutDefaults(config: Omit<TopicConfig, 'cleanupPolicy' | 'keep'> & TopicChanges): TopicConfig {
   const stored = { ...config }
   for (const [name, value] of Object.entries(config)) if (isOmitted(name, value)) Reflect.deleteProperty(stored, name)
@@ -103,16 +108,19 @@ function isOmitted(name: string, value: unknown): boolean {
   return value === undefined || Reflect.get(OMITTED_SETTINGS, name) === value
 }
 
-/** The changes for a command: without the end of a setting that the topic does not have, which needs no feature level. */
+/**
+ * The changes to store in a command. Clearing a setting that the topic lacks is omitted, so that it needs no feature
+ * level.
+ */
 export function storedChanges(config: TopicConfig, changes: TopicChanges): TopicChanges {
-  // As in Kafka, the end of a policy with `compact` ends compaction.
+  // Switching the cleanup policy to `delete` turns compaction off, as in Kafka.
   const endsPolicy = changes.cleanupPolicy === 'delete' && config.cleanupPolicy !== undefined
   const all = Object.entries({ ...(endsPolicy && { keep: 'all' }), ...definedOnly(changes) })
   return Object.fromEntries(all.filter(([name, value]) => name in config || !isOmitted(name, value)))
 }
 
 /**
- * @param nodes that may get replicas
+ * @param nodes number of nodes eligible for replicas
  * @throws MillraceError INVALID_ARGUMENT naming the setting, its value and its range
  */
 export function checkChanges({ name, config }: TopicInfo, changes: TopicChanges, nodes: number): void {
@@ -165,10 +173,10 @@ function consumedAndCompact(cleanupPolicy: string): string {
 }
 
 /**
- * Why a topic cannot go from one configuration to another; undefined if it can. Part of the replicated state, like
- * {@link changedConfig}, so of two changes that exclude each other the later one is refused.
+ * Returns the reason why a configuration change is invalid, or undefined. Runs in `apply`, like {@link changedConfig},
+ * so the later of two conflicting changes is refused.
  *
- * @param hasGrown whether the topic has ever got more partitions
+ * @param hasGrown whether partitions were ever added to the topic
  */
 export function changeRefusal({ name, config }: TopicInfo, next: TopicConfig, hasGrown: boolean): string | undefined {
   if (next.partitions < config.partitions) return fewerPartitions(name, config)
@@ -182,7 +190,7 @@ export function changeRefusal({ name, config }: TopicInfo, next: TopicConfig, ha
   return `topic ${name} cannot have both keys and more than its ${config.partitions} partitions: more would move its keys; ${advice}`
 }
 
-/** Part of the replicated state: returning anything else for the same arguments needs a new command. */
+/** Applies changes to a topic configuration. Runs in `apply`, so changing its behaviour requires a new command. */
 export function changedConfig(config: TopicConfig, changes: TopicChanges): TopicConfig {
   const { retentionMs, retentionBytes, replication, untilConsumed } = changes
   const chosen = replication !== undefined && { replicationBy: 'choice' as const }
@@ -193,18 +201,18 @@ export function changedConfig(config: TopicConfig, changes: TopicChanges): Topic
   return limited
 }
 
-/** A topic whose replication nobody has chosen has the default as soon as there are enough nodes. Replicated, too. */
+/** Raises a default replication factor as nodes join the cluster. Runs in `apply`, so its behaviour must not change. */
 export function grownReplication(config: TopicConfig, nodes: number): TopicConfig {
   const replication = Math.min(TOPIC_DEFAULTS.replication, nodes)
   return config.replicationBy === 'default' && config.replication < replication ? { ...config, replication } : config
 }
 
-/** Whether users see the same settings. */
+/** Whether two configurations have the same user-visible settings. */
 export function sameConfig(a: TopicConfig, b: TopicConfig): boolean {
   return isDeepStrictEqual(topicSettings(a), topicSettings(b))
 }
 
-/** The settings as messages name them. */
+/** Formats the settings for error messages. */
 export function configText(config: TopicConfig): string {
   const { partitions, ...others } = topicSettings(config)
   return [`${partitions} partitions`, ...Object.entries(others).map(([name, value]) => `${name} ${value}`)].join(', ')

@@ -8,7 +8,7 @@ export const TOPIC_LIMITS = {
   /** Accepted batches of one partition that are not committed yet. Above it appends are THROTTLED. */
   pendingBatchesMax: 16_384,
   /**
-   * Answers that wait for one batch in flight: retries of it, and refusals caused by it. Above it appends are
+   * Responses that may wait for one in-flight batch: its retries, and refusals that depend on it. Further appends are
    * THROTTLED.
    */
   attachedAnswersMax: 64,
@@ -20,13 +20,16 @@ export const TOPIC_LIMITS = {
   topicsMax: 10_000,
   /** Partitions of all topics of a cluster together. Replicated. */
   partitionsMax: 100_000,
-  /** Replicated. */
+  /** Replicated: a change needs a new state format. */
   consumerGroupsPerTopicMax: 1_000,
-  /** At that limit, a group that only Kafka clients have used is deleted for a new one after so long (7 days) without use. Replicated. */
+  /**
+   * At `consumerGroupsPerTopicMax`, a Kafka-only consumer group that was unused for this long (7 days) is evicted for a
+   * new one. Replicated.
+   */
   kafkaGroupUnusedMs: 604_800_000,
-  /** The catalogue records the use of such a group at most this often. Replicated. */
+  /** The catalogue records the use of a Kafka-only consumer group at most this often. Replicated. */
   kafkaUsePrecisionMs: 3_600_000,
-  /** Replicated. */
+  /** Identities per cluster. Replicated. */
   identitiesMax: 10_000,
   grantsPerIdentityMax: 1_000,
   /** Accounts of OpenID providers that are revoked at the same time. Replicated. */
@@ -43,22 +46,22 @@ export const TOPIC_LIMITS = {
   /** Leaderships that one node hands over at the same time. */
   leaderMovesMax: 2,
   /**
-   * The same while the node refuses appends for lack of space: its partitions accept nothing until another node leads
-   * them.
+   * Concurrent leadership transfers while the node's disk is full: its partitions accept no appends until another node
+   * leads them.
    */
   leaderMovesWithoutSpaceMax: 64,
-  /** Groups whose membership one node changes at the same time, as their leader. */
+  /** Raft groups whose membership one node changes concurrently as their leader. */
   memberChangesMax: 4,
   /** Logs that one node trims at the same time. */
   logTrimsMax: 1,
   /**
-   * A node's time of day may drift this far from its monotonic clock, and from the clocks of other nodes, without being
-   * doubted.
+   * A node's wall clock is trusted while it is within this distance of its monotonic clock and of the other nodes'
+   * clocks.
    */
   clockSkewMaxMs: 5_000,
-  /** So long after a topic has got more partitions, every program appends to them. */
+  /** Time after adding partitions by which every producer is assumed to know about them. */
   newPartitionsKnownMs: 120_000,
-  /** Waiting records of a node, in all its replicas. */
+  /** Scheduled records per node, across all its replicas. */
   scheduledRecordsMax: 1_500_000,
   /** Segments are kept open at least this long, however short `retentionMs` is. */
   segmentAgeMinMs: 10_000,

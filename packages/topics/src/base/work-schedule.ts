@@ -1,8 +1,7 @@
-/** When a consumer host works: before the node's next turn if something has happened, and else after a while. */
+/** Schedules a host's work: before the node's next turn after an event, and otherwise on a timer. */
 import type { Clock } from '@millrace/raft-node'
 import { queueMicrotask } from '@millrace/record/real-timers'
 
-/** The shortest wait. */
 const REST_MIN_MS = 5
 
 export class WorkSchedule {
@@ -16,7 +15,7 @@ export class WorkSchedule {
     this.#work = work
   }
 
-  /** Entries of everything that happens in the same moment share the node's next turn. */
+  /** Runs the work in a microtask, so that the entries for simultaneous events share the node's next turn. */
   soon(): void {
     if (this.#isDue) return
     this.#isDue = true
@@ -26,13 +25,13 @@ export class WorkSchedule {
     })
   }
 
-  /** Replaces the call that an earlier one asked for. */
+  /** Sets the timer, replacing any earlier one. */
   after(ms: number, run: () => void): void {
     this.cancel()
     this.#timer = this.#clock.setTimer(Math.max(ms, REST_MIN_MS), run)
   }
 
-  /** Only of what was to come after a while. */
+  /** Cancels the timer. Work requested with {@link soon} still runs. */
   cancel(): void {
     this.#timer?.cancel()
     this.#timer = undefined

@@ -1,6 +1,5 @@
 /**
- * Which replicas have to move so that every node has about the same number of them, and of preferred leaders. Moves as
- * few as that takes. Pure.
+ * Plans the fewest replica moves that give every node about the same number of replicas and preferred leaders. Pure.
  */
 import type { TopicInfo } from '../base/topic-config.ts'
 import type { MovedGroup } from './catalogue-command.ts'
@@ -31,8 +30,8 @@ interface Load {
 type RackOf = (node: number) => string | undefined
 
 /**
- * @param nodes that may have replicas
- * @param rackOf no move puts two replicas of a partition into one rack, and those that are there are taken apart
+ * @param nodes the nodes eligible for replicas
+ * @param rackOf no move puts two replicas of a partition into one rack, and replicas that share a rack are separated
  */
 export function balancePlan(
   topics: Iterable<TopicInfo>,
@@ -84,7 +83,7 @@ function moved(placed: Placed, from: Load, to: Load): ReplicaMove {
   return { topic, partition, group, from: from.node, to: to.node }
 }
 
-/** Takes from the fullest node for the emptiest one, or for the next one that can have something of it. */
+/** Moves a replica from the most loaded node to the least loaded node that can accept one. */
 function nextMove(sorted: readonly Load[], rackOf: RackOf): ReplicaMove | undefined {
   for (const from of sorted.toReversed()) {
     for (const to of sorted) {
@@ -107,7 +106,7 @@ function choose(from: Load, to: Load, rackOf: RackOf): Placed | undefined {
   return other
 }
 
-/** Where the replicas of each group are after the moves. */
+/** The nodes of each affected Raft group after the moves. */
 export function movedGroups(topics: Iterable<TopicInfo>, moves: readonly ReplicaMove[]): readonly MovedGroup[] {
   const wanted = new Map<number, number[]>()
   const moving = new Set(moves.map(({ group }) => group))

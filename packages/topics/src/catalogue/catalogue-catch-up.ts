@@ -5,14 +5,13 @@
 import type { Clock, NodeEvent } from '@millrace/raft-node'
 
 const RETRY_MS = 50
-/** Longer than an election. */
+/** Delay before a warning; longer than an election takes. */
 const WARN_AFTER_MS = 10_000
 
 export class CatalogueCatchUp {
   readonly #clock: Pick<Clock, 'setTimer' | 'monotonicMs'>
   readonly #waitCatalogue: () => Promise<void>
   readonly #log: (event: NodeEvent) => void
-  /** In the order of their calls. */
   readonly #waiters: (() => void)[] = []
   #isRunning = false
   #isStopped = false
@@ -35,7 +34,7 @@ export class CatalogueCatchUp {
     if (!this.#isRunning) void this.#run()
   }
 
-  /** Waiters are not called any more. */
+  /** Stops retrying. Pending waiters are never called. */
   stop(): void {
     this.#isStopped = true
     this.#timer?.cancel()

@@ -4,11 +4,10 @@ import type { BootstrapOptions, GroupConfiguration, RaftNode, ReplicaPlace } fro
 import { CATALOGUE_GROUP } from './catalogue-machine.ts'
 
 /**
- * Creates this node's replica of the catalogue as soon as all founding nodes are connected and do the same; see
- * `RaftNode.bootstrap`. Replica ids follow the order of the node ids.
+ * Creates this node's replica of the catalogue as soon as all founding nodes are connected and do the same. Replica ids
+ * follow the order of the node ids. See `RaftNode.bootstrap`, also for errors.
  *
  * @param nodes ids of all founding nodes, in any order
- * @throws as `RaftNode.bootstrap`
  */
 export function foundCatalogue(
   node: Pick<RaftNode, 'bootstrap'>,

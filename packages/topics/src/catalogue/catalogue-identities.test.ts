@@ -214,7 +214,7 @@ test('the last day of use is kept, and the first that was noted', async () => {
   const since = group.now
   expect(identities.usesSinceMs).toBe(since)
   note(20_002, [1])
-  // Of a node whose clock is behind, and of an identity that was revoked meanwhile.
+  // A report from a node whose clock is behind, which includes an identity that was revoked meanwhile.
   note(20_001, [1, 2, 7])
   expect(identities.withTokenHash(HASH)).toMatchObject({ lastUsedDay: 20_002, expireTimeMs: 1_790_000_000_000 })
   expect(identities.named('b')).toMatchObject({ lastUsedDay: 20_001 })

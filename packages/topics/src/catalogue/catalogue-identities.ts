@@ -17,7 +17,7 @@ export interface CatalogueIdentityEntry {
 }
 
 export interface CatalogueRevocationEntry {
-  /** Never used again. */
+  /** Ids are never reused. */
   readonly id: number
   readonly account: RevokedAccount
 }
@@ -25,7 +25,7 @@ export interface CatalogueRevocationEntry {
 export interface IdentitiesContents {
   readonly identities: readonly CatalogueIdentityEntry[]
   readonly nextIdentity: number
-  /** From when on uses are noted, in milliseconds since 1970. Absent: they are not. */
+  /** When the tracking of identity use began, in milliseconds since 1970. Absent until then. */
   readonly usesSinceMs?: number | undefined
   readonly revocations: readonly CatalogueRevocationEntry[]
   readonly nextRevocation: number
@@ -165,7 +165,7 @@ export class CatalogueIdentities {
     return { type: 'deleted' }
   }
 
-  /** Those of the identities that exist, and of which no use is known on this day or later. */
+  /** Filters `ids` to the existing identities with no recorded use on or after `day`. */
   unusedOn(day: number, ids: readonly number[]): readonly number[] {
     return ids.filter(id => {
       const entry = this.#byId.get(id)

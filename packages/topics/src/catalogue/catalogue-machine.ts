@@ -21,7 +21,7 @@ export interface CatalogueMachineOptions {
   readonly stored?: StoredState | undefined
   /** Where the log begins. Earlier state must be in `stored`. */
   readonly base: { readonly index: number }
-  /** Snapshots of the group. Absent: none are taken, and other replicas can only get the state from the log. */
+  /** Without a snapshot store, other replicas can get the state only from the log. */
   readonly snapshotStore?: SnapshotStore
   /**
    * Called after a batch of entries was applied, and after a snapshot has replaced the state. Runs within the node's
@@ -31,7 +31,7 @@ export interface CatalogueMachineOptions {
   readonly onLeadership: (leading: boolean) => void
 }
 
-/** Its snapshots are of the applied index, and the log is trimmed up to them. */
+/** The catalogue takes snapshots at the applied index and trims its log up to them. */
 export class CatalogueMachine extends CheckpointedMachine {
   readonly #options: CatalogueMachineOptions
   /** Entries that have changed since the last checkpoint, by checkpoint key. */
@@ -45,7 +45,7 @@ export class CatalogueMachine extends CheckpointedMachine {
     this.#state = this.#stateOf(options.stored)
   }
 
-  /** A different object after a snapshot has replaced the state. */
+  /** Installing a snapshot replaces the returned object. */
   get state(): CatalogueState {
     return this.#state
   }

@@ -14,18 +14,23 @@ export interface CatalogueMember {
   readonly node: number
   /** Id of the data folder that owns the node's replica ids; '' for a folder from the founding of the cluster. */
   readonly folder: string
-  /** Whether another folder may take the place of this one. */
+  /** Whether a new data folder may join as this node. */
   readonly admits: boolean
   readonly removed: boolean
-  /** Whether it leads nothing and gets no new replicas, because of maintenance. */
+  /** Whether the node is drained for maintenance: it gets no leaderships and no new replicas. */
   readonly drained: boolean
-  /** The first group that was created after the folder joined; absent for others, and below feature level 3. */
+  /**
+   * The first Raft group created after the data folder joined. Absent for founding folders, and below feature level 3.
+   */
   readonly firstGroup?: number
 }
 
 export interface MembersContents {
   readonly members: readonly CatalogueMember[]
-  /** Desired members of group 0. Undefined: those that it was founded with, which the catalogue does not know. */
+  /**
+   * Desired members of Raft group 0. Undefined while they are the founding members, which the catalogue does not
+   * record.
+   */
   readonly catalogue: DesiredMembers | undefined
 }
 
@@ -61,7 +66,7 @@ export class CatalogueMembers {
     this.#change(node, { admits: true })
   }
 
-  /** The node has the data folder `folder` from now on, and a new replica of the catalogue. */
+  /** Assigns the data folder to the node, and gives the node a new catalogue replica. */
   claim(node: number, folder: string, firstGroup: number | undefined): void {
     const joined = { node, folder, admits: false, removed: false, drained: false }
     this.#set({ ...joined, ...(firstGroup !== undefined && { firstGroup }) })
@@ -79,7 +84,7 @@ export class CatalogueMembers {
     this.#change(node, { removed: false, drained })
   }
 
-  /** The nodes are permanently lost. */
+  /** Removes nodes that are permanently lost. */
   forget(nodes: ReadonlySet<number>): void {
     for (const node of nodes) if (this.#members.delete(node)) this.#onChange({ type: 'member', node })
     this.#removeReplicasOn(nodes)

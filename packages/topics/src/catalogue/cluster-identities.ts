@@ -21,50 +21,57 @@ export interface Identities {
    *   the nodes to upgrade; LEADERSHIP_LOST
    */
   create(request: CreateIdentity): Promise<IdentityInfo>
-  /** @throws MillraceError INVALID_ARGUMENT when there is none with this name; UNSUPPORTED, LEADERSHIP_LOST */
+  /** @throws MillraceError INVALID_ARGUMENT if no identity has this name; UNSUPPORTED, LEADERSHIP_LOST */
   revoke(name: string): Promise<void>
   /**
-   * Locks an account out until it is readmitted. Repeating it changes nothing.
+   * Locks an account out until it is readmitted. Idempotent.
    *
    * @param name `ISSUER#SUB`
-   * @throws MillraceError INVALID_ARGUMENT naming the rule or the limit; as `assertAccountsSupported`; LEADERSHIP_LOST
+   * @throws MillraceError INVALID_ARGUMENT naming the rule or the limit; UNSUPPORTED, CHANGE_IN_PROGRESS,
+   * LEADERSHIP_LOST
    */
   revokeAccount(name: string): Promise<void>
-  /** @throws MillraceError INVALID_ARGUMENT when it is not revoked; as `assertAccountsSupported`; LEADERSHIP_LOST */
+  /**
+   * @throws MillraceError INVALID_ARGUMENT if the account is not revoked; UNSUPPORTED, CHANGE_IN_PROGRESS,
+   * LEADERSHIP_LOST
+   */
   readmitAccount(name: string): Promise<void>
   /** @throws MillraceError UNSUPPORTED, CHANGE_IN_PROGRESS while the cluster cannot store which accounts are revoked */
   assertAccountsSupported(): void
-  /** @throws MillraceError UNSUPPORTED, CHANGE_IN_PROGRESS while the cluster cannot store all that the identity has */
+  /**
+   * @throws MillraceError UNSUPPORTED, CHANGE_IN_PROGRESS while the feature level is too low for a field of the
+   * identity
+   */
   assertSupported(identity: NewIdentity): void
-  /** @throws MillraceError UNSUPPORTED, CHANGE_IN_PROGRESS while the cluster cannot store when identities are used */
+  /** @throws MillraceError UNSUPPORTED, CHANGE_IN_PROGRESS while the feature level is too low to record identity use */
   assertUsesSupported(): void
   /**
-   * Keeps that identities were used on a day, unless that is known.
+   * Records that the identities were used on `day`, unless that is already recorded.
    *
    * @param day days since 1970 (UTC)
-   * @throws MillraceError as `assertUsesSupported`; LEADERSHIP_LOST
+   * @throws MillraceError UNSUPPORTED, CHANGE_IN_PROGRESS, LEADERSHIP_LOST
    */
   noteUses(day: number, ids: readonly number[]): Promise<void>
-  /** From when on uses are known, in milliseconds since 1970; undefined: they are not noted yet. */
+  /** When the tracking of identity use began, in milliseconds since 1970. Undefined until then. */
   usesSinceMs(): number | undefined
   /** @param hashHex SHA-256 of the token, in lower-case hexadecimal digits */
   withToken(hashHex: string): IdentityInfo | undefined
   /**
    * @param name common name of a verified client certificate
-   * @returns undefined also for an identity that uses a token
+   * @returns undefined unless the identity exists and uses a certificate
    */
   withCertificate(name: string): IdentityInfo | undefined
   named(name: string): IdentityInfo | undefined
   isEmpty(): boolean
   /** Sorted by name. */
   list(): readonly IdentityInfo[]
-  /** Undefined unless the account is revoked. One look-up in a map, since it is asked for every message. */
+  /** Undefined unless the account is revoked. Called for every message, so it is a single map lookup. */
   revokedAccount(name: string): RevokedAccount | undefined
   /** Sorted by name. */
   revokedAccounts(): readonly RevokedAccount[]
 }
 
-/** @param nowMs wall clock, for the end of new identities */
+/** @param nowMs wall clock, used to validate the expiry time of new identities */
 export function clusterIdentities(
   machine: Pick<CatalogueMachine, 'state'>,
   proposals: CatalogueProposals,

@@ -17,7 +17,7 @@ import type { FeatureLevels } from './feature-levels.ts'
 
 /** A node that joins the cluster, possibly again with a new data folder. */
 export interface JoiningNode extends NodeInfo {
-  /** Random id of its data folder, the same in every attempt. */
+  /** Random id of the node's data folder, the same in every attempt to join. */
   readonly folder: string
 }
 
@@ -26,7 +26,7 @@ export interface MemberNode {
   /** Whether a new data folder may join as this node. */
   readonly admits: boolean
   readonly removed: boolean
-  /** Whether it leads nothing and gets no new replicas, because of maintenance. */
+  /** Whether the node is drained for maintenance: it gets no leaderships and no new replicas. */
   readonly drained: boolean
   readonly rack?: string
 }
@@ -63,15 +63,15 @@ export interface ClusterMembers {
    */
   remove(node: number): Promise<void>
   /**
-   * Before maintenance: the node leads nothing any more and gets no new replicas, and those that it has go to other nodes
-   * where there is one for them. `undo`: it takes part again.
+   * Drains a node for maintenance: it gets no leaderships and no new replicas, and its replicas move to other nodes
+   * where possible. `undo` ends the drain.
    *
-   * @throws MillraceError INVALID_ARGUMENT when a partition would take no records without the node, or no other node may
-   *   lead; UNSUPPORTED
+   * @throws MillraceError INVALID_ARGUMENT if a partition could accept no appends without the node, or no other node
+   * may lead; UNSUPPORTED
    */
   drain(node: number, undo: boolean): Promise<void>
   /**
-   * Gives the node another address, which counts from now on instead of those in configurations, or another rack.
+   * Changes the node's rack or addresses. The addresses then override those in configuration files.
    *
    * @throws MillraceError INVALID_ARGUMENT, UNSUPPORTED
    */
@@ -79,24 +79,24 @@ export interface ClusterMembers {
   /**
    * Spreads the replicas evenly over the nodes.
    *
-   * @returns what moves, or would move
+   * @returns the planned moves
    * @throws MillraceError UNSUPPORTED
    */
   balance(dryRun: boolean): Promise<readonly ReplicaMove[]>
   /** The feature level that each node supports, as far as this node has heard from it. */
   featureLevels(): readonly NodeLevel[]
   /**
-   * Raises the cluster's feature level to the highest that all nodes support, even if a node's configuration holds it.
+   * Raises the cluster's feature level to the highest that all nodes support, even if a node's configuration pins it.
    *
    * @throws MillraceError CHANGE_IN_PROGRESS naming the nodes that do not support the highest level
    */
   raiseFeatureLevel(): Promise<void>
-  /** As this node's catalogue has it. */
+  /** The nodes according to the local catalogue replica. */
   nodes(): readonly MemberNode[]
   groups(): readonly MemberGroup[]
 }
 
-/** Moves of more groups are several commands. */
+/** A rebalance of more Raft groups is split into several commands. */
 const GROUPS_PER_COMMAND = 1_000
 
 export function clusterMembers(
@@ -111,7 +111,7 @@ export function clusterMembers(
     const moves = balancePlan(topics, state.nodesFor(1), node => state.rackOf(node))
     if (dryRun) return moves
     const groups = movedGroups(topics, moves)
-    // All at once: a change that came between two of them would be undone by the later one.
+    // Propose all commands in one tick: a change that landed between two of them would be undone by the later one.
     const proposed: Promise<unknown>[] = []
     for (let at = 0; at < groups.length; at += GROUPS_PER_COMMAND)
       proposed.push(proposals.propose({ type: 'moveReplicas', groups: groups.slice(at, at + GROUPS_PER_COMMAND) }))

@@ -30,7 +30,10 @@ export function extended({ replicas, nextReplica }: DesiredMembers, node: number
   return { replicas: [...replicas, { replica: nextReplica, node }], nextReplica: nextReplica + 1 }
 }
 
-/** One replica on each of `nodes`, in this order. Those that are there stay. Returns the same object when they all are. */
+/**
+ * Places one replica on each of `nodes`, in that order, keeping existing replicas. Returns the same object if nothing
+ * changes.
+ */
 export function movedTo(desired: DesiredMembers, nodes: readonly number[]): DesiredMembers {
   let { nextReplica } = desired
   const replicas = nodes.map(
@@ -41,7 +44,7 @@ export function movedTo(desired: DesiredMembers, nodes: readonly number[]): Desi
   return isSame ? desired : { replicas, nextReplica }
 }
 
-/** Keeps the first replicas. */
+/** Keeps the first `count` replicas. */
 export function shortened({ replicas, nextReplica }: DesiredMembers, count: number): DesiredMembers {
   return { replicas: replicas.slice(0, count), nextReplica }
 }

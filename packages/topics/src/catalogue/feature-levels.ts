@@ -18,7 +18,7 @@ export interface FeatureLevelsOptions {
   /** Nodes of the cluster according to the catalogue. */
   readonly nodes: () => readonly number[]
   readonly currentLevel: () => number
-  /** Whether the cluster never had a topic, so that nobody could bring an older version back for what is in it. */
+  /** Whether the cluster never had a topic, so that there is no data to keep readable for a downgrade. */
   readonly isEmpty: () => boolean
   /** Whether this node leads the catalogue. */
   readonly leads: () => boolean
@@ -29,8 +29,8 @@ export interface FeatureLevelsOptions {
 /** Software below this level does not know the commands that change topics and move replicas. */
 export const CHANGE_LEVEL = 3
 /**
- * Software below this level does not know what was stored for consumer groups later, permissions for one of them,
- * identities with an end, and when identities were used.
+ * This feature level adds the later consumer group fields, per-group permissions, identity expiry and the tracking of
+ * identity use.
  */
 export const JOBS_LEVEL = 5
 /** Software below this level cannot tell another partition which records it has stored under an id. */
@@ -63,7 +63,7 @@ export class FeatureLevels {
     this.#timer = clock.setTimer(CHECK_INTERVAL_MS, () => this.watch())
   }
 
-  /** Whether the level rises within moments, as in a new cluster, so that what needs it should wait. */
+  /** Whether the feature level is about to rise, as in a new cluster. Requests that need it should then wait. */
   get isRising(): boolean {
     if (this.#stopped || this.#options.currentLevel() >= FEATURE_LEVEL) return false
     const nodes = this.nodes()
@@ -71,7 +71,7 @@ export class FeatureLevels {
     return !this.#isHeld(nodes) && nodes.every(node => isKnown(node) || (this.#isNew && node.known === 0))
   }
 
-  /** A cluster begins at level 1. There is nothing to hold in a new one. */
+  /** A cluster starts at feature level 1. A new cluster ignores configurations that pin the level. */
   get #isNew(): boolean {
     return this.#options.currentLevel() === 1 && this.#options.isEmpty()
   }
@@ -86,7 +86,7 @@ export class FeatureLevels {
   }
 
   /**
-   * Raises the level to the highest that all nodes support, even if their configurations hold it.
+   * Raises the level to the highest that all nodes support, even if their configurations pin it.
    *
    * @throws MillraceError CHANGE_IN_PROGRESS naming the nodes that do not support the highest level
    */

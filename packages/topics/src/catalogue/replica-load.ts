@@ -1,6 +1,6 @@
 /**
- * How many replicas each node has that may get more, and which of them gets the next one. Part of the replicated state:
- * another choice for the same arguments needs a new command.
+ * Counts the replicas on each eligible node and chooses the node for the next one. Runs in `apply`, so changing the
+ * choice requires a new command.
  */
 import type { ReplicaPlace } from '@millrace/raft-node'
 
@@ -17,23 +17,23 @@ export class ReplicaLoad {
     return [...this.#replicas.keys()]
   }
 
-  /** The node gets nothing more. */
+  /** Makes the node ineligible for replicas. */
   delete(node: number): void {
     this.#replicas.delete(node)
   }
 
-  /** Counts one more replica on the node, if it may get more. */
+  /** Counts one more replica on the node, if it is eligible. */
   add(node: number): void {
     const count = this.#replicas.get(node)
     if (count !== undefined) this.#replicas.set(node, count + 1)
   }
 
   /**
-   * Chooses a node for one more replica, and counts that: in a rack without one, then with the fewest replicas, then with
-   * the lowest id.
+   * Chooses a node for a new replica and counts the replica. Prefers a rack without a replica, then the fewest
+   * replicas, then the lowest id.
    *
-   * @param others the replicas that the partition has already, and keeps
-   * @param leaving a node that is no candidate, because its replica is to be replaced
+   * @param others the replicas that the partition keeps
+   * @param leaving a node to exclude because its replica is being replaced
    */
   take(others: readonly ReplicaPlace[], leaving?: number): number | undefined {
     const racks = new Set(others.map(({ node }) => this.#rackOf(node)))

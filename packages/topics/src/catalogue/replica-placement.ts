@@ -35,7 +35,7 @@ export function placeReplicas(
   })
 }
 
-/** Takes nodes in their order, those of a rack that has a replica already only when there is no other. */
+/** Picks nodes in order, and reuses a rack only if no other rack is left. */
 function withRacks(
   first: number,
   others: readonly number[],

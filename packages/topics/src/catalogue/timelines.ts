@@ -16,7 +16,7 @@ export interface StartTimeline {
   readonly type: 'startTimeline'
   readonly timeline: number
   readonly previousClusterId: string
-  /** The next offset of each partition, by its Raft group. Others have no records. */
+  /** The next offset of each partition, by Raft group. Unlisted partitions are empty. */
   readonly ends: ReadonlyMap<number, number>
 }
 

@@ -12,7 +12,7 @@ import type { DesiredMembers } from './desired-members.ts'
 import { extended, movedTo, nextReplicaAfter, replaced, shortened, withoutNodes } from './desired-members.ts'
 import type { ReplicaLoad } from './replica-load.ts'
 
-/** How a partition began whose replicas have changed since. */
+/** The founding replicas of a partition whose replicas have changed since. */
 export interface PartitionOrigin {
   /** The replicas with which the group was created. */
   readonly founding: readonly ReplicaPlace[]
@@ -36,10 +36,10 @@ export function foundingOf(
 }
 
 /**
- * The node has a new data folder. It gets new replicas for all that it had, and one for each partition that has too few
- * replicas because nodes were permanently lost, or because the cluster was too small for the default.
+ * Places replicas on a node that has a new data folder. It gets a new replica for each one that it had, and one for
+ * each under-replicated partition (after lost nodes, or if the cluster was too small for the default).
  *
- * @param nodes of the cluster, with this one
+ * @param nodes size of the cluster, including this node
  */
 export function withNewReplicasOn(topic: CatalogueTopicEntry, node: number, nodes: number): CatalogueTopicEntry {
   const { info } = topic
@@ -53,7 +53,7 @@ export function withNewReplicasOn(topic: CatalogueTopicEntry, node: number, node
   )
 }
 
-/** @param load of the nodes that may get more */
+/** @param load replica counts of the eligible nodes */
 export function movedAwayFrom(topic: CatalogueTopicEntry, node: number, load: ReplicaLoad): CatalogueTopicEntry {
   return withMembers(topic, ({ replicas }, desired) => {
     if (!replicas.some(place => place.node === node)) return undefined
@@ -63,7 +63,7 @@ export function movedAwayFrom(topic: CatalogueTopicEntry, node: number, load: Re
   })
 }
 
-/** @param nodes where the replicas of a group belong, by group; groups with fewer nodes than replicas stay as they are */
+/** @param nodes target nodes by Raft group; a group with fewer target nodes than replicas is left unchanged */
 export function withReplicasOn(
   topic: CatalogueTopicEntry,
   nodes: ReadonlyMap<number, readonly number[]>,
@@ -74,11 +74,7 @@ export function withReplicasOn(
   })
 }
 
-/**
- * Every partition gets as many replicas as the configuration says, or as there are nodes for.
- *
- * @param load as for {@link movedAwayFrom}
- */
+/** Adjusts every partition to the configured replication factor, as far as there are eligible nodes in `load`. */
 export function withReplication(topic: CatalogueTopicEntry, load: ReplicaLoad): CatalogueTopicEntry {
   const { replication } = topic.info.config
   return withMembers(topic, ({ replicas }, desired) => {
@@ -94,8 +90,8 @@ export function withReplication(topic: CatalogueTopicEntry, load: ReplicaLoad): 
 }
 
 /**
- * The nodes are permanently lost. A partition that had replicas only on them keeps its places, which shows that all its
- * replicas are lost.
+ * Removes the replicas on permanently lost nodes. A partition that had no others keeps its placement, which shows that
+ * all its replicas are lost.
  */
 export function withoutLostNodes(topic: CatalogueTopicEntry, nodes: ReadonlySet<number>): CatalogueTopicEntry {
   const left = withMembers(topic, (_, desired) => withoutNodes(desired, nodes))
@@ -107,7 +103,7 @@ export function withoutLostNodes(topic: CatalogueTopicEntry, nodes: ReadonlySet<
   return { ...left, originalReplicas }
 }
 
-/** The groups start again with the replicas in `places`. Ids that were used before are not used again. */
+/** Restarts the Raft groups with the replicas in `places`. Earlier replica ids are not reused. */
 export function withPlaces(
   topic: CatalogueTopicEntry,
   places: ReadonlyMap<number, readonly ReplicaPlace[]>,

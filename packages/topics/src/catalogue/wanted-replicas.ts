@@ -25,11 +25,11 @@ export interface ReplicaPlan {
  * replica ids belong to another folder.
  */
 export class WantedReplicas {
-  /** By group, as of the construction. */
+  /** The plans by Raft group, computed in the constructor. */
   readonly plans: ReadonlyMap<number, ReplicaPlan>
   /**
-   * Groups from this one on do not exist yet. 0 as long as the data folder is not the node's: what was created before it has
-   * joined belonged to another folder.
+   * The first Raft group id that does not exist yet. 0 until the data folder has joined: earlier groups belonged to
+   * another folder.
    */
   readonly nextGroup: number
   readonly #state: CatalogueState
@@ -54,8 +54,8 @@ export class WantedReplicas {
   }
 
   /**
-   * The plan for a replica that this node still has but should no longer have, or for which it should have a newer one.
-   * It takes part until the group has removed it from its configuration. Undefined for all other replicas.
+   * The plan for a local replica that was moved away or superseded. The replica keeps running until its Raft group has
+   * removed it from the configuration. Undefined for all other replicas.
    */
   leaving(group: number, replica: number): ReplicaPlan | undefined {
     const found = this.#partitions.get(group)
@@ -64,9 +64,9 @@ export class WantedReplicas {
   }
 
   /**
-   * Replicas with which groups were created on this node, and which it should no longer have.
+   * Founding replicas that were placed on this node and have since been moved away.
    *
-   * @param noticed the first group that the folder has not noticed yet; infinite: that is not known
+   * @param noticed the first Raft group that this data folder has not seen yet; Infinity if unknown
    */
   *movedFounders(noticed: number): IterableIterator<ReplicaPlan> {
     const joined = this.#state.members.get(this.#nodeId)?.firstGroup ?? Number.POSITIVE_INFINITY

@@ -19,7 +19,7 @@ const CHECKPOINT_FORMAT = 1
 export const CHECKSUM_BYTES = 4
 const META_KEY = new Uint8Array(0)
 
-/** One transaction on the values of one group. It copies what it is given; what it returns are views. */
+/** One transaction on the values of a Raft group. It copies its arguments and returns views. */
 export interface GroupValues {
   get(key: Uint8Array): Uint8Array | undefined
   put(key: Uint8Array, value: Buffer): void
@@ -79,7 +79,7 @@ export function readCheckpoint(values: GroupValues, group: number): StoredState 
   for (const { key, value } of values.all()) {
     check.add(key, value)
     if (key.length > 0) {
-      // Copies: `slice` of the Buffers that stores give out would be views.
+      // Copy explicitly: stores return Buffers, whose `slice` is a view.
       entries.push({ key: new Uint8Array(key), value: new Uint8Array(value.subarray(CHECKSUM_BYTES)) })
     }
   }

@@ -1,10 +1,10 @@
 /**
- * What the state machines of the catalogue and of partitions have in common: the applied position, checkpoints,
- * snapshots, and the checksum of the state.
+ * The base class of the catalogue and partition state machines: applied position, checkpoints, snapshots and state
+ * checksum.
  *
- * Invariant: the state is a function of the frames up to `applied`. A frame that contradicts it, or that this version
- * does not know, throws and halts the replica. What it has changed until then is never stored: a version that can apply it
- * begins with the state before it.
+ * Invariant: the state is a function of the frames up to `applied`. A frame that contradicts the state, or that this
+ * version does not know, throws and halts the replica. Its partial changes are never stored, so a version that can
+ * apply it starts from the state before it.
  */
 import type { SnapshotInfo, SnapshotStore } from '@millrace/log-store'
 import type { AppliedPosition, LeadershipEvent, MachineSnapshots, StateMachine, StateView } from '@millrace/raft-node'
@@ -18,14 +18,14 @@ import type { StateEntry, StateStore, StoredState } from './state-store.ts'
 
 export interface CheckpointedMachineOptions {
   readonly group: number
-  /** For errors. */
+  /** The machine's name in error messages. */
   readonly name: string
   readonly stateStore: StateStore
   /** The group's checkpoint; absent: the whole state comes from the log. */
   readonly stored?: StoredState | undefined
   /** Where the log begins. Earlier state must be in `stored`, or comes from another replica through `snapshots`. */
   readonly base: { readonly index: number }
-  /** Absent: no snapshots are taken, and other replicas can only get the state from the log. */
+  /** Without a snapshot store, other replicas can get the state only from the log. */
   readonly snapshotStore?: SnapshotStore | undefined
   readonly snapshotKind: MachineSnapshots['kind']
 }
@@ -33,14 +33,14 @@ export interface CheckpointedMachineOptions {
 export abstract class CheckpointedMachine implements StateMachine {
   readonly group: number
   readonly snapshots?: MachineSnapshots
-  /** As `MachineSnapshots.prepare`, for a snapshot of the kind `base` that has a state. */
+  /** Hook for `MachineSnapshots.prepare`. Called for a `base` snapshot that contains state. */
   beforeSnapshot: ((snapshot: SnapshotInfo, stored: StoredState) => Promise<void>) | undefined
   readonly #name: string
   readonly #stateStore: StateStore
   readonly #checkpoints: CheckpointWriter
   #applied: AppliedPosition
   #nextIndex: number
-  /** Stays true where a frame could not be applied: the state may hold a part of it. */
+  /** Stays true if applying a frame threw: the state may then be partly updated. */
   #isApplying = false
 
   /** @throws InvariantError when neither the checkpoint nor the log has the beginning of the state */
@@ -77,7 +77,7 @@ export abstract class CheckpointedMachine implements StateMachine {
   /** Returns what has changed since the last call. */
   protected abstract takeChanges(): Omit<StateChanges, 'applied'>
 
-  /** @returns what the proposer of the frame is told */
+  /** @returns the result for the frame's proposer */
   protected abstract applyFrame(frame: Frame): unknown
 
   /** Called after a batch of frames was applied. */
@@ -86,7 +86,7 @@ export abstract class CheckpointedMachine implements StateMachine {
   /** @param stored undefined in a new group: the state is that of an empty log from `snapshot` on */
   protected abstract replaceState(stored: StoredState | undefined, snapshot: SnapshotInfo): void
 
-  /** The state that replaced another one is durable. */
+  /** Called once the state from an installed snapshot is durable. */
   protected abstract replaced(): void
 
   abstract leadership(event: LeadershipEvent): void
@@ -156,12 +156,12 @@ export abstract class CheckpointedMachine implements StateMachine {
     return { applied: this.#applied, puts: this.stateEntries(), deletes: [], retain: changes.retain }
   }
 
-  /** @throws InvariantError */
+  /** @throws InvariantError if a frame was only partly applied */
   #assertWhole(): void {
     if (this.#isApplying) throw new InvariantError(`${this.#name}: entry ${this.#nextIndex} was not applied as a whole`)
   }
 
-  /** After a frame that could not be applied, the checkpoint is the newest whole state. The log continues it. */
+  /** After a failed apply, serves the checkpoint: it is the newest consistent state, and the log continues from it. */
   #view(): StateView {
     const stored = this.#isApplying ? this.#stateStore.load(this.group) : undefined
     if (stored === undefined) this.#assertWhole()

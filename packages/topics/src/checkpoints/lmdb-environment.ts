@@ -40,7 +40,7 @@ export class LmdbEnvironment {
     this.#dropped = new Set(readdirSync(folder).flatMap(name => DROP_MARKER.exec(name)?.slice(1).map(Number) ?? []))
   }
 
-  /** The groups that were marked since the last rewrite, also by earlier processes. */
+  /** The Raft groups marked as dropped since the last rewrite, including before a restart. */
   get dropped(): ReadonlySet<number> {
     return this.#dropped
   }
@@ -63,8 +63,8 @@ export class LmdbEnvironment {
   }
 
   /**
-   * Copies entry by entry, because LMDB's own copy takes whole pages with their unused space. Nobody may write meanwhile. A crash
-   * leaves the old file or the new one, and both have the same entries.
+   * Rewrites the LMDB file entry by entry, because LMDB's own copy includes the unused space of pages. No writes may
+   * run meanwhile. A crash leaves the old file or the new one, and both have the same entries.
    */
   async rewrite(): Promise<void> {
     const { folder } = this
@@ -104,7 +104,7 @@ async function copyEntries(from: Values, to: Values): Promise<void> {
   } while (start !== undefined)
 }
 
-/** @returns the first key that is left */
+/** @returns the first key not yet copied */
 function copyStep(from: Values, to: Values, start: Buffer | undefined): Buffer | undefined {
   const copied = { bytes: 0, entries: 0 }
   for (const { key, value } of from.getRange({ start: start ?? Buffer.alloc(1) })) {
@@ -121,7 +121,7 @@ function openValues(folder: string): Values {
   const fault = faultOfLmdbFile(file)
   if (fault !== undefined) throw new Error(`${DATA_FILE}: ${fault}`)
   if (existsSync(file)) flushFile(file)
-  // Commits must not go to a copy whose name a power cut could undo.
+  // Sync the folder first: a power cut must not undo the rename of a rewritten file that has new commits.
   flushFolder(folder)
   assertFilesFree(folder)
   return openWithLockInMemory(folder, path => {
@@ -139,7 +139,7 @@ function openValues(folder: string): Values {
   })
 }
 
-/** LMDB creates files that everybody may read. Those of another user keep what that one has chosen. */
+/** LMDB creates world-readable files. Files owned by another user keep their mode. */
 function makePrivate(path: string): void {
   const { mode, uid } = statSync(path)
   if ((mode & 0o077) !== 0 && uid === process.getuid?.()) chmodSync(path, 0o600)

@@ -1,6 +1,6 @@
 /** Keys in the LMDB file: the group, followed by the key of the checkpoint entry. */
 
-/** Size of the group's part of a key. */
+/** Size of the Raft group prefix of a key. */
 export const GROUP_BYTES = 8
 
 /** Big-endian, so that the entries of a group are adjacent. */

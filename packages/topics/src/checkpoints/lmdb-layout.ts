@@ -30,7 +30,7 @@ export interface LmdbPageHeader {
   /** End of the list of node offsets, and start of the nodes. */
   readonly lower: number
   readonly upper: number
-  /** For an overflow page, in place of `lower` and `upper`: the number of pages that it spans. */
+  /** Number of pages that an overflow page spans. Stored in place of `lower` and `upper`. */
   readonly pages: number
 }
 
@@ -51,7 +51,7 @@ export interface LmdbMeta {
   readonly magic: number
   readonly version: number
   readonly mapBytes: bigint
-  /** Its `pad` is the page size. */
+  /** The tree of free pages. Its `pad` is the page size. */
   readonly free: LmdbTree
   readonly values: LmdbTree
   readonly lastPage: bigint

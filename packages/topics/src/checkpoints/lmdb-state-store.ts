@@ -38,7 +38,7 @@ export function openLmdbStateStore(folder: string): StateStore {
 /** A change of one group's entries. */
 interface Change {
   readonly group: number
-  /** Approximate number of entries that it writes or removes. */
+  /** Approximate number of entries that the change writes or removes. */
   readonly entries: number
   readonly isDrop?: true
   /** Runs within a transaction, and a second time in another one if the first failed. */
@@ -54,7 +54,7 @@ class LmdbStateStore implements StateStore {
   readonly #environment: LmdbEnvironment
   #waiting: Change[] = []
   #isPurging = false
-  /** Calls of `purge` share the one that has not begun yet. */
+  /** The purge that has not started yet. Concurrent calls of `purge` share it. */
   #nextPurge: Promise<void> | undefined
   #lastPurge: Promise<unknown> = Promise.resolve()
 
@@ -91,7 +91,7 @@ class LmdbStateStore implements StateStore {
 
   purge(): Promise<void> {
     this.#nextPurge ??= this.#lastPurge.then(() => this.#purge())
-    // The callers get the error.
+    // Errors reach the callers through `#nextPurge`.
     this.#lastPurge = Promise.allSettled([this.#nextPurge])
     return this.#nextPurge
   }
@@ -150,8 +150,8 @@ class LmdbStateStore implements StateStore {
     try {
       assertSpaceFree(this.#environment.folder)
       this.#environment.markDropped(changes.flatMap(({ group, isDrop }) => (isDrop ? group : [])))
-      // Not the asynchronous one: when a commit fails (a full disk), lmdb 3.5.6 also rejects a second promise that no
-      // caller can reach, which would end the process.
+      // Avoid asynchronous transactions: when a commit fails (a full disk), lmdb 3.5.6 also rejects a second,
+      // unreachable promise, which would crash the process.
       this.#environment.values.transactionSync(() => {
         for (const { group, apply } of changes) apply(groupValues(this.#environment.values, group))
       })

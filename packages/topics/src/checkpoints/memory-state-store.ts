@@ -1,6 +1,6 @@
 /**
- * The in-memory state store, for tests and for brokers without a data folder. It behaves like LMDB: a commit is visible
- * at once and durable only after a flush. A crash keeps some prefix of the commits since the last flush, each one
+ * The in-memory state store, for tests and for brokers without a data folder. Like in LMDB, a commit is visible
+ * immediately and durable only after a flush. A crash keeps some prefix of the commits since the last flush, each one
  * complete.
  */
 import type { GroupValues } from './checkpoint-entries.ts'

@@ -1,4 +1,4 @@
-/** A map whose changes are collected for checkpoints. The key of a row is the letter of its table, then its own. */
+/** A map that tracks its changes for checkpoints. A stored row key is the table's letter followed by the map key. */
 
 import { type DescMessage, fromBinary, type MessageShape, toBinary } from '@bufbuild/protobuf'
 import type { StateEntry } from './state-store.ts'
@@ -13,7 +13,7 @@ export interface RowCodec<V> {
 export interface RowChanges {
   readonly puts: readonly Row[]
   readonly deletes: readonly string[]
-  /** Returns the changes, because they were not stored. */
+  /** Marks the rows as changed again after a failed checkpoint. */
   retain(): void
 }
 
@@ -33,7 +33,7 @@ export function rowOfEntry({ key, value }: StateEntry): Row {
   return [Buffer.from(key).toString(), value]
 }
 
-/** For tables whose values are messages. */
+/** The codec for tables whose values are protobuf messages. */
 export function messageCodec<Desc extends DescMessage>(schema: Desc): RowCodec<MessageShape<Desc>> {
   return { encode: value => toBinary(schema, value), decode: bytes => fromBinary(schema, new Uint8Array(bytes)) }
 }
@@ -42,10 +42,10 @@ export class RowTable<V> {
   readonly letter: string
   readonly #codec: RowCodec<V>
   readonly #values = new Map<string, V>()
-  /** Keys that have changed since the last checkpoint, and whether that may have a row for them. */
+  /** Keys changed since the last checkpoint, mapped to whether that checkpoint may contain the row. */
   #changed = new Map<string, boolean>()
 
-  /** @param rows of all tables */
+  /** @param rows the stored rows of all tables */
   constructor(letter: string, codec: RowCodec<V>, rows: readonly Row[]) {
     this.letter = letter
     this.#codec = codec
@@ -57,7 +57,7 @@ export class RowTable<V> {
     }
   }
 
-  /** The order differs between replicas. */
+  /** The iteration order differs between replicas. */
   get all(): ReadonlyMap<string, V> {
     return this.#values
   }
@@ -66,7 +66,7 @@ export class RowTable<V> {
     return this.#values.get(key)
   }
 
-  /** Also for a value that was changed in place. */
+  /** Must also be called after mutating a value in place. */
   set(key: string, value: V): void {
     if (!this.#changed.has(key)) this.#changed.set(key, this.#values.has(key))
     this.#values.set(key, value)
@@ -74,7 +74,7 @@ export class RowTable<V> {
 
   delete(key: string): void {
     if (!this.#values.delete(key)) return
-    // Most rows come and go between two checkpoints.
+    // Most rows are created and deleted between two checkpoints, and need no stored delete.
     if (this.#changed.get(key) === false) this.#changed.delete(key)
     else this.#changed.set(key, true)
   }

@@ -15,15 +15,15 @@ export interface StateEntry {
 
 export interface StoredState {
   readonly applied: AppliedPosition
-  /** In key order. The receiver owns them. */
+  /** The entries in key order, owned by the caller. */
   readonly entries: readonly StateEntry[]
 }
 
 export interface Checkpoint {
   readonly applied: AppliedPosition
-  /** Whether it replaces the group's last checkpoint; otherwise it changes that one. */
+  /** Whether this replaces the group's last checkpoint; otherwise it is a delta. */
   readonly full: boolean
-  /** With distinct keys. Must not be changed before the commit has ended. */
+  /** The entries to write, with distinct keys. Must not be changed before the commit has ended. */
   readonly puts: readonly StateEntry[]
   /** Keys to remove, none of them in `puts`. Ignored when `full`. */
   readonly deletes: readonly Uint8Array[]

@@ -1,4 +1,4 @@
-/** What the entries of a partition bring to a disk that is nearly full. */
+/** Classifies the entries of a partition, which decides whether a nearly full disk accepts them. */
 
 import { decodePartitionCommand, type PartitionCommand, type ResultsCommand } from '@millrace/proto'
 import type { EntryContent } from '@millrace/raft-node'
@@ -6,14 +6,14 @@ import { type FrameBody, FrameKind } from '@millrace/record'
 import { hasErasureMark } from '../partition/frame-marks.ts'
 import { onlyEndsStreams } from './streams/control-records.ts'
 
-/** Without commands. The compiler asks for each new kind. */
+/** The class of each frame kind except commands. The type forces an entry for every new kind. */
 const KINDS: Readonly<Record<Exclude<FrameKind, typeof FrameKind.command>, EntryContent>> = {
   [FrameKind.noop]: 'control',
   [FrameKind.configuration]: 'control',
   [FrameKind.records]: 'data',
   [FrameKind.logStart]: 'control',
   [FrameKind.lostRange]: 'control',
-  // Workers must be able to empty a full disk. The leader takes no results meanwhile.
+  // Consumers must be able to drain a full disk. The leader accepts no results meanwhile.
   [FrameKind.cursor]: 'control',
   [FrameKind.purge]: 'control',
 }
@@ -51,9 +51,10 @@ const RESULTS: Readonly<Record<NonNullable<ResultsCommand['command']['case']>, E
 
 export function contentOf(entry: FrameBody): EntryContent {
   const { kind, payload } = entry
-  // An erasure has a deadline, and frees space.
+  // Accept an erasure even on a full disk: it has a deadline, and frees space.
   if (hasErasureMark(entry)) return 'control'
-  // Readers must learn of a dead writer, and a stop must reach a live one. A stream has two such records at most.
+  // Even on a full disk, readers must learn that a stream's writer died, and a stop request must reach a live writer. A
+  // stream has at most two such records.
   if (kind === FrameKind.records && onlyEndsStreams(payload)) return 'control'
   if (kind !== FrameKind.command) return KINDS[kind]
   const command = commandIn(payload)
@@ -62,7 +63,7 @@ export function contentOf(entry: FrameBody): EntryContent {
   return inner === undefined ? 'control' : RESULTS[inner]
 }
 
-/** @returns undefined also for what needs newer software: that is said when the entry is applied */
+/** @returns undefined if the command needs a newer version; applying the entry reports that */
 export function commandIn(payload: Uint8Array): PartitionCommand['command'] | undefined {
   try {
     return decodePartitionCommand(payload).command

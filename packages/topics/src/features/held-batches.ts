@@ -4,7 +4,7 @@ import type { AppendDone } from '../partition/partition.ts'
 
 /** A producer is named by its key; '' stands for batches without a producer, which have no order. */
 export class HeldBatches {
-  /** For each producer with a waiting batch: the functions that append its later batches again. */
+  /** The callbacks that append the later batches of each blocked producer. */
   readonly #queues = new Map<string, (() => void)[]>()
 
   get isEmpty(): boolean {

@@ -1,11 +1,11 @@
-/** Tells retention about the copies of results, of records of `appendAll`, and of last records in a partition's log. */
+/** Describes to retention the copies of results, `appendAll` records and flows' last records in a partition's log. */
 import type { LogCopies } from '../retention/retention-decision.ts'
 import type { PartitionReplica } from './partition-replica.ts'
 import { itemTimeMs } from './results/state/outbox.ts'
 
 /**
- * @param doneBefore as `PartitionGroups.doneBefore`
- * @returns undefined if the log holds no copy, or the topic has no consumer group yet, so that no job has ended
+ * @param doneBefore the offset below which all consumer groups have settled every record
+ * @returns undefined if the log holds no copies, or the topic has no consumer group yet
  */
 export function logCopiesOf(
   { machine, handle }: PartitionReplica,

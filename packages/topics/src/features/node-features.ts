@@ -38,9 +38,9 @@ export interface NodeFeaturesOptions {
   readonly ages: RecordAges
   /** This node's replica of the catalogue. */
   readonly machine: Pick<CatalogueMachine, 'state'>
-  /** As `CatalogueCatchUp.whenCurrent`. Default: `machine` is always current. */
+  /** Calls `done` once the local catalogue replica has caught up. By default it is always current. */
   readonly whenCatalogueCurrent?: (done: () => void) => void
-  /** As `Topics.waitCatalogue`, with the same default. */
+  /** Resolves once the local catalogue replica has caught up. By default it is always current. */
   readonly waitCatalogue?: () => Promise<void>
   readonly proposals: CatalogueProposals
   readonly level: ClusterLevel
@@ -218,8 +218,8 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
   }
 
   /**
-   * Moves the clock of a single node forward, for tests. The clock stops at each time at which a scheduled record is due, so
-   * that repeated records are released as often as in real time.
+   * Moves the clock of a single node forward, for tests. The clock stops whenever a scheduled record is due, so that
+   * recurring schedules fire as often as in real time.
    *
    * @param signal ends the wait for results
    */

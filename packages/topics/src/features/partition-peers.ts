@@ -17,15 +17,15 @@ import type { KeyPlace } from './keys/condition-bases.ts'
 import type { UnfinishedQuestion } from './schedules/leader/overlaps.ts'
 
 /**
- * The broker implements it with calls between nodes, and the simulator with faults. Each call rejects
- * within seconds if there is no answer, and may be repeated.
+ * The broker implements these calls as RPCs, and the simulator with injected faults. Each call rejects within seconds
+ * if there is no response, and may be retried.
  */
 export interface PartitionPeers {
   /** Appends scheduled records whose keys have moved to another partition. */
   append(topic: string, partition: number, batch: AppendBatch): Promise<Appended>
   /** Answered by `Partition.findIds`. */
   findIds(topic: string, question: IdQuestion): Promise<IdAnswer>
-  /** For each key, its newest record in these partitions. Answered by `Partition.latest`. */
+  /** Finds each key's newest record in these partitions. Answered by `Partition.latest`. */
   findKeys(
     topic: string,
     partitions: readonly number[],

@@ -48,7 +48,7 @@ interface Node {
 
 interface Range {
   readonly from: Buffer | null
-  /** Exclusive. */
+  /** Exclusive upper bound. */
   readonly to: Buffer | null
 }
 

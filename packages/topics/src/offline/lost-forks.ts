@@ -1,4 +1,7 @@
-/** Finds the forks that inherit records beyond the end of their source's partition, in a backup or on a survivor. */
+/**
+ * Finds forked streams that inherit records beyond the end of their source's partition, in a backup or on a surviving
+ * node.
+ */
 import { type Frame, FrameKind, keyHash, partitionOf } from '@millrace/record'
 import { controlRecordsIn } from '../features/streams/control-records.ts'
 import type { StreamPart } from '../features/streams/stream-state.ts'

@@ -5,7 +5,7 @@
 import { META_PAGES } from '../checkpoints/lmdb-layout.ts'
 
 export class PageOwners {
-  /** By page: position in `#names` plus 1, or 0. */
+  /** The owner of each page: its index in `#names` plus 1, or 0 for none. */
   readonly #owners: Uint8Array
   readonly #names: string[] = []
   readonly #lastPage: bigint

@@ -14,7 +14,7 @@ import { PageOwners } from './page-owners.ts'
 /** Flags of the two trees. The keys of the free pages are integers. */
 const FREE_FLAGS = 0x08
 const VALUES_FLAGS = 0
-/** Address space that a process has for maps. */
+/** Address space that a process has for memory maps. */
 const MAP_BYTES_MAX = 2n ** 46n
 const MAP_UNIT_BYTES = 4_096n
 const ID_BYTES = 8

@@ -33,7 +33,7 @@ export interface StateDamage {
   /** Position of the damaged structure in the file, in bytes; 0 for the file as a whole. */
   readonly position: number
   readonly what: string
-  /** The consequences, and what to do. */
+  /** The consequences of the damage, and the remedy. */
   readonly advice: string
 }
 

@@ -3,7 +3,7 @@
  * Synchronous and without side effects. Followers do not decide: they apply what was committed.
  *
  * Invariant: a batch is accepted only if every producer's sequence stays unique and without gaps when it is stored at
- * the leader's next offset. An answer that depends on an uncommitted batch names that batch, and must wait for it.
+ * the leader's next offset. A response that depends on an uncommitted batch names that batch, and must wait for it.
  */
 import type { ErrorCode } from '@millrace/record'
 import { LIMITS, MillraceError } from '@millrace/record'
@@ -44,7 +44,7 @@ export interface DecisionState {
 
 const ACCEPT: AppendDecision = { type: 'accept' }
 
-/** @param key of the batch's producer; '' when it has none */
+/** @param key the batch's producer key; '' if it has no producer */
 export function decideAppend(state: DecisionState, batch: AppendBatch, key: string): AppendDecision {
   if (batch.producer !== undefined) {
     const decision = decideProducer(state, batch, batch.producer, key)
@@ -66,7 +66,7 @@ function decideProducer(state: DecisionState, batch: AppendBatch, at: ProducerPo
   const tail = pending?.at(-1)
   const epoch = tail?.epoch ?? known?.epoch
   const isCounting = countsRecords(key)
-  // Clients of Kafka go on with any number, also where a partition has forgotten them.
+  // Kafka clients continue their sequence even if the partition has forgotten them, so accept any sequence.
   if (epoch === undefined) return isCounting ? ACCEPT : decideUnknown(state.producers, at)
   if (at.epoch < epoch) return fenced(at, known, pending)
   const next = at.epoch > epoch ? 0 : sequenceAfter(key, tail ?? known!.batches.at(-1)!)
@@ -102,13 +102,16 @@ function decideRepeated(
     return same ? { type: 'join', pending: inFlight } : { ...conflict(at), cause: inFlight }
   }
   const stored = known?.epoch === at.epoch ? known.batches.find(b => b.sequence === at.sequence) : undefined
-  // Records with ids may have been left out.
+  // Deduplication by id may have dropped records from the stored batch, so its checksum can differ.
   const same =
     (stored?.payloadCrc === batch.payloadCrc && stored.count === batch.count) || batch.notes?.ids !== undefined
   return stored !== undefined && same ? { type: 'stored', batch: stored } : conflict(at)
 }
 
-/** Clients of Kafka may send a batch again with other times, so its bytes do not count. @returns undefined: it is not known */
+/**
+ * Finds the original of a retried Kafka batch. A retry may have different timestamps, so checksums are not compared.
+ * @returns undefined if there is no original
+ */
 function decideCounted(
   { count }: AppendBatch,
   at: ProducerPosition,

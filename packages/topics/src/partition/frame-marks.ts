@@ -1,16 +1,16 @@
 /**
- * Marks a frame of records as a transfer from another partition, as the records of a decision, or as an erasure. The mark stands where a frame
- * has its producer, so the record set stays as the client has encoded it.
+ * Marks a frame of records as a transfer from another partition, as the records of an `appendAll` decision, or as an
+ * erasure. The mark uses the frame's producer fields, so the record set stays as the client encoded it.
  */
 import type { FrameHeader } from '@millrace/record'
 
 export type FrameMark = Pick<FrameHeader, 'producerId' | 'producerEpoch' | 'sequence'>
 
-/** The first half of the producer's id. The second half is the Raft group that sends. */
+/** The first half of a marked frame's producer id. The second half is the sending Raft group. */
 const PREFIX = 'mr-from:'
 const HALF = 2 ** 32
 
-/** @param number of the last item of the transfer */
+/** @param number the number of the last outbox item in the transfer */
 export function transferMark(source: number, number: number): FrameMark {
   const id = Buffer.alloc(16)
   id.write(PREFIX, 'latin1')
@@ -18,7 +18,7 @@ export function transferMark(source: number, number: number): FrameMark {
   return { producerId: new Uint8Array(id), producerEpoch: Math.floor(number / HALF), sequence: number % HALF }
 }
 
-/** Group 0 is the catalogue, which sends nothing. */
+/** Source 0 is free for this mark, because Raft group 0 is the catalogue and sends no transfers. */
 export const DECISION_MARK: FrameMark = transferMark(0, 0)
 
 export function isMarked(producerId: Uint8Array): boolean {
@@ -26,7 +26,7 @@ export function isMarked(producerId: Uint8Array): boolean {
   return true
 }
 
-/** @returns `source` 0 for the records of a decision, and for an erasure */
+/** @returns `source` 0 for the records of an `appendAll` decision, and for an erasure */
 export function readMark({ producerId, producerEpoch, sequence }: FrameMark): { source: number; number: number } {
   const source = Number(Buffer.from(producerId).readBigUInt64BE(PREFIX.length))
   return { source, number: producerEpoch * HALF + sequence }

@@ -8,7 +8,7 @@ export interface KeptRecords {
   readonly startOffset: number | undefined
   /** Reads below this offset must not use the log. */
   readonly endOffset: number
-  /** As `Partition.successorsBelow`. */
+  /** The records that superseded the compacted ones lie below this offset. */
   readonly successorsBelow: number
   /** The log may be trimmed up to this offset. */
   readonly trimOffset: number
@@ -19,6 +19,6 @@ export interface KeptRecords {
   extents(): readonly SegmentExtent[]
   /** At least one frame, which covers `offset`. @throws MillraceError REPLICA_BEHIND, RANGE_DAMAGED */
   read(offset: number, bytesMax: number): Promise<readonly Frame[]>
-  /** The first record that was appended at or after `timeMs`, or `endOffset`. @throws as {@link read} */
+  /** Offset of the first record appended at or after `timeMs`, or `endOffset`. Throws like {@link read}. */
   offsetAtTime(timeMs: number): Promise<number>
 }

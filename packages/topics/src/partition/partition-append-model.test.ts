@@ -14,7 +14,7 @@ const IN_FLIGHT_MAX = 5
  */
 class ModelProducer {
   readonly id: Uint8Array
-  /** Of each batch that was sent: its number, and its records. */
+  /** The sequence number and record count of each sent batch. */
   readonly #sent: { readonly sequence: number; readonly count: number }[] = []
   /** Offsets of acknowledged batches, by sequence. */
   readonly acknowledged = new Map<number, Appended>()

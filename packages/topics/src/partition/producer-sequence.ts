@@ -1,10 +1,10 @@
 /**
- * How the batches of a producer are numbered. A producer of the SDK counts batches. One of Kafka's protocol counts records,
- * from 0 to 2^31 − 1 and then from 0 again, and a batch has the number of its first record. Which one it is shows in its id,
- * so frames, checkpoints and backups need nothing else.
+ * Producer sequence numbers. SDK producers count batches. Kafka producers count records, wrapping to 0 after 2^31 − 1,
+ * and a batch has the number of its first record. The producer id shows the scheme, so frames, checkpoints and backups
+ * need no extra field.
  */
 
-/** The first half of the id; the second half is the id that the client knows. */
+/** The first half of a Kafka producer's stored id. The second half is the id that the client knows. */
 const KAFKA_PREFIX = 'mr-kafka'
 const SEQUENCES = 2 ** 31
 

@@ -3,7 +3,10 @@ import { FrameKind } from '@millrace/record'
 import { submitEntry } from '../base/leader-entries.ts'
 import type { CoreReplica } from './core-replica.ts'
 
-/** Resolves when the command is applied. @throws MillraceError as `submitEntry`; UNSUPPORTED below its feature level */
+/**
+ * Resolves when the command is applied.
+ * @throws MillraceError from `submitEntry`; UNSUPPORTED if the feature level is too low
+ */
 export function proposeCommand(
   { handle, name, level }: CoreReplica,
   command: NewPartitionCommand,

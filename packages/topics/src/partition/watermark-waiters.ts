@@ -43,8 +43,8 @@ export class WatermarkWaiters {
   }
 
   /**
-   * Wakes the readers that wait now, whatever offset they wait for. One that waits again is not woken by this: it would run
-   * in microtasks without end, and stop the process.
+   * Wakes all current waiters, whatever their offset. A reader that waits again is not woken by the same call, because
+   * an endless microtask loop would block the process.
    */
   wakeAll(): void {
     for (const waiter of this.#waiters) waiter.offset = Number.NEGATIVE_INFINITY
@@ -67,7 +67,7 @@ export class WatermarkWaiters {
       if (waiter.offset < this.#highWatermark) due.push(waiter)
       else this.#lowest = Math.min(this.#lowest, waiter.offset)
     }
-    // All are removed before the first callback: a reader that waits again at once belongs to the next pass.
+    // Remove all due waiters before the first callback: a reader that immediately waits again belongs to the next pass.
     for (const waiter of due) this.#waiters.delete(waiter)
     for (const waiter of due) waiter.wake()
   }

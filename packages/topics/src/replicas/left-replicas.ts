@@ -1,23 +1,23 @@
 /**
- * Removes replicas that have moved to other nodes, and with them the files of their groups, so that the node has its disk
- * back and can get a new replica of the group later.
+ * Deletes replicas that have moved to other nodes. That frees their disk space, and lets the node host a new replica of
+ * the Raft group later.
  *
- * Must never remove a replica that is a member of its group: its vote may be needed, and a majority may rely on what it
- * has stored. Ids are never used again, so one that has left never returns.
+ * Must never delete a current member: its vote may be needed, and a majority may rely on its log. Replica ids are never
+ * reused, so a removed replica never returns.
  */
 import type { Clock, GroupStatus, NodeEvent } from '@millrace/raft-node'
 import type { ReplicaSet } from './replica-set.ts'
 
 const INTERVAL_MS = 1_000
 
-/** Those up to `highest` that are not in `replicas` have left for good. */
+/** A Raft group's final membership. Replica ids up to `highest` that are not in `replicas` were removed permanently. */
 export interface FinalMembers {
   readonly replicas: ReadonlySet<number>
   /** The highest id that the group ever had. An outdated leader does not know of later ones. */
   readonly highest: number
 }
 
-/** The members of groups, as far as their leaders could be asked and say that they are final. */
+/** Fetches the members of the Raft groups whose leaders respond and report their membership as final. */
 export type GroupMembers = () => Promise<ReadonlyMap<number, FinalMembers>>
 
 /** @returns undefined unless the replica leads and its group's members are final */

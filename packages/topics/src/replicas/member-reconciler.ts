@@ -1,6 +1,6 @@
 /**
- * Changes the members of every group that this node leads until they are those that the catalogue desires. Each group
- * has at most one change at a time, and only a limited number of groups change at once. A change is proposed for one
+ * Changes the members of every Raft group that this node leads until they match the catalogue. Each group has at most
+ * one change at a time, and the number of concurrently changing groups is limited. A change is proposed for one
  * configuration, and refused if that is no longer in force.
  *
  * Has no state that a later leader would need: the next step follows from the configuration and the desired members
@@ -26,7 +26,7 @@ interface Work {
   handOverAtMs?: number
 }
 
-/** The index that a learner has to reach, and when the round started. */
+/** A catch-up round: the index that a learner has to reach, and the start time. */
 interface Round {
   readonly replica: number
   readonly target: number
@@ -43,7 +43,7 @@ export class MemberReconciler {
   readonly #catalogue: GroupHandle
   readonly #replicas: ReplicaSet
   readonly #report: (event: NodeEvent) => void
-  /** By group, as of the last change of the catalogue. */
+  /** Desired members by Raft group, as of the last catalogue change. */
   desiredMembers: ReadonlyMap<number, DesiredMembers> = new Map()
   /** Groups that this node leads and that do not have their desired members yet. */
   readonly #work = new Map<number, Work>()
@@ -136,7 +136,7 @@ export class MemberReconciler {
     })
   }
 
-  /** Whether the learner has completed the current round in time. */
+  /** Whether the learner has completed the current catch-up round in time. */
   #isCaughtUp(replica: number, { followers }: GroupStatus, work: Work | undefined): boolean {
     const round = work?.round
     if (round?.replica !== replica) return false
@@ -157,7 +157,7 @@ export class MemberReconciler {
   #startRound(replica: number, { followers, lastIndex }: GroupStatus, work: Work): void {
     const { round } = work
     const match = followers.find(follower => follower.replica === replica)?.match ?? 0
-    // After a round that took too long comes a shorter one.
+    // Let the current catch-up round finish. If it took too long, a shorter one follows.
     if (round?.replica === replica && match < round.target) return
     work.round = { replica, target: lastIndex, sinceMs: this.#clock.monotonicMs() }
   }
@@ -177,7 +177,7 @@ export class MemberReconciler {
     })
     if (taken.type === 'accepted') return
     work.pending = false
-    // Other refusals pass, such as those during another change or a transfer of leadership: the next check tries again.
+    // Other refusals are transient (another change or a leadership transfer is in progress), so the next check retries.
     if (taken.reason === 'invalidConfigChange') this.#log('error', group, `${what}: ${taken.message}`)
   }
 

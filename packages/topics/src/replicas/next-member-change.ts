@@ -14,7 +14,7 @@ export type NextChange =
   | { readonly type: 'catchUp'; readonly replica: number }
   /** This replica will be removed, so another one must lead first. */
   | { readonly type: 'handOver'; readonly toNodes: readonly number[] }
-  /** Nothing can be done now. */
+  /** No membership change is possible right now. */
   | { readonly type: 'wait' }
   /** The group has its desired members. */
   | { readonly type: 'settled' }
@@ -50,7 +50,7 @@ export function nextChange({ replicas: wanted, nextReplica }: DesiredMembers, vi
     const node = view.configuration.places.find(place => place.replica === joining)?.node
     return inTheWay(node, desiredReplicas, view) ?? catchUp(joining)
   }
-  // In the order of their ids: after a higher id was a member, a lower one can never be added.
+  // Add replicas in id order: once a higher id has been a member, a lower one can never be added.
   const [missing] = replicas.filter(({ replica }) => !members.includes(replica)).sort((a, b) => a.replica - b.replica)
   if (missing !== undefined)
     return inTheWay(missing.node, desiredReplicas, view) ?? addition(missing.replica, missing.node, view)
@@ -68,8 +68,8 @@ function nextVoter(desiredReplicas: ReadonlyMap<number, unknown>, view: GroupSit
 const catchUp = (replica: number): NextChange => ({ type: 'catchUp', replica })
 
 /**
- * An older replica does as well as the one that its node should have, if it leads, or if the newer id cannot be added any
- * more. A node has one replica of a group at a time.
+ * Substitutes a node's existing voter for its desired replica if that voter leads, or if the desired id can no longer
+ * be added. A node hosts one replica per Raft group.
  */
 function accepted(replicas: DesiredMembers['replicas'], view: GroupSituation): DesiredMembers['replicas'] {
   const { voters, learners, places } = view.configuration
@@ -81,7 +81,7 @@ function accepted(replicas: DesiredMembers['replicas'], view: GroupSituation): D
   })
 }
 
-/** A node has one replica of a group at a time: an old one that still runs there, and is to go, goes first. */
+/** A node hosts one replica per Raft group, so an obsolete voter that still runs there must be removed first. */
 function inTheWay(
   node: number | undefined,
   desiredReplicas: ReadonlyMap<number, unknown>,
@@ -102,7 +102,7 @@ function addition(replica: number, node: number, view: GroupSituation): NextChan
   if (replica <= highestOf(view)) {
     return { type: 'stuck', reason: `replica ${replica} was a member before, and an id is never used again` }
   }
-  // Without an address: that is in the catalogue, where it may change later.
+  // The change carries no address: addresses live in the catalogue, where they may change later.
   const what = `replica ${replica} on node ${node} is added`
   return changeOf(view, what, [{ kind: 'addLearner', id: replica }], [{ replica, node }])
 }
@@ -133,7 +133,7 @@ function removalOf(replica: number, view: GroupSituation): NextChange {
   return changeOf(view, `replica ${replica} is removed`, [{ kind: 'remove', id: replica }])
 }
 
-/** Whether the group takes entries without this voter, too. */
+/** Whether the Raft group still has an active majority without this voter. */
 function keepsMajority(without: number, { self, configuration: { voters }, isActive }: GroupSituation): boolean {
   const active = voters.filter(voter => voter !== without && (voter === self || isActive(voter)))
   return active.length * 2 > voters.length - 1

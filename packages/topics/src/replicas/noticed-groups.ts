@@ -1,9 +1,9 @@
 /**
- * Up to which group this data folder has, or had, every replica with which a group was created here. A replica of a later
- * group was never here. It has to be created even if the catalogue has moved it away meanwhile: nobody else can begin the
- * group.
+ * Persists the Raft group id up to which this data folder has created all its founding replicas. A founding replica of
+ * a later group must be created even if the catalogue has since moved it away, because no other node can start the
+ * group in its place.
  *
- * Must be stored before a replica is removed: one that is created a second time would have forgotten its votes.
+ * The id must be durable before a replica is removed: a recreated replica would have forgotten its votes.
  */
 import type { NodeEvent } from '@millrace/raft-node'
 import type { NotesFile } from '../time/record-ages.ts'
@@ -12,7 +12,7 @@ export class NoticedGroups {
   readonly #file: NotesFile | undefined
   readonly #log: (event: NodeEvent) => void
   #next: number
-  /** What is to be stored; the same as `#next` when that is done. */
+  /** The value to persist. Equals `#next` once it is saved. */
   #wanted: number
   #isSaving = false
 
@@ -23,24 +23,24 @@ export class NoticedGroups {
     this.#wanted = next
   }
 
-  /** @param file default: nothing is remembered */
+  /** @param file undefined disables persistence */
   static async open(file: NotesFile | undefined, log: (event: NodeEvent) => void): Promise<NoticedGroups> {
     const next = Number((await file?.load()) ?? Number.NaN)
-    // A folder that does not say it may have had replicas of all groups that are older than it.
+    // Without a stored value, assume that the folder may have had replicas of all older Raft groups.
     return new NoticedGroups(file, log, Number.isSafeInteger(next) ? next : Number.POSITIVE_INFINITY)
   }
 
-  /** The first group that was not noticed yet; infinite where that is not known. */
+  /** The first Raft group that this data folder has not seen yet; Infinity if unknown. */
   get next(): number {
     return this.#next
   }
 
-  /** Whether it is stored that the group was noticed, so that its replica may be removed. */
+  /** Whether the Raft group is durably recorded as seen, so that its replica may be removed. */
   has(group: number): boolean {
     return this.#next !== Number.POSITIVE_INFINITY && group < this.#next
   }
 
-  /** All groups before `next` have their replicas here. */
+  /** Records that the local replicas of all Raft groups below `next` have been created. */
   note(next: number): void {
     if (next <= this.#wanted && this.#wanted !== Number.POSITIVE_INFINITY) return
     this.#wanted = next

@@ -1,19 +1,16 @@
 /**
- * Whether other nodes have room for more data, according to their own recent answers. Only nodes that may get a
- * leadership are asked.
+ * Caches whether other nodes have free disk space. Only candidates for a leadership transfer are queried.
  *
- * A node without room is not asked again for a while. Otherwise a node near its limit would get leaderships and give
- * them away again and again.
+ * A negative response is cached for longer, so that leadership does not flap on a node near its limit.
  */
 import type { Clock } from '@millrace/raft-node'
 
-/** How long an answer is used. */
+/** How long a response is cached. */
 const ROOM_KNOWN_MS = 2_000
 const NO_ROOM_KNOWN_MS = 10_000
 /** A node that did not answer is asked again after this time, because it may be starting. */
 const NO_ANSWER_KNOWN_MS = 500
 
-/** The last answer of a node. */
 interface Answer {
   readonly hasRoom: boolean
   readonly untilMs: number
@@ -25,13 +22,13 @@ export class PeerRoom {
   readonly #answers = new Map<number, Answer>()
   readonly #asked = new Set<number>()
 
-  /** @param ask asks a node; rejects when it does not answer */
+  /** @param ask queries a node; rejects if it does not respond */
   constructor(clock: Pick<Clock, 'monotonicMs'>, ask: (node: number) => Promise<boolean>) {
     this.#clock = clock
     this.#ask = ask
   }
 
-  /** Whether the node has room. False also while that is unknown; then the node is being asked. */
+  /** Whether the node has free space. If that is unknown, returns false and queries the node. */
   has(node: number): boolean {
     const answer = this.#answers.get(node)
     if (answer !== undefined && this.#clock.monotonicMs() < answer.untilMs) return answer.hasRoom

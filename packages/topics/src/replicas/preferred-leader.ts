@@ -1,12 +1,12 @@
 /**
- * The node that should lead a partition: the first of its places, which rotates from partition to partition.
+ * The preferred leader of a partition is its first replica, which rotates from partition to partition.
  *
- * After a recovery that would always be the surviving node, because new nodes are added behind it. Then the groups
- * rotate over all their nodes.
+ * After a recovery that would always be the surviving node, because new replicas are appended. In that case the
+ * preference rotates over all nodes by Raft group id.
  */
 import type { ReplicaPlan } from '../catalogue/wanted-replicas.ts'
 
-/** Below this level there are nodes that only know the first rule. They would undo the transfers of this node. */
+/** Below this feature level some nodes always prefer the first replica, and would undo the transfers of this node. */
 const TURNS_FEATURE_LEVEL = 2
 
 /** @param featureLevel feature level of the cluster */

@@ -2,19 +2,19 @@
  * Decides how much of a partition's log may be deleted. Pure.
  *
  * Invariant: a record is deleted only if it is older than `retentionMs`, or if at least `retentionBytes` of applied
- * entries with records remain without it. Only whole segments are deleted, so more than that is kept. In a log with copies of
- * results, entries without records count too, but only against records that all consumer groups have ended.
+ * entries with records remain without it. Only whole segments are deleted, so more than that is kept. In a log with
+ * copies of results, entries without records count too, but only against records that all consumer groups have settled.
  */
 import type { SegmentExtent } from '@millrace/log-store'
 import type { TopicConfig } from '../base/topic-config.ts'
 
 /** Describes a log with copies of results, of records of `appendAll`, or of last records of flows. */
 export interface LogCopies {
-  /** No entry with a later timestamp holds a copy. */
+  /** No entry with a later timestamp holds a copy of outbox or flow records. */
   readonly untilMs: number
-  /** All consumer groups have ended the records below this offset. */
+  /** All consumer groups have settled the records below this offset. */
   readonly endedBefore: number
-  /** Bytes that a trim moves instead of freeing them. They do not count. */
+  /** Bytes that a trim would copy forward instead of freeing. They do not count towards `retentionBytes`. */
   readonly pinnedBytes: number
 }
 
@@ -25,7 +25,7 @@ export interface RetainedLog {
   readonly applied: number
   readonly logStartOffset: number
   readonly highWatermark: number
-  /** Bytes behind the record before `offset` that hold no records, or more. */
+  /** An upper bound on the bytes of entries without records from `offset` on. */
   readonly otherBytesFrom: (offset: number) => number
   readonly copies?: LogCopies | undefined
 }
@@ -65,7 +65,10 @@ function countAboveSize(
   return given
 }
 
-/** Number of oldest segments that copies push out. It stops before a job that has not ended, and after the last copy. */
+/**
+ * Number of oldest segments that exceed `retentionBytes` if copies of results count too. Stops before an unsettled job,
+ * and after the last copy.
+ */
 function countDisplaced(segments: readonly SegmentExtent[], retentionBytes: number, copies: LogCopies): number {
   const aboveSize = countAboveSize(segments, retentionBytes, () => copies.pinnedBytes)
   const firstKept = segments.findIndex(

@@ -6,13 +6,13 @@
  * A mark is correct on any replica, also on a copied one: everything below the offset had arrived by that time.
  */
 export interface ArrivalMark {
-  /** Every record below this offset had arrived. */
+  /** Every record below this offset had arrived by `atMs`. */
   readonly offset: number
-  /** Time of day. */
+  /** Wall-clock time. */
   readonly atMs: number
 }
 
-/** Marks per partition. Above this number every second one is dropped, which only makes answers less precise. */
+/** Maximum arrival marks per partition. Beyond it every second mark is dropped, which only costs precision. */
 const MARKS_MAX = 256
 
 export class ArrivalMarks {
@@ -40,7 +40,7 @@ export class ArrivalMarks {
     return true
   }
 
-  /** Records below `offset` are gone. */
+  /** Drops the arrival marks of removed records below `offset`. */
   forgetBelow(offset: number): void {
     const gone = this.#marks.findIndex(mark => mark.offset > offset)
     this.#marks.splice(0, gone < 0 ? this.#marks.length : gone)

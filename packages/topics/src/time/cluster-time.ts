@@ -32,11 +32,11 @@ export class ClusterTime {
   /** Trusted time of day minus this node's time of day; 0 while this node's clock is trusted. */
   #correctionMs = 0
   #uptimeOffsetMs: number
-  /** Monotonic time at which the clock was changed; undefined once it is known which clock is right. */
+  /** Monotonic time at which the wall clock jumped; undefined once it is known which clock is right. */
   #movedAtMs: number | undefined
   #doubt: string | undefined
   #isKnown = true
-  /** Time of day of the slowest clock that has answered, or of this one, minus the monotonic clock, which nobody sets. */
+  /** The slowest wall clock among this node and the responding peers, as an offset from the monotonic clock. */
   #slowestOffsetMs = Number.NEGATIVE_INFINITY
   #isCompared = false
 
@@ -51,7 +51,7 @@ export class ClusterTime {
     return Math.floor(this.#wallMs())
   }
 
-  /** The monotonic clock and the clocks of other nodes are known to fractions of a millisecond. */
+  /** The unrounded time: the monotonic clock and the skews of peers have sub-millisecond precision. */
   #wallMs(): number {
     const monotonicMs = this.#clocks.monotonicMs()
     const wallMs = this.#clocks.wallMs() + this.#correctionMs
@@ -71,7 +71,7 @@ export class ClusterTime {
     return trustedMs + suspendedMs
   }
 
-  /** Why the clock of this node is doubted; undefined while it is not. */
+  /** Why this node's clock is not trusted; undefined while it is. */
   get doubt(): string | undefined {
     return this.#doubt
   }
@@ -82,11 +82,11 @@ export class ClusterTime {
   }
 
   /**
-   * By when something that waits for a time may happen, in whole milliseconds since 1970: never early, whichever clock is
+   * The time up to which scheduled work is due, in whole milliseconds since 1970. Never early, whichever clock is
    * wrong.
    *
-   * @param isAlone there is no other node
-   * @returns undefined before the first comparison with another node
+   * @param isAlone whether the cluster has no other node
+   * @returns undefined before the first clock comparison with another node
    */
   dueMs(isAlone: boolean): number | undefined {
     if (!this.#isCompared && !isAlone) return undefined
@@ -96,11 +96,11 @@ export class ClusterTime {
 
   /** @param peerSkewsMs how far the clock of each node that answered is ahead of this node's */
   compare(peerSkewsMs: readonly number[]): void {
-    // A reading notices whether the clock was changed.
+    // Reading the time detects a clock jump.
     this.#wallMs()
     const clocks = [0, ...peerSkewsMs]
     const offMs = medianFurthestFromZero(clocks)
-    // Without an answer, the last verdict holds.
+    // If no peer responded, the result of the last comparison stands.
     if (peerSkewsMs.length > 0) {
       this.#isCompared = true
       this.#isKnown = clocks.filter(skewMs => isNear(skewMs, offMs)).length * 2 > clocks.length
@@ -113,7 +113,7 @@ export class ClusterTime {
     }
     const isAlone = peerSkewsMs.length === 0
     const movedForMs = this.#clocks.monotonicMs() - (this.#movedAtMs ?? Number.POSITIVE_INFINITY)
-    // Without peers, their last verdict holds until the clock is changed; after that it may still be set back.
+    // Without peers, the last comparison stands until the clock jumps, and a while longer in case it is set back.
     if (isAlone && movedForMs < TRUST_AGAIN_MS) return
     this.#doubt = undefined
     if (this.#isKnown) this.#trust(0)

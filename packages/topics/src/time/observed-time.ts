@@ -23,16 +23,16 @@ export class ObservedTime {
   #gaps: Gap[]
   /** Time of day at which the node last ran before this start; undefined once another node has confirmed the time. */
   #downSinceMs: number | undefined
-  /** Both clocks at the moment when they last diverged. */
+  /** Wall clock and uptime at the moment when they last diverged. */
   #wallMs: number
   #uptimeMs: number
   /** Time of day of the last reading. */
   #latestMs: number
 
   /**
-   * @param wallMs time of day, now
-   * @param uptimeMs a clock that cannot be set, now
-   * @param before the last value of {@link saved}; undefined: nothing is known, and the time of day is trusted
+   * @param wallMs the current wall-clock time
+   * @param uptimeMs the current reading of a clock that cannot be set
+   * @param before the last value of {@link saved}; without it the wall clock is trusted
    */
   constructor(wallMs: number, uptimeMs: number, before?: { readonly wallMs: number; readonly gaps: readonly Gap[] }) {
     this.#gaps = [...(before?.gaps ?? [])]
@@ -86,7 +86,7 @@ export class ObservedTime {
     this.#gaps.unshift({ fromMs: first!.fromMs, toMs: second!.toMs })
   }
 
-  /** The clock had been ahead since the last jump, or since the first reading. */
+  /** Shrinks the most recent gaps after the clock was set back, because it had been running ahead. */
   #setBack(byMs: number): void {
     let restMs = byMs
     while (restMs > 0) {

@@ -13,7 +13,7 @@ import { type Gap, ObservedTime } from './observed-time.ts'
 
 /** A small file that is always replaced as a whole. */
 export interface NotesFile {
-  /** @returns undefined where there is none */
+  /** @returns undefined if the file does not exist */
   load(): Promise<string | undefined>
   save(text: string): Promise<void>
 }
@@ -32,7 +32,7 @@ export class RecordAges {
   readonly #startedMs: { readonly wallMs: number; readonly uptimeMs: number }
   readonly #file: NotesFile | undefined
   readonly #log: (event: NodeEvent) => void
-  /** By group. */
+  /** Arrival marks by Raft group. */
   readonly #arrivals = new Map<number, ArrivalMarks>()
   #time: ObservedTime | undefined
   #wallMs = 0
@@ -41,7 +41,7 @@ export class RecordAges {
   #failure = ''
   #saving: Promise<void> = Promise.resolve()
 
-  /** @param clocks read at once, so that every later change of a clock is noticed */
+  /** @param clocks read immediately, so that every later clock jump is detected */
   constructor(clocks: NodeClocks, file: NotesFile | undefined, log: (event: NodeEvent) => void) {
     this.#clocks = clocks
     this.#startedMs = { wallMs: clocks.wallMs(), uptimeMs: this.#uptimeMs() }
@@ -106,7 +106,7 @@ export class RecordAges {
     if (isDue) await this.#save()
   }
 
-  /** The node stops: the time until now counts as observed. */
+  /** Saves at shutdown, so that the time until now counts towards the age of records. */
   async close(): Promise<void> {
     if (this.#time !== undefined) await this.#save()
   }

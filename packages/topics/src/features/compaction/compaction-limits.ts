@@ -10,18 +10,21 @@ export const COMPACTION_LIMITS = {
   keyMapBytes: 67_108_864,
   /** A pass rewrites at least this many bytes of its old files before it frees them. */
   runBytesMin: 25_165_824,
-  /** Unless it compacts, a fold installs its files after this many bytes at most, and so frees what they replace. */
+  /**
+   * A fold that does not compact installs its files after at most this many bytes, which frees the data that they
+   * replace.
+   */
   passBytes: 1_073_741_824,
   /** Bytes that a fold reads, or writes and syncs, in one step. An append may have to wait for one step. */
   stepBytes: 262_144,
-  /** The frames that one read takes. Readers decode them, so more would be read in vain. */
+  /** Bytes of frames per read. Readers decode the frames, so a larger read would be wasted. */
   readBytes: 262_144,
-  /** One message of a transfer or a backup. */
+  /** Bytes per message of a file transfer or a backup. */
   chunkBytes: 1_048_576,
   /** A replica keeps its files for this long after a peer or a backup has read them. It exceeds the timeout of one chunk. */
   leaseMs: 12_000,
-  /** How long leases may postpone new files in total. */
+  /** The total time for which read leases may delay the installation of new kept files. */
   leaseMsMax: 1_800_000,
-  /** The longest pause after failed work. */
+  /** Maximum backoff after a failure. */
   retryMsMax: 60_000,
 } as const

@@ -36,7 +36,7 @@ export interface CompactionOptions
   /** The first leader that folds a partition makes this the seed of its key tables. */
   readonly seed: HashSeed
   readonly topicOf: (replica: HostedReplica) => TopicInfo | undefined
-  /** As `CatalogueCatchUp.whenCurrent`. */
+  /** Calls `done` once the local catalogue replica has caught up. */
   readonly whenCatalogueCurrent: (done: () => void) => void
   readonly trimLog: (replica: HostedReplica) => void
 }
@@ -63,7 +63,6 @@ const THREAD_BYTES_MIN = 4 * 1_048_576
 export class Compaction {
   readonly counters: CompactorOptions['counters'] = { folds: 0, bytesWritten: 0 }
   readonly #options: CompactionOptions
-  /** By Raft group. */
   readonly #replicas = new Map<number, { readonly replica: HostedReplica; readonly compactor: Compactor }>()
   readonly #proposing = new WeakSet<HostedReplica>()
   readonly #folds = new Semaphore(1)
@@ -90,7 +89,7 @@ export class Compaction {
     })
   }
 
-  /** Resolves when nothing is written any more. */
+  /** Resolves when all writes have ended. */
   async stop(): Promise<void> {
     this.#timer?.cancel()
     await Promise.all(Array.from(this.#replicas.values(), ({ compactor }) => compactor.close()))
@@ -120,14 +119,13 @@ export class Compaction {
     await this.#options.store.drop(group)
   }
 
-  /** Answers another replica. @throws MillraceError */
+  /** Serves another replica's request for kept files. */
   async readKept(request: KeptRequest): Promise<Uint8Array> {
     const source = this.#replicas.get(request.group)?.compactor.source
     if (source !== undefined) return await source.answer(request)
     throw new MillraceError('UNKNOWN_PARTITION', `group ${request.group} does not run on this node`)
   }
 
-  /** @see FileSource.backup */
   backup(group: number): KeptBackup | undefined {
     return this.#replicas.get(group)?.compactor.source.backup()
   }

@@ -39,7 +39,7 @@ export function isPurgeDue(
 
 /**
  * @param nowMs undefined while the clocks of the cluster disagree; nothing ages then
- * @returns undefined if the rule stays
+ * @returns undefined if no new fold is due
  */
 export function nextFold(
   partition: FoldedPartition,
@@ -52,7 +52,7 @@ export function nextFold(
   const beforeMs = compactionLagMs === 0 ? Number.POSITIVE_INFINITY : (nowMs ?? 0) - compactionLagMs
   const latestBelow = (keep === 'latest' ? dueEnd(partition, beforeMs) : undefined) ?? rule.latestBelow
   const aged = nowMs === undefined ? rule : withAgedTombstones(partition, settings, nowMs)
-  // Backups and new replicas need whole files, so damage that a trim has passed must leave its file.
+  // Backups and new replicas need intact files, so a damaged first file is rewritten without its trimmed part.
   const isCut =
     partition.isFirstFileDamaged && manifest.files[0]!.first < logStartOffset && logStartOffset < manifest.end
   const purgedBelow = isCut ? logStartOffset : rule.purgedBelow
@@ -61,7 +61,9 @@ export function nextFold(
   return isSame ? undefined : next
 }
 
-/** Compaction is due when it takes at least as many new bytes as it rewrites. The open segment stays. */
+/**
+ * Compaction is due when there are at least as many new bytes as already compacted ones. The open segment is excluded.
+ */
 function dueEnd(partition: FoldedPartition, beforeMs: number): number | undefined {
   const { manifest, segments, logStartOffset, highWatermark } = partition
   const extents = [

@@ -15,7 +15,7 @@ export interface Aging {
   readonly sinceMs: number
 }
 
-/** See the message `Fold`. */
+/** The parameters of a fold. The protobuf message `Fold` documents the fields. */
 export interface FoldRule extends FoldBounds {
   readonly start: number
   readonly aging: Aging
@@ -26,7 +26,7 @@ export interface FoldRule extends FoldBounds {
 const NOT_AGING: Aging = { below: 0, sinceMs: 0 }
 export const NO_FOLD: FoldRule = { ...NOT_FOLDED, start: 0, aging: NOT_AGING, erasuresAging: NOT_AGING, seed: [0, 0] }
 
-const KEY = Uint8Array.of(0x43) // C
+const KEY = Uint8Array.of(0x43) // ASCII 'C'
 
 export function isFoldEntry(key: Uint8Array): boolean {
   return key[0] === KEY[0]
@@ -41,7 +41,10 @@ export class FoldState implements StatePart {
     this.rule = stored === undefined ? NO_FOLD : ruleOf(fromBinary(FoldSchema, stored.value))
   }
 
-  /** Ignores a rule that would bring records back. @throws InvariantError */
+  /**
+   * Ignores a fold that would bring removed records back.
+   * @throws InvariantError if the fold ends beyond the log
+   */
   apply(message: Fold, nextOffset: number): void {
     const next = ruleOf(message)
     if (next.end > nextOffset) throw new InvariantError(`a fold ends at ${next.end}, after offset ${nextOffset}`)
@@ -55,7 +58,7 @@ export class FoldState implements StatePart {
     if (nextOffset > 0) this.rule = { ...this.rule, seed, start, purgedBelow: start, end: nextOffset }
   }
 
-  /** The rule survives a loss of entries, because it proves that records precede the log. */
+  /** The fold rule survives lost entries, because it proves that kept files precede the log. */
   interrupt(): void {}
 
   entries(): readonly StateEntry[] {

@@ -6,7 +6,10 @@ import { fileName, type KeptFile } from './files/manifest.ts'
 import type { Compactor } from './replica/compactor.ts'
 
 const ROUND_MS = 86_400_000
-/** Busy partitions replace their files sooner, and each fold verifies what it reads. */
+/**
+ * Delay before a new file's first check. Busy partitions replace their files sooner, and each fold verifies what it
+ * reads.
+ */
 const FIRST_CHECK_MS = 60_000
 
 export class Scrubber {

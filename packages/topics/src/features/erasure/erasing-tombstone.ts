@@ -9,7 +9,7 @@ export function erasingTombstone(key: Uint8Array, timeMs: number): AppendBatch {
   return { payload, payloadCrc: crc32(payload), count, codec, mark: erasureMark(timeMs) }
 }
 
-/** A copy of the key; undefined for any other frame. */
+/** A copy of the key that the frame erases; undefined if the frame is not an erasure. */
 export function erasedKeyOf(frame: Frame): Buffer | undefined {
   return isErasure(frame.header) ? Buffer.from(recordSetIndex(framePayload(frame)).keys) : undefined
 }

@@ -12,10 +12,10 @@ import type { PendingPurge, Purger } from './purger.ts'
 
 export interface Erasure {
   readonly key: Uint8Array
-  /** When it was called; the same for all partitions. */
+  /** When the erasure was requested; the same for all partitions. */
   readonly timeMs: number
   readonly isUrgent: boolean
-  /** Fires when the caller gives up. A late tombstone would erase what it has appended after another attempt. */
+  /** Aborts when the caller gives up. A late tombstone would erase records that the caller appended after a retry. */
   readonly signal?: AbortSignal
 }
 
@@ -34,12 +34,11 @@ export class ErasureHost {
     return this.#replica.machine.erasures
   }
 
-  /** @see Purger.pending */
   get pending(): PendingPurge | undefined {
     return this.#purger.pending(this.#replica)
   }
 
-  /** When the log's files begin, if they still have records that this partition has sent to the topic. */
+  /** The start time of the log's files, if they still hold copies of records that this partition sent to the topic. */
   copiesSinceMs(topicId: number): number | undefined {
     const { handle, machine } = this.#replica
     const { delivered, queues } = machine.results.tables.outbox
@@ -49,11 +48,11 @@ export class ErasureHost {
   }
 
   /**
-   * Cancels the records of the key that wait for a time or a flow.
+   * Cancels the key's scheduled records, and the flows that would append to it.
    *
-   * @param isHome whether the key belongs to this partition, where its scheduled records wait
+   * @param isHome whether the key maps to this partition, which then holds its scheduled records
    * @returns whether the partition has records of the key
-   * @throws MillraceError as proposals and reads by key do
+   * @throws MillraceError from proposals and reads by key
    */
   async prepare(key: Uint8Array, isHome: boolean, signal?: AbortSignal): Promise<boolean> {
     const { handle, name, machine, schedules, results } = this.#replica
@@ -65,7 +64,10 @@ export class ErasureHost {
     return await this.#hasRecords(key)
   }
 
-  /** @param needsTombstone even if the partition has no record of the key. @throws MillraceError as {@link prepare} */
+  /**
+   * Appends the tombstone and requests a purge. Throws like {@link prepare}.
+   * @param needsTombstone append it even if the partition has no record of the key
+   */
   async store({ key, timeMs, isUrgent, signal }: Erasure, needsTombstone: boolean): Promise<void> {
     const replica = this.#replica
     await confirmLeader(replica.handle, replica.name)
@@ -81,7 +83,10 @@ export class ErasureHost {
     return (await this.#replica.latest(key)) !== undefined
   }
 
-  /** The index finds neither removed records, nor the copies in entries of schedules and results. */
+  /**
+   * Whether files may hold bytes that the key index cannot find: removed records, or copies in the entries of schedules
+   * and results.
+   */
   get #mayHaveHiddenBytes(): boolean {
     const { logStartOffset, kept, machine } = this.#replica
     const { outbox, flows, isRestoring } = machine.results.tables
@@ -89,7 +94,10 @@ export class ErasureHost {
     return logStartOffset > 0 || kept.isActive || machine.schedules.isActive || hasResults
   }
 
-  /** Groups store the reasons of failures, and would not touch a parked record again. They cancel other records as they reach them. */
+  /**
+   * Cancels erased records that are open in consumer groups, which store failure reasons and never revisit a parked
+   * record. Other erased records are cancelled when a group reaches them.
+   */
   async #cancelOpen(key: Uint8Array, below: number): Promise<void> {
     const { groups } = this.#replica
     for (const { group, offsets } of groups.openRecords(keyHash(key))) {

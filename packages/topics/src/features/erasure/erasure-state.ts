@@ -28,10 +28,13 @@ export function isErasureEntry(key: Uint8Array): boolean {
 export class ErasureState implements StatePart {
   /** No record from this offset on is erased. */
   endOffset = 0
-  /** Oldest first, and not replicated. They let a replica finish one purge while newer ones keep coming. */
+  /**
+   * Recent purges, oldest first; not replicated. A replica needs them to finish one purge while newer ones keep
+   * arriving.
+   */
   recentPurges: readonly PurgeRow[]
   readonly #keys: RowTable<ErasureRow>
-  /** Has one row at most. */
+  /** The last purge; at most one row. */
   readonly #purge: RowTable<PurgeRow>
 
   /** @param entries from a checkpoint */
@@ -60,7 +63,7 @@ export class ErasureState implements StatePart {
     return Number(this.find(key)?.offset ?? 0)
   }
 
-  /** A tombstone requests its own purge, since the caller may fail before it does. */
+  /** Applying an erasing tombstone also requests a purge, because the caller may fail before it does. */
   stored(frame: Frame): void {
     const key = erasedKeyOf(frame)
     if (key === undefined) return
@@ -84,7 +87,7 @@ export class ErasureState implements StatePart {
     this.recentPurges = [...this.recentPurges, this.purge].slice(-RECENT_PURGES)
   }
 
-  /** The tombstones below the offset have expired. */
+  /** Forgets the erasures below `offset`, whose tombstones have expired. */
   forgetBelow(offset: number): void {
     for (const [key, row] of this.#keys.all) if (row.offset < offset) this.#keys.delete(key)
     if (this.size === 0) this.endOffset = 0

@@ -36,7 +36,7 @@ export interface PendingPurge {
 
 const INTERVAL_MS = 1_000
 const RETRY_MS = 10_000
-/** Dropped replicas share one purge of the state store in this time. */
+/** Minimum interval between state store purges for dropped replicas. */
 const DROP_PURGE_MS = 300_000
 
 export class Purger {
@@ -84,7 +84,7 @@ export class Purger {
     }
   }
 
-  /** Checkpoints wait while the state store is purged, so each round is followed by a pause of its own length. */
+  /** Checkpoints wait while the state store is purged, so each purge pass is followed by an equally long pause. */
   #schedule(pauseMs: number): void {
     const { clock } = this.#options
     if (this.#isStopped) return
@@ -130,7 +130,8 @@ export class Purger {
       return fold?.problem ?? fold?.progress ?? 'old kept files are being deleted'
     }
     if (handle.log.base.index >= index) return undefined
-    // The damage may hide a configuration. A new purge lies after the newest one, which the replica knows.
+    // Log damage may hide a Raft configuration and block the trim. A new purge lies after the newest configuration,
+    // which the replica knows.
     if (handle.log.holes.length > 0) return 'the log is damaged and not trimmed yet; if that lasts, erase the key again'
     return 'the log is not trimmed yet'
   }

@@ -1,9 +1,9 @@
 /**
- * Refuses a job whose id belongs to a record outside its flow. The partition would leave the job out as a duplicate, and the
+ * Refuses a job whose id belongs to a record outside its flow. The partition would drop the job as a duplicate, and the
  * flow would wait for it indefinitely.
  *
- * The table of ids does not store flows, so the leader looks up the flow of the first record. If that record is gone and its
- * flow is forgotten, the job counts as a repeat.
+ * The id table does not store flows, so the leader looks up the flow of the original record. If that record is removed
+ * and its flow is forgotten, the job counts as an ordinary duplicate.
  */
 import {
   type ErrorCode,
@@ -27,7 +27,7 @@ interface Options {
   /** Whether the topic of a job's flow was deleted after the job was appended. */
   readonly isOrphan: (offset: number, flow: FlowName) => boolean
   readonly frameAt: (offset: number) => Promise<Frame>
-  /** As `IdentifiedAppends.inFlight`. */
+  /** Resolves when the in-flight entry with this record id, if any, is applied or has failed. */
   readonly inFlight: (id: string) => Promise<void> | undefined
 }
 
@@ -121,12 +121,12 @@ export class DuplicateJobs {
   }
 }
 
-/** As in `FindIdsResponse.flows`. */
+/** Formats a flow for `FindIdsResponse.flows`; '' for none. */
 function flowText(flow: FlowName | undefined): string {
   return flow === undefined ? '' : flowKey(flow)
 }
 
-/** @param flow of the first refused job */
+/** @param flow the flow of the first refused job */
 function refusal(flow: FlowName, records: readonly number[]): MillraceError {
   return new MillraceError(
     'INVALID_ARGUMENT',

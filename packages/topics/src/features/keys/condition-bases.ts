@@ -1,9 +1,9 @@
 /**
- * Checks that conditions can guard their keys in this partition. "No record behind offset n" also holds when n means another
- * partition, an earlier topic, or a part of the log that a restore has lost.
+ * Checks that a key condition is meaningful in this partition. "No record after offset n" would hold trivially if n
+ * referred to another partition, an earlier topic, or a part of the log that a restore has lost.
  *
- * Other partitions are asked only for a key without a record here, so programs with their own partitioner do not depend on them.
- * Their answer is not atomic with the append.
+ * Other partitions are queried only for a key without a record here, so applications with their own partitioner do not
+ * depend on them. The query is not atomic with the append.
  */
 import { MillraceError } from '@millrace/record'
 import type { Refusal } from '../../partition/append-decision.ts'
@@ -11,7 +11,7 @@ import type { KeyCondition } from '../../partition/partition.ts'
 import type { KeyIndex } from './key-index.ts'
 import type { PartitionKeys } from './partition-keys.ts'
 
-/** A longer list would be cut on its way to the client. */
+/** Maximum records listed in an error. A longer list would be truncated on its way to the client. */
 const NAMED_RECORDS_MAX = 512
 /** Limits how long a failed look-up is remembered: its duration may include a pause of the process. */
 const FAILURE_MS_MAX = 2_000
@@ -24,14 +24,17 @@ export interface KeyPlace {
 /** The other partitions of the topic. */
 export interface SiblingKeys {
   exist(): boolean
-  /** @returns for each key its newest record there. @throws MillraceError */
+  /** @returns each key's newest record in the other partitions */
   find(keys: readonly Uint8Array[]): Promise<readonly (KeyPlace | undefined)[]>
 }
 
 export interface BasedCondition extends KeyCondition {
   readonly key: Uint8Array
   readonly hash: number
-  /** `lost`: another record has the offset. A place: only another partition has the key. Undefined: not examined yet. */
+  /**
+   * `lost` if a different record now has the offset; a position if only another partition has the key; undefined until
+   * examined.
+   */
   basis?: 'sound' | 'lost' | KeyPlace
 }
 
@@ -78,7 +81,10 @@ export class ConditionBases {
     for (const [at, condition] of absent.entries()) condition.basis = places[at] ?? 'sound'
   }
 
-  /** Refuses the conditions whose keys are elsewhere. A newer leader may have a record of them, so this one has to confirm. */
+  /**
+   * Refuses conditions whose keys are in another partition. A newer leader may have stored the key here, so leadership
+   * must be confirmed.
+   */
   refuseMisplaced(conditions: readonly BasedCondition[]): Refusal | undefined {
     const found = conditions.flatMap(({ record, basis }) => (typeof basis === 'object' ? { record, ...basis } : []))
     if (found.length === 0) return undefined
@@ -90,7 +96,9 @@ export class ConditionBases {
     return { type: 'refuse', error, confirm: true }
   }
 
-  /** A failure holds for as long as it took. Otherwise each batch in a producer's queue would wait for it again. */
+  /**
+   * Caches a failed lookup for as long as it took. Otherwise each batch in a producer's queue would wait for it again.
+   */
   async #findElsewhere(keys: readonly Uint8Array[]): ReturnType<SiblingKeys['find']> {
     const { clock } = this.#keys.node
     const startedMs = clock.monotonicMs()

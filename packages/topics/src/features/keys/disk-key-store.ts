@@ -1,6 +1,6 @@
 /**
- * Key tables in a folder of the node: `seed`, and `<group>/<table>`. The folder is created with the first table, so a node
- * without such topics has none.
+ * Stores key index tables on disk, as `seed` and `<group>/<table>`. The folder is created with the first table, so a
+ * node without indexed topics has none.
  */
 import { randomBytes } from 'node:crypto'
 import { type FileHandle, mkdir, open, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
@@ -9,7 +9,7 @@ import type { HashSeed } from './key-hash.ts'
 import type { KeyStore } from './key-store.ts'
 
 const SEED_BYTES = 8
-/** Files that stay open while nobody reads them. */
+/** Maximum idle files that stay open. */
 const OPEN_FILES_MAX = 64
 
 interface OpenFile {
@@ -17,7 +17,7 @@ interface OpenFile {
   readers: number
 }
 
-/** Never rejects: without a readable seed a new one is drawn, and the tables of the old one are written again. */
+/** Never rejects: if the hash seed is unreadable, a new one is generated and the tables are rebuilt. */
 export async function openDiskKeyStore(folder: string): Promise<KeyStore> {
   const stored = await readFile(join(folder, 'seed')).catch(() => undefined)
   const isStored = stored?.length === SEED_BYTES
@@ -29,7 +29,7 @@ class DiskKeyStore implements KeyStore {
   readonly #folder: string
   readonly #seedBytes: Buffer
   #isSeedStored: boolean
-  /** By path, the least recently used first. A file that is not here any more is closed by its last reader. */
+  /** An LRU cache of open files, by path. An evicted file is closed by its last reader. */
   readonly #open = new Map<string, OpenFile>()
 
   constructor(folder: string, seed: Buffer, isSeedStored: boolean) {
@@ -72,7 +72,7 @@ class DiskKeyStore implements KeyStore {
 
   async write(group: number, name: string, parts: AsyncIterable<Uint8Array>): Promise<number> {
     const created = await mkdir(this.#path(group), { recursive: true, mode: 0o700 })
-    // More than the folder of the group was missing: somebody has deleted all of it.
+    // The store's own folder was missing too, so the seed file must be written again.
     if (created !== undefined && !created.endsWith(String(group))) this.#isSeedStored = false
     if (!this.#isSeedStored) await writeFile(join(this.#folder, 'seed'), this.#seedBytes, { mode: 0o600 })
     this.#isSeedStored = true
@@ -114,7 +114,7 @@ class DiskKeyStore implements KeyStore {
 
 async function closeUnused({ handle, readers }: OpenFile): Promise<void> {
   if (readers > 0) return
-  // Its readers were told if it could not be opened.
+  // A failure to open the file was already reported to its readers.
   const opened = await handle.catch(() => undefined)
   await opened?.close()
 }

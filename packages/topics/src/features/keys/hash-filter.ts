@@ -1,11 +1,11 @@
 /**
- * Says which hashes a table certainly does not have, so that most tables need not be read: a Bloom filter with three probes and
- * 8 to 16 bits for each different hash, which lets 1 to 3 % of the others pass.
+ * A Bloom filter that lets lookups skip most key tables. Three probes and 8 to 16 bits per distinct hash give 1 to 3%
+ * false positives.
  */
 export class HashFilter {
   words: Uint32Array<ArrayBuffer>
 
-  /** @param hashesMax different hashes at most */
+  /** @param hashesMax upper bound on the distinct hashes */
   constructor(hashesMax: number) {
     this.words = new Uint32Array(wordsFor(hashesMax))
   }
@@ -38,7 +38,7 @@ export class HashFilter {
     return (words[c >>> 5]! & (1 << (c & 31))) !== 0
   }
 
-  /** Shrinks the filter to the size that so many different hashes need. */
+  /** Shrinks the Bloom filter to fit the given number of distinct hashes. */
   fold(hashes: number): void {
     while (this.words.length > wordsFor(hashes)) {
       const half = this.words.length / 2

@@ -1,7 +1,7 @@
 /**
- * HalfSipHash-1-3 with 32 bits, under a secret that each data folder draws for itself. So nobody can choose keys that collide
- * and make look-ups of another key slow. CRC-32 would not do: it also decides the partition, so within one of n partitions
- * only every n-th value occurs.
+ * HalfSipHash-1-3 with 32 bits, keyed with a random secret per data folder, so that an attacker cannot choose colliding
+ * keys to slow down lookups. CRC-32 is unsuitable: it also selects the partition, so one of n partitions sees only 1/n
+ * of its values.
  */
 import { WORK_SIZES } from '../../base/work-sizes.ts'
 

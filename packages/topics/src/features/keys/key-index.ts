@@ -1,6 +1,6 @@
 /**
- * Says which records of a partition may have a key. It is not part of the replicated state: it follows the log, and is built
- * again from there. The newest records are in memory, and all older ones in tables. A hash is a hint, so callers compare keys.
+ * Maps key hashes to candidate offsets in one partition. It is not replicated, and can be rebuilt from the log. The
+ * newest records are indexed in memory, and older ones in tables. Hashes may collide, so callers compare keys.
  *
  * Invariants:
  * - Each record with a key below `next` has an entry: in memory from `memoryFirst` on, in a table before that.
@@ -12,20 +12,20 @@ import type { KeyTable } from './key-table.ts'
 import type { KeyTables } from './key-tables.ts'
 import { YoungKeys } from './young-keys.ts'
 
-/** Memory becomes a table after so much of the log at the latest, because a start after a crash reads that again. */
+/** The memtable is flushed after at most this many log bytes, because they must be reread after a crash. */
 const YOUNG_LOG_BYTES_MAX = 16 * 1_048_576
 const WRITE_AGAIN_MS = 5_000
 
 export interface KeyIndexOptions {
   readonly seed: HashSeed
-  /** Entries at which memory becomes a table. */
+  /** Entry count at which the memtable is flushed to a table. */
   readonly youngEntriesMax: () => number
   readonly nowMs: () => number
-  /** Hears why a table could not be written. Its entries stay in memory, and it is tried again. */
+  /** Called when a table could not be written. Its entries stay in memory, and the write is retried. */
   readonly onProblem: (error: unknown) => void
 }
 
-/** Entries that are becoming a table. They stay after that: most conditions are on recent records. */
+/** An immutable memtable. It stays in memory after its flush, because most conditions refer to recent records. */
 interface Sealed {
   readonly keys: YoungKeys
   readonly end: number
@@ -42,7 +42,7 @@ export class KeyIndex {
   #young: YoungKeys
   #next: number
   #committed: number
-  /** Of the last committed frame. */
+  /** The chain value of the last committed frame. */
   #chain = 0
   #writing: Promise<void> | undefined
   #writeNotBeforeMs = Number.NEGATIVE_INFINITY
@@ -56,12 +56,12 @@ export class KeyIndex {
     this.#young = new YoungKeys(this.#next)
   }
 
-  /** The first record that is not here. */
+  /** The first offset that is not indexed. */
   get next(): number {
     return this.#next
   }
 
-  /** The records below it are committed; those from it up to `next` were only accepted by this replica as the leader. */
+  /** Records below this offset are committed. Those from here up to `next` are this leader's in-flight appends. */
   get committed(): number {
     return this.#committed
   }
@@ -71,7 +71,7 @@ export class KeyIndex {
     return this.#tables.all.reduce((sum, { memoryBytes }) => sum + memoryBytes, entries)
   }
 
-  /** Takes in the record set that begins at `next`, before it is committed. */
+  /** Indexes the record set that begins at `next`, before it is committed. */
   accept(payload: Uint8Array, count: number): void {
     const young = this.#young
     const first = this.#next
@@ -87,9 +87,9 @@ export class KeyIndex {
   }
 
   /**
-   * Takes in the frame that begins at `committed`, unless it was accepted before.
+   * Marks the frame at `committed` as committed, and indexes it unless `accept` already has.
    *
-   * @param visit gets the hash of each of its keys
+   * @param visit called with each of the frame's key hashes
    */
   commit(frame: Frame, visit?: (hash: number) => void): void {
     const { header } = frame
@@ -108,13 +108,13 @@ export class KeyIndex {
     this.#next = this.#committed
   }
 
-  /** Goes on behind committed records that cannot be read. */
+  /** Skips committed records that cannot be read. */
   skipTo(offset: number): void {
     this.#committed = offset
     this.#next = offset
   }
 
-  /** False: certainly no record from `from` on has the hash. Reads nothing. */
+  /** Returns false only if no record from `from` on has the hash. Does no I/O. */
   mayHave(hash: number, from: number): boolean {
     const below = Number.POSITIVE_INFINITY
     return this.#newestInMemory(hash, from, below) >= 0 || this.#tablesWith(hash, from, below).length > 0
@@ -141,10 +141,10 @@ export class KeyIndex {
   /** @returns the oldest records with this hash in `from` ≤ offset < `below`, ascending, at most `max`. @throws DamagedTable */
   oldest(hash: number, from: number, below: number, max: number): Promise<readonly number[]> {
     return this.#search(async () => {
-      // Before anything is waited for: memory may become a table meanwhile.
+      // Search memory before the first await, because it may be flushed meanwhile.
       const young = [this.#sealed?.keys, this.#young].flatMap(keys => keys?.oldest(hash, from, below, max) ?? [])
       const found: number[] = []
-      // A merged table may reach into what memory has.
+      // A merged table may overlap the range that is in memory.
       const end = Math.min(below, this.#memoryFirst)
       for (const table of this.#tablesWith(hash, from, end)) {
         if (found.length < max) found.push(...(await table.oldest(hash, from, end, max - found.length)))
@@ -158,7 +158,7 @@ export class KeyIndex {
     this.#tables.tidy()
   }
 
-  /** @param isKept whether memory becomes a table, so that the next start need not read the log */
+  /** @param isKept whether to flush the memtable, so that the next start need not read the log */
   async close(isKept: boolean): Promise<void> {
     await this.#tables.close()
     await this.#writing
@@ -182,7 +182,7 @@ export class KeyIndex {
     return this.#tables.all.filter(table => table.end > from && table.first < end && table.mayHave(hash))
   }
 
-  /** A table may be merged and removed during a search. Then the search begins again. */
+  /** Retries a search that failed because a merge removed a table meanwhile. */
   async #search<T>(search: () => Promise<T>): Promise<T> {
     for (;;) {
       const tables = this.#tables.all
@@ -201,12 +201,12 @@ export class KeyIndex {
     })
   }
 
-  /** What is in flight stays young. */
+  /** Seals the memtable. Uncommitted entries move to the new one. */
   #seal(): Sealed {
     this.filledTables++
     const keys = this.#young
     const end = this.#committed
-    // As busy as the partition was, it will need the same room again.
+    // Size the new memtable like the old one, assuming a similar load.
     this.#young = new YoungKeys(end, 2 ** Math.floor(Math.log2(Math.max(64, keys.count))))
     keys.each(end, Number.POSITIVE_INFINITY, (hash, offset) => this.#young.add(hash, offset))
     keys.truncate(end)

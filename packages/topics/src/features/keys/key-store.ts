@@ -1,6 +1,6 @@
 /**
- * Where key tables are kept: files beside the log, or memory. They are never synced, may be deleted at any time, and are
- * written again from the log.
+ * Storage for key index tables, on disk or in memory. Tables are never synced, may be deleted at any time, and are
+ * rebuilt from the log.
  */
 import type { HashSeed } from './key-hash.ts'
 
@@ -11,10 +11,10 @@ export interface KeyStore {
   /** @throws Error where the table does not have these bytes any more */
   read(group: number, name: string, at: number, length: number): Promise<Uint8Array>
   /**
-   * Writes a table. Nothing is left of it if the promise rejects.
+   * Writes a table, leaving no file behind on failure.
    *
-   * @param parts each is valid until the next one is asked for
-   * @returns its size
+   * @param parts each chunk is valid until the next one is requested
+   * @returns the table's size in bytes
    */
   write(group: number, name: string, parts: AsyncIterable<Uint8Array>): Promise<number>
   remove(group: number, name: string): Promise<void>

@@ -1,4 +1,7 @@
-/** Searches one key table. Its fences and its filter are in memory; pages are read when needed, and checked each time. */
+/**
+ * Searches one key table. Its fence pointers and Bloom filter are in memory; pages are read on demand and verified each
+ * time.
+ */
 import { firstWhere } from '@millrace/record'
 import { HashFilter } from './hash-filter.ts'
 import type { KeyStore } from './key-store.ts'
@@ -20,7 +23,7 @@ import {
 /** The table does not hold what was written. Only the log can replace it. */
 export class DamagedTable extends Error {}
 
-/** Errors of the process, which say nothing about the file. */
+/** Transient resource errors, which do not indicate a damaged file. */
 const PASSING_ERRORS: ReadonlySet<unknown> = new Set(['EMFILE', 'ENFILE', 'ENOMEM', 'EAGAIN'])
 
 export interface TableFile extends TableRange {
@@ -28,7 +31,7 @@ export interface TableFile extends TableRange {
   readonly group: number
 }
 
-/** The place of an entry. `at` may be the end of the page. */
+/** The position of a table entry. `at` may be the end of the page. */
 interface Place {
   readonly page: number
   readonly words: Uint32Array
@@ -55,7 +58,7 @@ export class KeyTable implements TableRange {
     this.#filter = HashFilter.of(lists.slice(trailer.pages))
   }
 
-  /** @throws DamagedTable, also for a table of another seed */
+  /** @throws DamagedTable if the table is corrupt or was written with another hash seed */
   static async open(file: TableFile, bytes: number): Promise<KeyTable> {
     const tag = tableTag(file.store.seed, file.group, file)
     const listsEnd = bytes / 4 - TRAILER_WORDS
@@ -72,14 +75,14 @@ export class KeyTable implements TableRange {
     return this.#fences.byteLength + this.#filter.words.byteLength
   }
 
-  /** False: certainly no record of the table has the hash. */
+  /** Returns false only if no record in the table has the hash. */
   mayHave(hash: number): boolean {
     return this.trailer.pages > 0 && this.#filter.has(hash)
   }
 
   /** @returns the newest record with this hash in `from` ≤ offset < `below`; −1: none */
   async newest(hash: number, from: number, below: number): Promise<number> {
-    // The page begins before the place, unless it is the first one. So the entry before the place is in it.
+    // `#seek` returns a page that starts before the target, or the first page, so it contains any preceding entry.
     const { words, at } = await this.#seek(hash, Math.min(below, this.end) - this.first)
     if (at === 0 || words[at * 2 - 2] !== hash) return -1
     const offset = this.first + words[at * 2 - 1]!
@@ -121,11 +124,11 @@ export class KeyTable implements TableRange {
     }
   }
 
-  /** The place of the first entry at or behind (hash, offset), in the last page that begins before it. */
+  /** The position of the first entry at or after (hash, offset), within the last page that starts before it. */
   async #seek(hash: number, offset: number): Promise<Place> {
     const isBefore = (words: Uint32Array, at: number): boolean =>
       words[at * 2]! < hash || (words[at * 2] === hash && words[at * 2 + 1]! < offset)
-    // The page before the first fence with the hash may hold the hash as well.
+    // The page before the first one that starts with the hash may contain the hash too.
     let low = Math.max(0, firstWhere(0, this.#fences.length, page => this.#fences[page]! >= hash) - 1)
     let high = firstWhere(0, this.#fences.length, page => this.#fences[page]! > hash)
     while (high - low > 1) {
@@ -137,7 +140,7 @@ export class KeyTable implements TableRange {
     return { page: low, words, at: firstWhere(0, entriesIn(words), at => !isBefore(words, at)) }
   }
 
-  /** @throws DamagedTable */
+  /** @throws DamagedTable if a page fails its checksum */
   async #pages(first: number, count: number): Promise<Uint32Array> {
     const size = pageWords()
     const words = await readWords(this.#file, first * size, count * size)

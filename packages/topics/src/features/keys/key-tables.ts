@@ -1,8 +1,8 @@
 /**
- * The key tables of one partition: finds them at the start, adds new ones, merges them, and removes those that the log has left
- * behind.
+ * The key index tables of one partition: loads them at startup, adds and merges them, and removes those below the log's
+ * first offset.
  *
- * Invariant: each table begins where the one before it ends, and the first one not later than the log.
+ * Invariant: the tables are contiguous, and the first one starts no later than the log.
  */
 import type { KeyStore } from './key-store.ts'
 import { DamagedTable, KeyTable } from './key-table.ts'
@@ -14,7 +14,7 @@ export interface KeyTablesOptions {
   readonly group: number
   /** The first offset that the log has on this node. It never goes back, not even with a restart. */
   readonly logFirst: () => number
-  /** Hears why a table could not be written, merged or removed. That is tried again later. */
+  /** Called when a table could not be written, merged or removed. The operation is retried later. */
   readonly onProblem: (error: unknown) => void
 }
 
@@ -30,9 +30,9 @@ export class KeyTables {
   }
 
   /**
-   * Takes the tables that join, and removes all other files.
+   * Loads the contiguous tables and deletes all other files.
    *
-   * @param isOfLog whether the log has the frame that the table ends with. Its chain stands for all frames before it
+   * @param isOfLog whether the log has the table's last frame, whose chain value covers all earlier frames
    */
   static async open(options: KeyTablesOptions, isOfLog: (table: KeyTable) => Promise<boolean>): Promise<KeyTables> {
     const { store, group, logFirst } = options
@@ -57,7 +57,7 @@ export class KeyTables {
     return new KeyTables(options, tables)
   }
 
-  /** Oldest first. Another list after each change. */
+  /** The tables, oldest first. Each change replaces the array. */
   get all(): readonly KeyTable[] {
     return this.#all
   }
@@ -69,7 +69,7 @@ export class KeyTables {
     this.tidy()
   }
 
-  /** Starts to remove and to merge tables, where that is due. New ones may be added meanwhile. */
+  /** Starts any due removals and merges of tables. New tables may be added meanwhile. */
   tidy(): void {
     if (this.#isClosed) return
     this.#tidying ??= this.#tidy()
@@ -81,7 +81,7 @@ export class KeyTables {
       })
   }
 
-  /** Abandons a merge that is under way, and starts no other one. */
+  /** Aborts a running merge and prevents new ones. */
   async close(): Promise<void> {
     this.#isClosed = true
     await this.#tidying
@@ -117,7 +117,7 @@ export class KeyTables {
     const parts = encodeTable(table, tableTag(store.seed, group, table), runs)
     const bytes = await store.write(group, tableName(table), parts)
     return await KeyTable.open({ store, group, first: table.first, end: table.end }, bytes).catch((cause: Error) => {
-      // Not as damage: the index is whole without it, and building that again would end here again.
+      // Do not report this as damage: the index is complete without the new table, and a rebuild would fail here again.
       throw new Error(`${cause.message}, just after it was written`, { cause })
     })
   }

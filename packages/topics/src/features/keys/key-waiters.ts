@@ -1,6 +1,6 @@
 /**
- * Readers that wait for the next record of a key. They are found by its hash, so a record that nobody waits for costs them
- * nothing. Each is woken at most once, in a microtask, so that no callback runs within the node's turn.
+ * Readers that wait for the next record of a key. They are indexed by key hash, so other records do not wake them. Each
+ * is woken at most once, in a microtask, so that no callback runs within the node's turn.
  */
 import { queueMicrotask } from '@millrace/record/real-timers'
 

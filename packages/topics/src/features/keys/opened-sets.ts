@@ -9,7 +9,7 @@ const BYTES_MAX = 32 * 1_048_576
 
 export interface OpenedSet {
   readonly records: FrameRecords
-  /** Memory that it holds once its values are decompressed. */
+  /** Memory used by the record set once its values are decompressed. */
   readonly bytes: number
 }
 
@@ -17,7 +17,7 @@ export class OpenedSets {
   /** The least recently used first. */
   #sets: (OpenedSet & { readonly group: number })[] = []
 
-  /** The set with the record at an offset, if it is here. */
+  /** The cached record set that contains `offset`, if any. */
   find(group: number, offset: number): OpenedSet | undefined {
     const at = this.#sets.findLastIndex(
       set => set.group === group && set.records.first <= offset && offset < set.records.end,
@@ -27,11 +27,14 @@ export class OpenedSets {
     return this.#sets.at(-1)
   }
 
-  /** @param frame with records, and committed. @throws MillraceError CORRUPT_BATCH */
+  /**
+   * @param frame a committed frame with records
+   * @throws MillraceError CORRUPT_BATCH
+   */
   open(frame: Frame): OpenedSet {
     const { group, baseOffset } = frame.header
     const known = this.find(group, baseOffset)
-    // Each fold divides the same offsets into other frames.
+    // Compare the end too, because each fold repacks the same offsets into different frames.
     if (known?.records.end === nextOffsetAfter(frame.header)) return known
     const records = new FrameRecords(frame)
     const set = {

@@ -9,11 +9,13 @@ interface DamagedLog {
   readonly logStartOffset: () => number
 }
 
-/** One instance belongs to one index. */
+/** Each key index has its own instance. */
 export class SkippedHoles {
   readonly #partition: DamagedLog
   readonly #skipped: Hole[] = []
-  /** The last entry of a hole whose loss no operator has accepted. It keeps retries from searching the log again. */
+  /**
+   * Last index of a log hole that no operator has abandoned yet. Cached so that retries do not search the log again.
+   */
   #awaited = 0
 
   constructor(partition: DamagedLog) {

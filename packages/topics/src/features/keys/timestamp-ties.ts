@@ -24,7 +24,7 @@ export interface TimestampTiesOptions {
   readonly isNeeded: () => boolean
 }
 
-/** Keeps the appends of one partition from tying with those of its siblings. */
+/** Prevents records of one key from getting equal timestamps in different partitions. */
 export class TimestampTies {
   readonly #options: TimestampTiesOptions
   readonly #instant: InstantAppends
@@ -68,7 +68,7 @@ export class TimestampTies {
 
   async #outlast(timestamp: number): Promise<void> {
     await new Promise<void>(resolve => this.#options.node.clock.setTimer(WAIT_MS, resolve))
-    // A test may have stopped the time of day.
+    // A test may have frozen the wall clock.
     if (this.#instant.timestamp === timestamp) this.#instant.appends = []
   }
 }

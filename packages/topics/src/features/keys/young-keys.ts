@@ -1,21 +1,21 @@
 /**
- * The keys of the newest records, in memory: hashes and offsets in the order of the log, and a hash table over them. What is
- * newest can be taken back, because a leader adds records before they are committed.
+ * The memtable of the key index: hashes and offsets of the newest records in log order, with a hash table over them.
+ * The tail can be truncated, because a leader adds records before they are committed.
  */
 export class YoungKeys {
-  /** No record below this one is here. */
+  /** The first offset that this memtable covers. */
   readonly first: number
-  /** Bytes of the log that a start would read again to get these entries. */
+  /** Log bytes that a restart would reread to rebuild these entries. */
   logBytes = 0
   #count = 0
   #hashes: Uint32Array<ArrayBuffer>
-  /** Relative to `first`. */
+  /** Record offsets, relative to `first`. */
   #offsets: Uint32Array<ArrayBuffer>
-  /** Number of the next older entry of the same bucket, −1: none. */
+  /** Index of the next older entry in the same bucket, or −1. */
   #older: Int32Array<ArrayBuffer>
   #buckets: Int32Array<ArrayBuffer>
 
-  /** @param capacity entries for which there is room at once: a power of two */
+  /** @param capacity initial capacity in entries; a power of two */
   constructor(first: number, capacity = 64) {
     this.first = first
     this.#hashes = new Uint32Array(capacity)
@@ -42,7 +42,7 @@ export class YoungKeys {
     this.#buckets[bucket] = at
   }
 
-  /** Takes back the records from `offset` on. */
+  /** Removes the entries from `offset` on. */
   truncate(offset: number): void {
     while (this.#count > 0 && this.first + this.#offsets[this.#count - 1]! >= offset) {
       const at = --this.#count
@@ -102,7 +102,7 @@ export class YoungKeys {
     return at
   }
 
-  /** Number of the first entry at or above `offset`. */
+  /** Index of the first entry at or above `offset`. */
   #indexOf(offset: number): number {
     let low = 0
     let high = this.#count
@@ -140,7 +140,7 @@ interface Entries {
 
 const DIGIT_BITS = 11
 
-/** Entries with the same digit keep their order. */
+/** One stable pass of the radix sort. */
 function sortedByDigit({ hashes, offsets }: Entries, shift: number): Entries {
   const count = hashes.length
   const mask = (1 << DIGIT_BITS) - 1

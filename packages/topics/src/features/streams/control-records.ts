@@ -1,4 +1,4 @@
-/** Reads the control records of streams from entries. Never opens the values of data. */
+/** Reads the control records of streams from entries, without decoding the values of data records. */
 
 import { isUtf8 } from 'node:buffer'
 import {
@@ -25,7 +25,7 @@ export function controlRecordsIn(frame: Frame): readonly ControlRecord[] {
   return readStreams(records.setBytes, ({ index }) => controlRecordsOf(index, records)) ?? NONE
 }
 
-/** The stream that a key would name. */
+/** The stream name for a record key; undefined unless the key is valid UTF-8. */
 export function streamNameOf(key: Uint8Array | undefined): string | undefined {
   return key !== undefined && isUtf8(key) ? Buffer.from(key).toString() : undefined
 }
@@ -35,7 +35,7 @@ export function onlyEndsStreams(payload: Uint8Array): boolean {
   return readStreams(payload, areAllEndings) ?? false
 }
 
-/** @returns undefined for a set without streams, and for bytes that are no record set, which no leader has written */
+/** @returns undefined for a record set without streams, and for an invalid one, which no stream leader writes */
 function readStreams<T>(payload: Uint8Array, read: (set: RecordSetReader) => T): T | undefined {
   try {
     return recordSetHasStreams(payload) ? read(new RecordSetReader(payload)) : undefined

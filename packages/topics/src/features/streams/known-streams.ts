@@ -1,18 +1,18 @@
-/** The streams that a leader has in memory: those that were asked for lately. All others are only in the log. */
+/** The leader's cache of recently used streams. All other streams exist only in the log. */
 import type { Stream } from './stream-change.ts'
 import { useGraceMs } from './stream-decision.ts'
 
-/** Streams that are asked for between two sweeps, at most. */
+/** The cache is swept early once this many streams were added since the last sweep. */
 const RECENT_MAX = 8_192
 
 export interface KnownStream<Waiting> {
   readonly key: Uint8Array
-  /** Includes what is in flight. Undefined: there is none. */
+  /** The stream's state including in-flight changes; undefined if it does not exist. */
   stream: Stream | undefined
   usedAtMs: number
-  /** Steps that came while it is read from the log; undefined after that. */
+  /** Operations queued while the stream is loaded from the log; undefined afterwards. */
   waiting: Waiting[] | undefined
-  /** Steps that are not answered. While there are some, the log may not say everything about the stream. */
+  /** Number of pending operations. While there are any, the log may lag behind this state. */
   open: number
 }
 
@@ -44,7 +44,7 @@ export class KnownStreams<Waiting> {
     this.#older.delete(name)
   }
 
-  /** Forgets those that nobody has asked for since the last sweep. */
+  /** Evicts the streams that were not used since the last sweep. */
   sweep(): void {
     for (const [name, known] of this.#older) if (!isAllInLog(known)) this.#recent.set(name, known)
     this.#older = this.#recent
@@ -56,6 +56,6 @@ export class KnownStreams<Waiting> {
 function isAllInLog({ stream, usedAtMs, open }: KnownStream<unknown>): boolean {
   if (open > 0) return false
   if (stream?.state.ttlSeconds === undefined) return true
-  // A use could not be written down, as on a full disk.
+  // Keep the stream if its last use could not be persisted, for example on a full disk.
   return usedAtMs <= stream.updateTimeMs + useGraceMs(stream.state)
 }

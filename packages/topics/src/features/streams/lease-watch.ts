@@ -1,19 +1,22 @@
 /**
- * Ends the leases that are not renewed, for one term of a leader. Each lease begins again with the term.
+ * Expires stream leases that are not renewed, for one leadership term. Every lease restarts with the term.
  *
- * Time is counted in ticks. A pause of the node, in which it could not hear renewals, therefore ends no lease.
+ * Time is counted in ticks, so a process pause, during which no renewal can arrive, expires no lease.
  */
 import type { Clock } from '@millrace/raft-node'
 import type { Lease } from './open-leases.ts'
 
 const TICK_MS = 250
-/** More would delay the steps of other streams. */
+/** Maximum concurrent lease expirations. More would delay the operations of other streams. */
 const ENDING_MAX = 1_024
 
 export interface LeaseWatchOptions {
   readonly clock: Pick<Clock, 'setTimer'>
   readonly leases: () => ReadonlyMap<string, Lease>
-  /** Must not reject. It is called again if it returns false, or the lease is still listed. */
+  /**
+   * Closes the stream of an expired lease. Must not reject. Called again if it returns false or the lease is still
+   * listed.
+   */
   readonly abandon: (name: string, id: number) => Promise<boolean>
 }
 
@@ -26,7 +29,7 @@ interface Watched {
 
 export class LeaseWatch {
   readonly #options: LeaseWatchOptions
-  /** By the id of the stream. */
+  /** The watched leases, by stream id. */
   readonly #watched = new Map<number, Watched>()
   #nowMs = 0
   #ending = 0
@@ -54,7 +57,10 @@ export class LeaseWatch {
     for (const [id, watched] of this.#watched) if (watched.name === name) this.closed(id)
   }
 
-  /** Waits for leases that are being ended, so that no renewal is confirmed in vain. @returns the ids that have no lease */
+  /**
+   * Renews leases. Waits for expirations in progress, so that an expiring lease is not confirmed.
+   * @returns the stream ids that have no lease
+   */
   async renew(ids: readonly number[]): Promise<number[]> {
     const ending: Promise<boolean>[] = []
     const doubtful: number[] = []
@@ -81,14 +87,14 @@ export class LeaseWatch {
 
   #tick(): void {
     const leases = this.#options.leases()
-    // Each listed lease is watched, so the look-ups are needed only after one has left the list.
+    // Every replicated lease is watched, so lookups are needed only if the sizes differ.
     const hasEnded = this.#watched.size !== leases.size
     this.#watched.forEach((watched, id) => {
-      // A loss of entries takes open streams off the list, and their readers must not wait indefinitely.
+      // A loss of entries drops the leases of open streams. Close them, or their readers would wait indefinitely.
       const isUnlisted = hasEnded && leases.get(watched.name)?.id !== id
       if (isUnlisted || this.#nowMs - watched.renewedMs >= watched.leaseMs) void this.#abandon(id, watched)
     })
-    // After the comparison, since a renewal may have come at the very end of its tick.
+    // Advance the time after the check, because a renewal may have arrived at the very end of its tick.
     this.#nowMs += TICK_MS
     this.#timer = undefined
     this.#tickLater()

@@ -1,6 +1,6 @@
 /**
- * The open streams of a partition that have a lease, so that a new leader can end them unasked. Replicas derive the list from
- * control records; renewals are not replicated.
+ * The open streams of a partition that have a lease, so that a new leader can expire them without a request. Replicas
+ * derive the list from control records; renewals are not replicated.
  */
 
 import { create } from '@bufbuild/protobuf'
@@ -47,7 +47,7 @@ export function leaseBytes(name: string): number {
 }
 
 export class OpenLeases implements StatePart {
-  /** In memory. */
+  /** Estimated memory use. */
   bytes = 0
   readonly #table: RowTable<Lease>
 
@@ -57,7 +57,7 @@ export class OpenLeases implements StatePart {
     for (const name of this.all.keys()) this.bytes += leaseBytes(name)
   }
 
-  /** By the name of the stream. */
+  /** The leases, by stream name. */
   get all(): ReadonlyMap<string, Lease> {
     return this.#table.all
   }
@@ -75,7 +75,7 @@ export class OpenLeases implements StatePart {
     }
   }
 
-  /** The leader abandons the streams that have lost their rows. */
+  /** Drops all leases. The leader then closes their streams as abandoned. */
   interrupt(): void {
     for (const name of this.all.keys()) this.#remove(name)
   }

@@ -1,4 +1,7 @@
-/** The streams of one partition: checks a step, has the leader decide it, and reads what it asks for. */
+/**
+ * The streams of one partition: validates an operation (a *step*), has the `StreamLeader` decide it, and reads the
+ * requested data.
+ */
 
 import { decodeLeaseIds, MillraceError } from '@millrace/record'
 import { streamNameOf } from './control-records.ts'
@@ -21,31 +24,29 @@ export interface StreamPartition extends LedLog {
 export class PartitionStreams {
   readonly #partition: StreamPartition
   #leader: StreamLeader | undefined
-  /** Exists together with the leader. */
+  /** Set whenever `#leader` is. */
   #leases: LeaseWatch | undefined
 
   constructor(partition: StreamPartition) {
     this.#partition = partition
   }
 
-  /** Streams in memory. */
+  /** Number of cached streams. */
   get size(): number {
     return this.#leader?.size ?? 0
   }
 
-  /** @see StreamLeader.forgetUnused */
   forgetUnused(): void {
     this.#leader?.forgetUnused()
   }
 
-  /** @see Partition.runStreamStep */
   async run(name: string, step: StreamStep): Promise<StepAnswer> {
     const partition = this.#partition
     checkStep(name, step)
     const leader = this.#currentLeader()
     if (step.type === 'renew') return await this.#renew(leader, decodeLeaseIds(step.ids))
     if (step.type === 'part' || step.type === 'back') {
-      // The part was committed before this step was made, so only a leader that was replaced can lack it.
+      // The requested range was committed before this request was built, so only a deposed leader can lack it.
       if (step.end >= partition.highWatermark())
         throw new MillraceError('LEADER_STARTING', `this node does not have offset ${step.end} yet`)
       if (step.type === 'back') return { stored: 0, ...(await walkBack(partition, step)) }
@@ -62,7 +63,6 @@ export class PartitionStreams {
     return { stream, stored, chunks: range && (await readChunks(partition, name, range)) }
   }
 
-  /** @see StreamLeader.erased */
   erased(key: Uint8Array, stored: Promise<unknown>): void {
     const name = streamNameOf(key)
     if (name !== undefined)
@@ -88,7 +88,9 @@ export class PartitionStreams {
     return leader.decide(question).finally(endRequest)
   }
 
-  /** A deposed leader would renew in vain, and would call the leases of its successor ended. */
+  /**
+   * Confirms leadership too: a deposed leader would renew in vain, and would report its successor's leases as ended.
+   */
   async #renew(leader: StreamLeader, ids: readonly number[]): Promise<StepAnswer> {
     const leases = this.#leases!
     const [ended] = await Promise.all([leases.renew(ids), this.#partition.confirm()])
@@ -147,7 +149,7 @@ function dataIn(name: string, step: StreamStep): StreamData {
   return data
 }
 
-/** Undefined where a read does not begin among the stream's own records. */
+/** The start position of a read; undefined unless it lies in the stream's own (not inherited) records. */
 function ownPlace({ state }: StreamView, { from }: ReadStep): StreamPlace | undefined {
   const { generation, id, created, end } = state
   if (from === 'now') return { generation, id, offset: end }

@@ -15,12 +15,14 @@ export interface StreamData {
 
 export const NO_DATA: StreamData = { values: [], isPacked: false }
 
-/** The largest message, packed. */
+/** The largest stream message plus the two brackets of a JSON array. */
 const VALUE_BYTES_MAX = LIMITS.streamMessageBytesMax + 2
 const MESSAGES_MAX = 16_384
-/** What a record takes in a set beside its key and value, at most, if it is not the last of its change. */
+/**
+ * Maximum overhead of a record beyond its key and value. The last record of an append has more, for the stream state.
+ */
 const RECORD_BYTES = 40
-/** Leaves room in a set for the producers of a stream, or for the sources of a fork. */
+/** Leaves space in a record set for a stream's producers or a fork's sources. */
 const SINGLE_RECORDS_BYTES_MAX = LIMITS.streamAppendBytesMax + 65_536
 
 const QUOTE = 0x22
@@ -31,7 +33,7 @@ const ARRAY_END = 0x5d
 const OBJECT_START = 0x7b
 const OBJECT_END = 0x7d
 
-/** Without parameters, in lower case. */
+/** The lower-case media type, without parameters. */
 export function mediaTypeOf(contentType: string): string {
   const end = contentType.indexOf(';')
   return (end < 0 ? contentType : contentType.slice(0, end)).trim().toLowerCase()
@@ -58,12 +60,15 @@ export function dataOf(name: string, contentType: string, body: Uint8Array): Str
   return { values: isPacked ? packed(found) : viewsOf(found), isPacked }
 }
 
-/** The items of an array, or the one value that is no array, as views. @throws MillraceError INVALID_ARGUMENT */
+/**
+ * Views of the items of a JSON array, or of the single value otherwise.
+ * @throws MillraceError INVALID_ARGUMENT
+ */
 export function jsonMessages(body: Uint8Array): Uint8Array[] {
   return viewsOf(findMessages(body))
 }
 
-/** Where the messages of a body are. A view for each of very many would keep the node busy for long. */
+/** The byte ranges of the messages in a JSON body. Creating a view for each of very many would block the node. */
 interface FoundMessages {
   readonly json: Uint8Array
   readonly starts: readonly number[]
@@ -144,7 +149,7 @@ function isBlank(byte: number): boolean {
   return byte === 0x20 || byte === 0x0a || byte === 0x0d || byte === 0x09
 }
 
-/** Each array holds a run of the body, with the commas and blanks between its messages. */
+/** Packs consecutive messages into JSON arrays, keeping the original separators. */
 function packed({ json, starts, ends }: FoundMessages): Uint8Array[] {
   const runs: Uint8Array[] = []
   let start = starts[0]!
@@ -156,7 +161,7 @@ function packed({ json, starts, ends }: FoundMessages): Uint8Array[] {
   return [...runs, json.subarray(start, ends.at(-1))].map(run => jsonArray([run]))
 }
 
-/** If the bytes are UTF-8, no character is cut. */
+/** Splits a body into record values, never inside a UTF-8 character. */
 function piecesOf(body: Uint8Array): Uint8Array[] {
   if (body.length <= VALUE_BYTES_MAX) return [body]
   let end = VALUE_BYTES_MAX

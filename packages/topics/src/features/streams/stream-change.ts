@@ -5,16 +5,16 @@ import { noteProducer, type StreamProducers } from './stream-producers.ts'
 import type { StreamFork, StreamNote, StreamProducer, StreamState } from './stream-state.ts'
 import type { StreamView } from './stream-step.ts'
 
-/** All that the leader knows of a stream. */
+/** The leader's full state of a stream. */
 export interface Stream extends StreamView {
   readonly producers: StreamProducers
 }
 
-/** What a control record says. */
+/** The event in a stream's control record. */
 export type StreamEvent = 'created' | 'closed' | 'abandoned' | 'deleted' | 'expired' | 'forked' | 'used' | 'released'
 
 export interface StreamRecord {
-  /** Null: a control record. */
+  /** Null for a control record. */
   readonly value: Uint8Array | null
   readonly label: StreamEvent | 'messages' | undefined
   readonly contentType: string
@@ -24,7 +24,7 @@ export interface StreamRecord {
 export interface Change {
   readonly creates?: boolean
   readonly data?: StreamData
-  /** Its control record follows the data. */
+  /** Written as a control record after the data. */
   readonly event?: StreamEvent | undefined
   readonly state?: Partial<StreamState>
   readonly producer?: StreamProducer | undefined
@@ -33,7 +33,7 @@ export interface Change {
 
 export interface Changed {
   readonly stream: Stream
-  /** At least one. */
+  /** Never empty. */
   readonly records: readonly StreamRecord[]
 }
 
@@ -59,14 +59,14 @@ export function applyChange(before: Stream, change: Change, first: number, nowMs
   return { stream: { state, origin: before.origin, newest, updateTimeMs: nowMs, producers: after }, records }
 }
 
-/** The header with the label of a record. */
+/** The record header that marks a control event or a packed array of messages. */
 export const STREAM_HEADER = 'millrace-stream'
 
 export function headersOf({ label }: StreamRecord): readonly RecordHeader[] | undefined {
   return label === undefined ? undefined : [{ name: STREAM_HEADER, value: Buffer.from(label) }]
 }
 
-/** For a record with data: its only header is that label. */
+/** Whether a data record holds an array of messages. That label is the only header it can have. */
 export function isPacked(headers: RecordData['headers']): boolean {
   return headers.length > 0
 }

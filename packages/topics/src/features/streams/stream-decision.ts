@@ -1,7 +1,8 @@
 /**
- * Decides one step on the newest state of a stream, which includes what is still in flight. Pure.
+ * Decides one stream operation against the stream's newest state, including in-flight changes. Pure.
  *
- * Expiry is a deletion that the first step after its time writes, so a stream that was called expired never comes back.
+ * The first operation after the expiry time writes a deletion, so a stream that was reported as expired never comes
+ * back.
  */
 import { MillraceError } from '@millrace/record'
 import { mediaTypeOf, NO_DATA, type StreamData } from './stream-body.ts'
@@ -14,13 +15,13 @@ import type { AppendStep, BackStep, CreateStep, PartStep, RenewStep, StreamStep 
 export interface Question {
   readonly name: string
   readonly step: Exclude<StreamStep, PartStep | RenewStep | BackStep>
-  /** The body of the step. */
+  /** The operation's body, split into record values. */
   readonly data: StreamData
 }
 
 export interface Situation {
   readonly stream: Stream | undefined
-  /** When the stream was last read or written, or a later time. */
+  /** An upper bound on the time of the stream's last read or write. */
   readonly usedAtMs: number
   readonly nowMs: number
   /** The offset that the next record gets. */
@@ -33,7 +34,10 @@ export interface Decision {
   readonly stream: Stream | undefined
   readonly usedAtMs: number
   readonly records: readonly StreamRecord[]
-  /** How many of them the step itself stores. The answer is also true without the others, which note an expiry, a lost lease or a use. */
+  /**
+   * Number of `records` that the operation itself writes. The others log an expiry, a lost lease or a use; the response
+   * is valid without them.
+   */
   readonly stored: number
   readonly refusal: MillraceError | undefined
   readonly producerSequence: number | undefined
@@ -41,7 +45,7 @@ export interface Decision {
 
 interface Verdict {
   readonly change?: Change
-  /** What `change` begins with, if that is not the present stream. */
+  /** The initial state for `change`, if it creates a new stream. */
   readonly created?: Stream
   readonly refusal?: MillraceError
   readonly producerSequence?: number | undefined
@@ -51,8 +55,8 @@ const ABANDON: Change = { event: 'abandoned', state: { isClosed: true, isAbandon
 const USE_GRACE_MS_MIN = 5_000
 
 /**
- * A use is written down only if the newest record is older than this. A leader that does not know of later uses assumes one, so a
- * stream may live that much longer than its time to live, and never shorter.
+ * A stream's use is persisted only if its newest record is older than this. A new leader assumes a use at the end of
+ * this period, so a stream may outlive its TTL by that much, but never expires early.
  */
 export function useGraceMs({ ttlSeconds = 0 }: StreamState): number {
   return Math.max(USE_GRACE_MS_MIN, ttlSeconds * 100)
@@ -70,7 +74,7 @@ export function decideStep(question: Question, situation: Situation): Decision {
   }
   if (stream !== undefined && isExpired(stream.state, usedAtMs, nowMs))
     write(stream, { event: 'expired', state: { isDeleted: true } })
-  // Its writer would continue behind lost values.
+  // Close the stream, or its writer would continue after a gap of lost data.
   if (hasOpenLease(stream?.state) && situation.isLeaseLost) write(stream, ABANDON)
   if (stream?.state.isDeleted && stream.state.lastFork === undefined) stream = undefined
   const offset = situation.offset + records.length
@@ -166,7 +170,7 @@ function append(name: string, step: AppendStep, data: StreamData, { state, produ
   const { producer, closes, order } = step
   const hasData = data.values.length > 0
   const verdict = producer && judgeProducer(producers, producer)
-  // Before all else: what was stored is never answered with a refusal, also when the stream has been closed since.
+  // Check for duplicates first: a stored append is never refused, even if the stream has been closed since.
   if (verdict?.type === 'repeated') return { producerSequence: verdict.highest }
   if (verdict?.type === 'fenced') return { refusal: verdict.error }
   if (state.isClosed) {

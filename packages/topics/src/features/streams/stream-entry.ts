@@ -3,19 +3,19 @@ import { type EncodedRecordSet, LIMITS, RecordSetBuilder } from '@millrace/recor
 import { headersOf, type StreamRecord } from './stream-change.ts'
 import { encodeStreamState } from './stream-state.ts'
 
-/** What a record takes beside its key, value and state, at most. */
+/** Maximum overhead of a record beyond its key, value and stream state. */
 const RECORD_BYTES = 96 + 3 * LIMITS.contentTypeBytesMax
-/** Others share an entry only up to this size. One change alone may fill a record set. */
+/** Changes share an entry only up to this size. A single change may fill a whole record set. */
 const SHARED_BYTES_MAX = 524_288
 
-/** Entries are built in one go, so all partitions share the memory. */
+/** Entries are built synchronously, so all partitions share one builder. */
 const builder = new RecordSetBuilder()
 
 export class StreamEntry {
   readonly #first: number
   readonly #nowMs: number
 
-  /** @param first the offset that its first record gets */
+  /** @param first the offset of the entry's first record */
   constructor(first: number, nowMs: number) {
     this.#first = first
     this.#nowMs = nowMs
@@ -26,12 +26,15 @@ export class StreamEntry {
     return this.#first + builder.count
   }
 
-  /** @returns false if they do not fit, which is never so in an empty entry. Then none of them is added */
+  /**
+   * Adds all records or none.
+   * @returns false if they do not fit, which never happens in an empty entry
+   */
   add(key: Uint8Array, records: readonly StreamRecord[]): boolean {
     const first = this.nextOffset
     const hasOthers = builder.count > 0
     const contentBytes = records.reduce((sum, { value }) => sum + (value?.length ?? 0) + key.length + RECORD_BYTES, 0)
-    // States take less than the room that is left in a set above this size.
+    // Stream states need not be counted: they fit into the space between this limit and a full record set.
     if (hasOthers && records.length > 0 && builder.byteLength + contentBytes > SHARED_BYTES_MAX) return false
     for (const [at, record] of records.entries()) {
       const { value, contentType, note } = record
@@ -41,7 +44,7 @@ export class StreamEntry {
     return true
   }
 
-  /** Undefined without records. */
+  /** Undefined if the entry has no records. */
   build(): EncodedRecordSet | undefined {
     return builder.count === 0 ? undefined : builder.build()
   }

@@ -1,4 +1,6 @@
-/** Reads what the applied records of a partition say about a stream. Records of its key that have no state are no part of it. */
+/**
+ * Reads a stream from the applied records of a partition. Records that have its key but no stream state are ignored.
+ */
 
 import type { Clock } from '@millrace/raft-node'
 import { MillraceError, type RecordData } from '@millrace/record'
@@ -24,7 +26,7 @@ export interface StreamLog {
   logStartOffset(): number
   /** The newest record of a key that belongs to a stream. It ends a change, so it has the whole state. */
   newest(key: Uint8Array): Promise<LoggedRecord | undefined>
-  /** Undefined: it has been removed. */
+  /** Returns undefined if the record was removed. */
   at(offset: number): Promise<LoggedRecord | undefined>
   readKey(
     key: Uint8Array,
@@ -39,7 +41,7 @@ const RECORDS_PER_TURN = 64
 const CHUNKS_MAX = 1_024
 const FORKS_MAX = 64
 
-/** The stream as of its newest record. Nothing of it may be in flight. */
+/** Loads a stream's state from its newest record. No change of the stream may be in flight. */
 export async function loadStream(log: StreamLog, key: Uint8Array): Promise<Stream | undefined> {
   const record = await log.newest(key)
   const note = noteIn(record)
@@ -63,7 +65,7 @@ async function loadProducers(log: StreamLog, last: StreamNote, offset: number): 
   return producersOf(chain, newest)
 }
 
-/** Some forks, from the one that the record at `last` notes backwards. None where retention has removed that record. */
+/** Reads up to `FORKS_MAX` forks, following the chain backwards from offset `last`. Stops at a removed record. */
 export async function readForks(log: StreamLog, last: number | undefined): Promise<readonly StreamFork[]> {
   const forks: StreamFork[] = []
   for (let at = last; at !== undefined && forks.length < FORKS_MAX; at = forks.at(-1)!.previous) {
@@ -75,11 +77,12 @@ export async function readForks(log: StreamLog, last: number | undefined): Promi
 }
 
 /**
- * Data of a stream behind a place: at least one chunk, unless the place is `end`. Each record names the one before it, so
- * nothing is ever left out unnoticed.
+ * Reads a stream's data after a position: at least one chunk, unless the position is `end`. Each record links to its
+ * predecessor, so gaps are always detected.
  *
- * @param end a record with data that is applied, or the one that created the stream
- * @throws MillraceError INVALID_ARGUMENT if the stream has no such place; STREAM_GONE if what follows it was removed
+ * @param end offset of an applied data record, or of the stream's creation record
+ * @throws MillraceError INVALID_ARGUMENT if the stream has no such position; STREAM_GONE if the following data was
+ * removed
  */
 export async function readChunks(
   log: StreamLog,
@@ -117,7 +120,7 @@ export async function readChunks(
   return chunks
 }
 
-/** @see BackStep */
+/** Walks a stream backwards; see {@link BackStep}. */
 export async function walkBack(log: StreamLog, step: BackStep): Promise<{ reached: number; items: number }> {
   let reached = step.end
   let items = 0

@@ -1,11 +1,11 @@
 /**
- * Decides the steps of streams on the leader of a partition, for one term. The steps of a turn share an entry.
+ * Decides stream operations (*steps*) on a partition's leader, for one term. The operations of one turn share an entry.
  *
  * Invariants:
- * - Only this object writes records of streams in its term, so what it has in memory is the newest state.
- * - Deciding and proposing are one step without waiting. Memory changes only if the proposal is accepted.
- * - An answer is given when everything that it rests on is committed, and this replica has led after the step came: either an
- *   entry that was proposed since then is applied, or a majority has confirmed the leadership.
+ * - Only this object writes stream records in its term, so its cache has the newest state.
+ * - Deciding and proposing happen synchronously. The cache changes only if the proposal is accepted.
+ * - A response is sent once everything that it depends on is committed, and this replica has led since the request
+ *   arrived: either an entry proposed since then is applied, or a majority has confirmed the leadership.
  */
 
 import type { Clock } from '@millrace/raft-node'
@@ -18,7 +18,7 @@ import { StreamEntry } from './stream-entry.ts'
 import { loadStream, type StreamLog } from './stream-history.ts'
 import { hasOpenLease, type StreamState } from './stream-state.ts'
 
-/** The partition as the leader of its streams sees it. */
+/** The view of a partition that `StreamLeader` needs. */
 export interface LedLog extends StreamLog {
   readonly clock: Pick<Clock, 'monotonicMs' | 'nextTurn' | 'setTimer'>
   timeMs(): number
@@ -28,13 +28,13 @@ export interface LedLog extends StreamLog {
   acceptedOffset(): number
   /** The end of the partition at its last restore or recovery, or 0. */
   restoredEnd(): number
-  /** Resolves when what is in flight now is applied or has failed. */
+  /** Resolves when the appends that are in flight now are applied or have failed. */
   settled(): Promise<void> | undefined
-  /** Why this replica does not lead in a term; undefined: it does. */
+  /** Returns an error unless this replica leads in `term`. */
   notLeading(term: number): MillraceError | undefined
-  /** Resolves when a majority has answered this replica after the call. @throws MillraceError */
+  /** Resolves when a majority has confirmed this replica's leadership after the call. */
   confirm(): Promise<unknown>
-  /** If the entry is refused, `done` hears that before the call returns. */
+  /** If the entry is refused, `done.failed` is called synchronously. */
   propose(set: EncodedRecordSet, done: { stored(): void; failed(error: unknown): void }): void
 }
 
@@ -51,7 +51,7 @@ interface Decided {
 
 const STEPS_PER_TURN = 1_024
 const OPEN_STEPS_MAX = 65_536
-/** A stream leaves memory after one to two times this without a step. */
+/** An unused stream is evicted after one to two of these intervals. */
 const SWEEP_MS = 30_000
 
 export class StreamLeader {
@@ -59,7 +59,7 @@ export class StreamLeader {
   readonly #log: LedLog
   readonly #known = new KnownStreams<Asked>()
   readonly #queue = new Fifo<Asked>()
-  /** Until then the applied records do not say all that an earlier leader object has proposed. */
+  /** Resolves when the proposals of an earlier `StreamLeader` have ended. Streams must not be loaded before that. */
   readonly #started: Promise<void> | undefined
   /** Resolves when the last entry with streams is applied or has failed. */
   #inFlight: Promise<void> | undefined
@@ -74,17 +74,17 @@ export class StreamLeader {
     this.#started = log.settled()
   }
 
-  /** Its memory may be wrong, so it takes no more steps. */
+  /** Whether this object refuses further operations because its cache may be stale. */
   get isOver(): boolean {
     return this.#isOver
   }
 
-  /** Streams in memory. */
+  /** Number of cached streams. */
   get size(): number {
     return this.#known.size
   }
 
-  /** @throws MillraceError THROTTLED, and as appends and reads by key do */
+  /** @throws MillraceError THROTTLED, or an error of an append or a read by key */
   decide({ name, step, data }: Question): Promise<Decision> {
     if (this.#open >= OPEN_STEPS_MAX)
       return Promise.reject(new MillraceError('THROTTLED', `${this.#open} calls for streams wait in one partition`))
@@ -98,7 +98,10 @@ export class StreamLeader {
     })
   }
 
-  /** Must be called in the step that proposes an erasing tombstone. Later steps find no stream, and their answers wait for it. */
+  /**
+   * Must be called in the tick that proposes an erasing tombstone. Later operations find no stream, and their responses
+   * wait for the tombstone.
+   */
   erased(name: string, stored: Promise<unknown>): void {
     const known = this.#known.get(name) ?? this.#add(name)
     known.open++
@@ -109,12 +112,12 @@ export class StreamLeader {
     )
   }
 
-  /** Sweeps before it is time, to free memory. A stream that is needed again is read from the log. */
+  /** Evicts unused streams early to free memory. They are reloaded from the log on demand. */
   forgetUnused(): void {
     this.#known.sweep()
   }
 
-  /** Steps that are not proposed yet fail. */
+  /** Ends the term. Operations that are not proposed yet will fail. */
   end(): void {
     this.#isOver = true
     this.#sweep?.cancel()
@@ -127,7 +130,7 @@ export class StreamLeader {
     return known
   }
 
-  /** An erasure during the read makes its result obsolete. */
+  /** Loads a stream from the log. The result is discarded if the stream is erased meanwhile. */
   #load(name: string): KnownStream<Asked> {
     const known = this.#add(name)
     const loaded = (stream: Stream | undefined): void => {
@@ -199,7 +202,7 @@ export class StreamLeader {
       }
       set = entry.build()
     } catch (error) {
-      // A defect. It must not stop the node, nor come again in every turn.
+      // Only a bug gets here. Fail the operations, so that it neither stops the node nor recurs in every turn.
       for (const { asked } of steps) this.#fail(asked, error)
       if (queue.length > 0) this.#fail(queue.shift()!, error)
       return
@@ -228,7 +231,7 @@ export class StreamLeader {
     return created < log.restoredEnd() || (created < log.highWatermark() && log.leases().get(name)?.id !== id)
   }
 
-  /** @returns why the entry was refused; undefined: it is in flight */
+  /** @returns the error if the entry was refused; undefined if it is in flight */
   #propose(set: EncodedRecordSet, steps: readonly Decided[]): { readonly error: unknown } | undefined {
     const ended = Promise.withResolvers<void>()
     let isAccepted = false
@@ -251,7 +254,10 @@ export class StreamLeader {
     return problem
   }
 
-  /** The reserve of a full disk still takes an entry that only ends streams. */
+  /**
+   * Handles a refused entry. On a full disk, operations that only end streams are retried separately, because they may
+   * use the reserve.
+   */
   #refused(steps: readonly Decided[], error: unknown, nowMs: number): void {
     const { endings = [], others = [] } = Object.groupBy(steps, ({ decision: { records } }) =>
       isDiskFull(error) && records.length > 0 && records.every(({ label }) => isEnding(label)) ? 'endings' : 'others',
@@ -266,7 +272,10 @@ export class StreamLeader {
     while (again.length > 0) this.#work(again)
   }
 
-  /** Reads and repeated appends are still answered. On a full disk also those whose use or expiry should be written down. */
+  /**
+   * Still answers reads and duplicate appends. On a full disk it does so even if a use or an expiry should be
+   * persisted.
+   */
   #decideWithoutWriting(steps: readonly Decided[], error: unknown, nowMs: number): void {
     const answerable: Decided[] = []
     const failed = new Set<KnownStream<Asked>>()
@@ -274,7 +283,7 @@ export class StreamLeader {
     for (const { asked } of steps) {
       const { known, step } = asked
       const decision = this.#decide(asked, known, this.#log.acceptedOffset(), nowMs)
-      // The cause of its refusal may be that the step before it has failed.
+      // This append may be refused only because the stream's previous operation failed.
       const isConsequence = failed.has(known) && step.type === 'append' && decision.refusal !== undefined
       if (isConsequence || (isFull ? decision.stored : decision.records.length) > 0) {
         failed.add(known)
@@ -293,7 +302,7 @@ export class StreamLeader {
     let error: unknown
     try {
       await Promise.all([this.#log.confirm(), this.#inFlight])
-      // The confirmation is for the replica's current term, which may not be the one of this leader.
+      // The confirmation covers the replica's current term, which may differ from this object's.
       error = this.#refusal()
     } catch (cause) {
       error = this.#refusal() ?? cause
@@ -330,7 +339,7 @@ function isDiskFull(error: unknown): boolean {
   return error instanceof MillraceError && error.code === 'DISK_FULL'
 }
 
-/** What a leader would know that had to read the stream from the log now. */
+/** Drops the parts of a cached stream that retention has removed, so that it matches a fresh load from the log. */
 function retained(stream: Stream | undefined, logStartOffset: number): Stream | undefined {
   if (stream === undefined || stream.newest < logStartOffset) return undefined
   return stream.origin !== undefined && stream.state.created < logStartOffset

@@ -9,12 +9,12 @@
  */
 import { FIRST_TIMELINE, MillraceError } from '@millrace/record'
 
-/** The place behind a record. */
+/** The position after a record in a stream. */
 export interface StreamPlace {
   readonly generation: number
   readonly id: number
   readonly offset: number
-  /** Only in a place that a caller has given. */
+  /** Present only in a position supplied by a client. */
   readonly timeline?: number
 }
 
@@ -30,7 +30,7 @@ export function newStreamId(random: number, featureLevel: number): number {
   return min + (random % (max - min + 1))
 }
 
-/** @param timeline leaders of partitions leave it out; the node that answers the caller adds it */
+/** @param timeline partition leaders omit it; the node that responds to the client adds it */
 export function streamOffset(
   { generation, id }: Pick<StreamPlace, 'generation' | 'id'>,
   offset: number,
@@ -40,7 +40,7 @@ export function streamOffset(
   return timeline === FIRST_TIMELINE && id < WIDE_ID_MIN ? text : `${text}_${timeline}`
 }
 
-/** @throws MillraceError INVALID_ARGUMENT */
+/** @throws MillraceError INVALID_ARGUMENT if the offset is malformed */
 export function parseStreamOffset(text: string): ReadStart {
   if (text === 'now') return 'now'
   // Clients use the offset of zeroes for the beginning of any stream.

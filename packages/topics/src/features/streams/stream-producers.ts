@@ -9,9 +9,9 @@ import { LIMITS, MillraceError } from '@millrace/record'
 import type { StreamNote, StreamProducer } from './stream-state.ts'
 
 export interface StreamProducers {
-  /** The one that has been silent longest first. */
+  /** The producers, least recently active first. */
   readonly all: readonly StreamProducer[]
-  /** The newest record of the chain, and the number of its records. */
+  /** Offset of the newest record in the linked list of producer records. `records` is the list's length. */
   readonly newest: number | undefined
   readonly records: number
 }
@@ -43,7 +43,7 @@ export function judgeProducer({ all }: StreamProducers, { id, epoch, sequence }:
 
 type ProducersNote = Pick<StreamNote, 'producers' | 'earlierProducers'>
 
-/** The producers after the record at `offset`, and what that record has to say of them. */
+/** Returns the stream's producers after the record at `offset`, and the producer fields to store in that record. */
 export function noteProducer(
   before: StreamProducers,
   producer: StreamProducer | undefined,
@@ -58,7 +58,7 @@ export function noteProducer(
   }
 }
 
-/** @param chain the lists of its records, the newest first */
+/** @param chain the producer lists of the linked records, newest first */
 export function producersOf(chain: readonly (readonly StreamProducer[])[], newest: number): StreamProducers {
   const [oldest = [], ...later] = chain.toReversed()
   return { all: later.flat().reduce(withProducer, oldest), newest, records: chain.length }

@@ -1,4 +1,4 @@
-/** What a record says about its stream, and how that is stored: the message `StreamState`. Offsets are those of the partition. */
+/** The stream metadata in each record, and its encoding as the message `StreamState`. Offsets are partition offsets. */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
 import {
   type StreamState as StateMessage,
@@ -11,27 +11,27 @@ import { MillraceError } from '@millrace/record'
 
 export interface StreamState {
   readonly id: number
-  /** How many streams it inherits from. */
+  /** Number of streams that this one inherits from. */
   readonly generation: number
   readonly isFork: boolean
   readonly contentType: string
   readonly createTimeMs: number
   readonly ttlSeconds: number | undefined
   readonly expireTimeMs: number | undefined
-  /** The record that created it. */
+  /** Offset of the record that created the stream. */
   readonly created: number
-  /** Its last record with data; `created` while it has none. */
+  /** Offset of the stream's last data record; `created` while it has none. */
   readonly end: number
   readonly isClosed: boolean
-  /** It is closed because its lease has ended. */
+  /** Whether the stream was closed because its lease ended. */
   readonly isAbandoned: boolean
   readonly isDeleted: boolean
   readonly leaseMs: number | undefined
-  /** The size of its own data. Undefined for streams from before feature level 17. */
+  /** Size of the stream's own data, excluding inherited data. Undefined for streams from before feature level 17. */
   readonly bytes: number | undefined
   /** The last value of `Stream-Seq`. */
   readonly order: string | undefined
-  /** The record that notes the newest fork which may still exist. */
+  /** Offset of the record that registers the newest fork that may still exist. */
   readonly lastFork: number | undefined
 }
 
@@ -41,7 +41,7 @@ export interface StreamProducer {
   readonly sequence: number
 }
 
-/** The records of a stream behind `created`, up to and including `end`. */
+/** The records of a stream after `created`, up to and including `end`. */
 export interface StreamPart {
   readonly name: string
   readonly id: number
@@ -50,18 +50,18 @@ export interface StreamPart {
 }
 
 export interface StreamOrigin {
-  /** These three are what was asked for. */
+  /** `source`, `offset` and `subOffset` are the fork point as the client requested it. */
   readonly source: string
   readonly offset: string
   readonly subOffset: number
-  /** What the fork inherits. The index of a part is its generation. */
+  /** The ranges that the fork inherits, indexed by generation. */
   readonly parts: readonly StreamPart[]
 }
 
 export interface StreamFork {
   readonly name: string
   readonly id: number
-  /** The record that notes the fork before it. */
+  /** Offset of the record that registers the previous fork. */
   readonly previous: number | undefined
 }
 
@@ -69,9 +69,9 @@ export interface StreamNote {
   readonly id: number
   /** The end of the stream before this record. The record that creates a stream has its own offset here. */
   readonly previous: number
-  /** As of this record. Only the last record of a change has it. */
+  /** The stream's state after this record. Only the last record of a change has it. */
   readonly state?: StreamState | undefined
-  /** They replace those with the same id in the record at `earlierProducers`. */
+  /** Producer updates, which override those with the same id in the record at `earlierProducers`. */
   readonly producers?: readonly StreamProducer[] | undefined
   readonly earlierProducers?: number | undefined
   readonly origin?: StreamOrigin | undefined
@@ -86,7 +86,7 @@ export function encodeStreamState(note: StreamNote, offset: number): Uint8Array 
   return toBinary(StreamStateSchema, stateMessage(note, offset))
 }
 
-/** @throws MillraceError CORRUPT_BATCH */
+/** @throws MillraceError CORRUPT_BATCH if the bytes cannot be decoded */
 export function decodeStreamState(bytes: Uint8Array, offset: number, isControl: boolean): StreamNote {
   try {
     return noteOf(fromBinary(StreamStateSchema, bytes), offset, isControl)

@@ -1,4 +1,7 @@
-/** What the leader of a partition is asked about a stream, and what it answers. Nodes make the calls of users out of these. */
+/**
+ * The stream operations (*steps*) that a partition's leader executes, and their responses. Brokers compose client
+ * requests from them.
+ */
 import { checkNumber, LIMITS, MillraceError, validateStreamName } from '@millrace/record'
 import { type ReadStart, STREAM_ID_MAX, type StreamPlace } from './stream-offset.ts'
 import type { StreamFork, StreamOrigin, StreamProducer, StreamState } from './stream-state.ts'
@@ -10,7 +13,7 @@ export interface StreamSettings {
   readonly isClosed: boolean
 }
 
-/** Does nothing where the stream exists. It has created the stream if the answer has its `id`. */
+/** Creates a stream unless it exists. It was created if the response has this `id`. */
 export interface CreateStep extends StreamSettings {
   readonly type: 'create'
   readonly id: number
@@ -23,20 +26,20 @@ export interface CreateStep extends StreamSettings {
 export interface AbandonStep {
   readonly type: 'abandon'
   readonly streamId: number
-  /** Set by the leader: the partition lists the lease, even if the stream has no records any more. */
+  /** Set by the leader if the partition still lists the lease, even though the stream may have no records left. */
   readonly isListed?: boolean
 }
 
-/** Renews the leases of streams in one partition, by their ids. It has no name of a stream, and stores nothing. */
+/** Renews the leases of streams in one partition, by stream id. Needs no stream name and stores nothing. */
 export interface RenewStep {
   readonly type: 'renew'
   readonly partition: number
-  /** From `encodeLeaseIds`. */
+  /** Stream ids, encoded with `encodeLeaseIds`. */
   readonly ids: Uint8Array
 }
 
 export interface BoundStep {
-  /** The step fails with UNKNOWN_STREAM if another stream has the name now. Undefined: any stream of that name. */
+  /** If set, the operation fails with UNKNOWN_STREAM when the name now belongs to a different stream. */
   readonly streamId?: number | undefined
 }
 
@@ -56,7 +59,7 @@ export interface ForkStep {
   readonly fork: Omit<StreamFork, 'previous'>
 }
 
-/** Forgets the newest forks of a deleted stream, unless somebody else has: `lastFork` goes from `from` to `to`. */
+/** Unregisters the newest forks of a deleted stream by a compare-and-set of `lastFork` from `from` to `to`. */
 export interface ReleaseStep {
   readonly type: 'release'
   readonly from: number
@@ -70,13 +73,13 @@ export interface PageLimit {
   readonly isStrict?: boolean
 }
 
-/** Counts as a use. The answer has chunks only where `from` is no inherited place. */
+/** Reads a stream and resets its TTL. The response has no chunks if `from` lies in inherited data. */
 export interface ReadStep extends PageLimit {
   readonly type: 'read'
   readonly from: ReadStart
 }
 
-/** Reads what a fork has inherited, whatever has become of the stream since. The answer has no `stream`. */
+/** Reads a range that a fork inherits, even if the source was deleted since. The response has no `stream`. */
 export interface PartStep extends PageLimit {
   readonly type: 'part'
   readonly from: StreamPlace
@@ -84,8 +87,8 @@ export interface PartStep extends PageLimit {
 }
 
 /**
- * Walks back from the record `end` of a stream over at least so many items, or until `created` or the log start. A slow walk
- * ends early, after at least one record.
+ * Walks a stream backwards from offset `end` over at least `items` items, or until `created` or the log start. A slow
+ * walk ends early, after at least one record.
  */
 export interface BackStep {
   readonly type: 'back'
@@ -106,51 +109,54 @@ export type StreamStep =
   | BackStep
   | (BoundStep & { readonly type: 'delete' })
   | (BoundStep & { readonly type: 'describe' })
-  /** The newest forks of a stream, also of a deleted one. */
+  /** Lists the newest forks of a stream, even a deleted one. */
   | { readonly type: 'forks' }
 
 export interface StreamView {
   readonly state: StreamState
-  /** Of a fork, unless retention has removed the record that created it. */
+  /** Set for a fork, unless retention has removed its creation record. */
   readonly origin: StreamOrigin | undefined
-  /** Its newest record, and the time of that. */
+  /** Offset of the stream's newest record, whose time is `updateTimeMs`. */
   readonly newest: number
   readonly updateTimeMs: number
 }
 
-/** A record with data. */
+/** One data record of a stream. */
 export interface StoredChunk {
   readonly offset: number
   readonly timestamp: number
   readonly data: Uint8Array
   readonly isPacked: boolean
-  /** The next record belongs to the same change. */
+  /** Whether the next record belongs to the same append. */
   readonly continues: boolean
 }
 
 export interface StepAnswer {
-  /** After the step. Undefined: there is none. */
+  /** The stream after the operation, if it exists. */
   readonly stream?: StreamView | undefined
-  /** Records that the step has stored. */
+  /** Number of records that the operation stored. */
   readonly stored: number
-  /** The highest number of the producer of an append. */
+  /** The highest sequence number of the appending producer. */
   readonly producerSequence?: number | undefined
   readonly chunks?: readonly StoredChunk[] | undefined
   readonly forks?: readonly StreamFork[] | undefined
-  /** The ids in a renewal that have no lease. */
+  /** The stream ids in a renewal that have no lease. */
   readonly ended?: number[] | undefined
-  /** The record at which a walk back has stopped, and the items behind it. */
+  /** The offset at which a backward walk stopped. `items` counts the items after it. */
   readonly reached?: number | undefined
   readonly items?: number | undefined
 }
 
-/** Whether a step may be sent again when it is not known what has become of it. */
+/** Whether a stream operation may be retried when its outcome is unknown. */
 export function isRepeatable(step: StreamStep): boolean {
   if (step.type === 'append') return step.producer !== undefined || step.body.length === 0
   return step.type !== 'delete'
 }
 
-/** Checks all but the content of a body. @throws MillraceError INVALID_NAME, INVALID_ARGUMENT, RECORD_TOO_LARGE */
+/**
+ * Validates a stream operation, except for the content of its body.
+ * @throws MillraceError INVALID_NAME, INVALID_ARGUMENT, RECORD_TOO_LARGE
+ */
 export function checkStep(name: string, step: StreamStep): void {
   if (step.type !== 'renew') validateStreamName(name)
   if (step.type === 'create') checkCreate(step)
@@ -210,7 +216,7 @@ function checkBody({ length }: Uint8Array): void {
 function checkToken(what: string, text: string): void {
   const max = LIMITS.streamTokenBytesMax
   if (Buffer.byteLength(text) > max) throw invalid(`${what} is above ${max} bytes (streamTokenBytesMax)`)
-  // It would be another text after it was stored.
+  // A lone surrogate would not survive encoding as UTF-8.
   if (!text.isWellFormed()) throw invalid(`${what} contains half of a surrogate pair`)
 }
 

@@ -35,7 +35,7 @@ export function scanArchive(
   return readArchive(archive, async (file, content) => onFrames(await verifiedFrames(file, content)))
 }
 
-/** @throws KeptDamage */
+/** @throws KeptDamage if the archive is corrupt */
 export async function installArchive(
   archive: AsyncIterable<Uint8Array>,
   store: KeptStore,

@@ -25,7 +25,7 @@ import {
 } from './manifest.ts'
 
 export const KEPT_FOLDER = 'kept'
-/** In the order in which they are written, so the first valid one is the newest. */
+/** The manifest copies in write order, so the first valid one is the newest. */
 export const MANIFEST_NAMES: readonly string[] = ['manifest', 'manifest-copy']
 
 export class DiskKeptStore implements KeptStore {
@@ -53,7 +53,10 @@ export class DiskKeptStore implements KeptStore {
     return names.filter(name => /^[1-9]\d*$/.test(name)).map(Number)
   }
 
-  /** Reads one copy from the disk. @returns undefined if it does not exist */
+  /**
+   * Reads one manifest copy from disk.
+   * @returns undefined if it does not exist
+   */
   async readManifest(group: number, name: string): Promise<Manifest | KeptDamage | undefined> {
     try {
       const bytes = await readWhole(this.#disk, `${this.#folder(group)}/${name}`)
@@ -167,7 +170,7 @@ export class DiskKeptStore implements KeptStore {
   }
 }
 
-/** @throws the error, unless it shows that the file is damaged */
+/** Converts an error that indicates a damaged file, and rethrows any other. */
 function asDamage(name: string, error: unknown): KeptDamage {
   if (error instanceof KeptDamage) return error
   const code = errnoOf(error)

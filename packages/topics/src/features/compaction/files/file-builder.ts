@@ -30,13 +30,13 @@ export class FileBuilder {
   readonly #parts: Uint8Array[] = []
   readonly #keys: YoungKeys
   readonly #directory: number[] = []
-  /** The records that are newer than all before them. */
+  /** The records whose timestamp is higher than that of all earlier records. */
   readonly #newer: { readonly offset: number; readonly timestamp: number }[] = []
   #records = 0
   #end: number
   #position = 0
   #newestInBlock = 0
-  /** Dates a file without records. Retention takes all earlier records to be at least as old. */
+  /** The timestamp of a file without records. Retention assumes that all earlier records are at least as old. */
   #lastTimestamp = 0
   #firstErasure: number | undefined
 
@@ -114,7 +114,10 @@ export class FileBuilder {
     this.#newestInBlock = 0
   }
 
-  /** Each fold adds new records to the last file, so the age of a whole file would never expire its old ones. */
+  /**
+   * Splits the file into age steps for retention. Each fold adds records to the last file, so that file would never
+   * expire as a whole.
+   */
   #ages(): KeptFile['ages'] {
     let stepStart = this.#newer[0]?.timestamp ?? this.#lastTimestamp
     let newest = stepStart

@@ -1,4 +1,4 @@
-/** Reads one kept file, and verifies all that it reads. It loads the directory and the key filter on first use. */
+/** Reads and verifies one kept file. The directory and the key filter are loaded on first use. */
 
 import { crc32, decodeFrame, type Frame, FrameRecords, firstWhere, nextOffsetAfter } from '@millrace/record'
 import { keyHashOf } from '../../keys/key-hash.ts'

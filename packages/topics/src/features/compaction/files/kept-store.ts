@@ -4,7 +4,7 @@ import { COMPACTION_LIMITS } from '../compaction-limits.ts'
 import { fileName, type KeptFile, type Manifest } from './manifest.ts'
 
 export interface KeptStore {
-  /** The same object until the next `install`. `NO_FILES` if the group has no readable manifest. */
+  /** Returns the same object until the next `install`, or `NO_FILES` if the group has no readable manifest. */
   manifest(group: number): Manifest
   /** @throws KeptDamage if the bytes are missing or unreadable */
   read(group: number, name: string, position: number, length: number): Promise<Uint8Array>

@@ -11,7 +11,7 @@ export interface KeptFile {
   readonly records: number
   /** The tombstones that a later fold may remove. */
   readonly tombstones: number
-  /** The offset of its first erasing tombstone. */
+  /** The offset of the file's first erasing tombstone. */
   readonly firstErasure?: number
   /** Retention removes records in these steps. The last one ends at `end`. */
   readonly ages: readonly (readonly [end: number, newestTimestamp: number])[]
@@ -72,7 +72,7 @@ export function encodeManifest(manifest: Manifest): Uint8Array {
   return Buffer.concat([Buffer.from(headOf(body)), body])
 }
 
-/** @throws KeptDamage */
+/** @throws KeptDamage if the checksum or a file name is invalid */
 export function decodeManifest(bytes: Uint8Array): Manifest {
   const all = Buffer.from(bytes)
   if (all.toString('latin1', 0, HEAD_BYTES) !== headOf(all.subarray(HEAD_BYTES)))

@@ -33,22 +33,22 @@ export interface FoldPlan extends FoldBounds {
   readonly start: number
   /** The old files end, and the new part of the log begins, at this offset. */
   readonly logFrom: number
-  /** The bounds of the old files. */
+  /** How far earlier folds have compacted the existing kept files. */
   readonly before: FoldBounds
 }
 
-/** Otherwise the pass only erases, and moves frames from the log. */
+/** Whether the fold pass compacts. Otherwise it only erases keys and moves frames out of the log. */
 export function compacts({ start, before, latestBelow, tombstonesBelow }: FoldPlan): boolean {
   return latestBelow > Math.max(start, before.latestBelow) || tombstonesBelow > before.tombstonesBelow
 }
 
 /** One call runs at a time. `frames` are whole frames in sequence, and belong to the engine afterwards. */
 export interface FoldEngine {
-  /** Whether it computes on the caller's thread, which then has to pause between calls. */
+  /** Whether the engine computes on the caller's thread, which must then pause between calls. */
   readonly isLocal: boolean
   /** @returns false if the memory for keys is full, so that the pass has to end after these frames */
   scan(frames: Uint8Array): Promise<boolean>
-  /** Begins a range, which `finish` ends. */
+  /** Begins an offset range to rewrite, which `finish` ends. */
   begin(offset: number): Promise<void>
   rewrite(frames: Uint8Array): Promise<readonly BuiltFile[]>
   finish(end: number): Promise<readonly BuiltFile[]>
@@ -124,7 +124,8 @@ export class LocalFoldEngine implements FoldEngine {
     const hasErased = isRemoved.includes(1)
     const isPlain = !index.hasStreams && !isErasure(frame.header)
     const isCompacted = isPlain && records.first < this.#latestBelow
-    // Such a frame may hold records whose successors this pass has not scanned, so it must go on pinning their tombstones.
+    // An undecodable frame may hold records whose successors this pass has not scanned, so it must keep pinning their
+    // tombstones.
     const wasUndecodable = isPlain && !isSparse(frame) && records.end <= before.latestBelow
     if (isCompacted) this.#markObsolete(records, index, isRemoved)
     const isChanged = !wasUndecodable && (isCompacted || hasErased || records.first < purgedBelow)
@@ -193,7 +194,7 @@ export class LocalFoldEngine implements FoldEngine {
       }
       return kept
     } catch (error) {
-      // Producers encode their own sets. A fold has encoded the sparse ones, which must therefore be readable.
+      // Record sets from producers may be invalid. Sparse frames were encoded by a fold, so they must be readable.
       if (error instanceof MillraceError && !isSparse(frame)) return undefined
       throw error
     }
@@ -202,7 +203,8 @@ export class LocalFoldEngine implements FoldEngine {
   #expires(index: RecordSetIndex, i: number, offset: number): boolean {
     const key = index.isTombstone(i) ? index.key(i) : null
     if (key === null || this.#pinned.isFull) return false
-    // A pass may rewrite a range twice, and then knows the pins after this offset.
+    // A pass may rewrite a range twice, so the key may already be pinned at a later offset. Such a pin does not keep
+    // this tombstone.
     const pinnedAt = this.#pinned.get(key, 0, key.length)
     return pinnedAt < 0 || pinnedAt > offset
   }

@@ -17,11 +17,11 @@ export interface KeptRecord {
   readonly timestamp: number
   readonly data: RecordInput
   readonly streamState: Uint8Array | undefined
-  /** Whether it is a tombstone that a later fold may remove. */
+  /** Whether the record is a tombstone that a later fold may remove. */
   readonly expires: boolean
   /** A frame is compressed if one of its records was. */
   readonly wasCompressed: boolean
-  /** As `kafkaCompressionOf`. */
+  /** The compression codec that a Kafka producer used for the record; 0 for none. */
   readonly kafkaCompression: number
 }
 

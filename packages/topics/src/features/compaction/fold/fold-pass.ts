@@ -95,7 +95,7 @@ async function compactFiles({ plan, old, engine, io, runBytes, replace }: Pass):
     replacedBytes += file.bytes
     if (replacedBytes < runBytes || !io.mayInstall()) continue
     const run = await rewrite([from, file.end], [], engine, io)
-    // A lease has begun meanwhile, so the next run covers this range again.
+    // A peer or backup has leased the old files meanwhile, so the next run rewrites this range again.
     if (!io.mayInstall()) continue
     files.push(...run)
     await replace([...files, ...old.slice(at + 1)])

@@ -28,12 +28,12 @@ export class KeyMap {
     return this.#count === 0
   }
 
-  /** A full map still takes keys, so that its caller can finish a step. */
+  /** A full map still accepts keys, so that its caller can finish a step. */
   get isFull(): boolean {
     return this.#length + this.#slots.byteLength >= COMPACTION_LIMITS.keyMapBytes
   }
 
-  /** @returns −1 for an unknown key */
+  /** @returns the key's offset, or −1 */
   get(bytes: Uint8Array, from: number, to: number): number {
     if (this.isEmpty) return -1
     const entry = this.#slots[this.#slotOf(halfSipHash(bytes, from, to, this.#seed) | 0, bytes, from, to)]!

@@ -32,9 +32,9 @@ export interface CompactorOptions {
   /** Limit the folds and the transfers of the whole node. */
   readonly folds: Semaphore
   readonly fetches: Semaphore
-  /** The receiver keeps the rate, since a sender's delay could exceed the timeout of a call. */
+  /** The receiver enforces the rate limit, because a delay on the sender could exceed the RPC timeout. */
   readonly fetchRate: RateLimit
-  /** False at the disk's reserve, where transfers stop. */
+  /** False once free disk space is down to the reserve. File transfers stop then. */
   readonly hasSpace: () => boolean
   /** False when the disk's reserve is nearly used up. Folds may use the reserve, because they free space. */
   readonly hasReserve: () => boolean
@@ -46,7 +46,7 @@ export interface CompactorOptions {
 /** Nodes know `Manifest.successorsBelow` from the feature level of this field on. */
 const INTERMEDIATE_MANIFESTS = FoldSchema.field.purgedBelow
 const RETRY_MS = 500
-/** On the node's thread, a fold works and pauses in turns of this length. */
+/** On the main thread, a fold alternates between working and pausing for this long. */
 const TURN_MS = 5
 /** How long a snapshot waits for its files. After that the leader offers it again. */
 const SNAPSHOT_WAIT_MS = 5_000
@@ -73,7 +73,7 @@ export class Compactor {
     replica.machine.beforeSnapshot = (snapshot, stored) => this.#beforeSnapshot(snapshot, stored)
   }
 
-  /** For operators. Undefined if the replica has carried out the newest rule. */
+  /** The fold's progress, for operators. Undefined if the replica has completed the newest fold. */
   get progress(): string | undefined {
     const { kept, machine } = this.#replica
     if (satisfies(kept.manifest, machine.fold)) return undefined
@@ -92,13 +92,13 @@ export class Compactor {
       })
   }
 
-  /** Resolves when nothing is written any more. */
+  /** Resolves when all writes have ended. */
   async close(): Promise<void> {
     this.#closing.abort(new Error('the replica is closed'))
     await this.#running
   }
 
-  /** Reads a whole file. */
+  /** Reads the whole file and verifies its checksum. */
   async isIntact(file: KeptFile): Promise<boolean> {
     const read = (at: number, length: number): Promise<Uint8Array> =>
       abortable(this.#options.store.read(this.#replica.group, fileName(file), at, length), this.#closing.signal)
@@ -144,7 +144,10 @@ export class Compactor {
     return kept.isCountStale ? () => abortable(kept.recount(), this.#closing.signal) : undefined
   }
 
-  /** Only the rule tells the receiver of a snapshot that files precede the log. So it must be durable before the first trim. */
+  /**
+   * Only the fold rule tells the receiver of a snapshot that kept files precede the log, so it must be checkpointed
+   * before the first trim.
+   */
   async #allowTrim(): Promise<void> {
     const { kept, machine } = this.#replica
     if (kept.trimOffset === 0) await machine.checkpoint()
@@ -172,7 +175,10 @@ export class Compactor {
     }
   }
 
-  /** The other replicas may have trimmed the entries that a repair of the log would need. */
+  /**
+   * Bypasses log damage by fetching kept files: the other replicas may have trimmed the entries that a log repair would
+   * need.
+   */
   async #fetchPast({ before, last }: Hole): Promise<void> {
     try {
       await this.#fetch(Math.max(this.#replica.kept.coveredBelow + 1, last.nextOffset))
@@ -196,7 +202,7 @@ export class Compactor {
     try {
       return await foldPass(plan, manifest, engine, {
         mayHave: (file, key) => abortable(kept.mayHave(file, key), signal),
-        // A wait for the lease would hold up the folds of all other partitions.
+        // Waiting for the read lease on the old files would block the folds of all other partitions.
         mayInstall: () => this.source.leaseLeftMs <= 0 && level.allows(INTERMEDIATE_MANIFESTS),
         install: intermediate => this.#install(intermediate),
         read: (offset, bytes) =>
@@ -242,7 +248,8 @@ export class Compactor {
   async #fetch(neededEnd: number): Promise<void> {
     const own = this.#replica.kept.manifest
     const wanted = { ...own, end: Math.max(own.end, neededEnd) }
-    // If this attempt fails, the replica may go on without the snapshot. The next offer asks again.
+    // If this fetch fails, the replica may no longer need the snapshot. The next snapshot offer sets `#neededEnd`
+    // again.
     this.#neededEnd = 0
     const manifest = await this.#inSlot(this.#options.fetches, () => fetchFiles(this.#fetchIo(), wanted))
     await this.#install(manifest)

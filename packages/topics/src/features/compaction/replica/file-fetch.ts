@@ -19,13 +19,13 @@ export interface FetchIo {
   /** The nodes to ask, in this order. */
   readonly nodes: readonly number[]
   readonly ask: (node: number, request: KeptRequest) => Promise<Uint8Array>
-  /** Deletes what earlier transfers have left, except these files. */
+  /** Deletes the leftovers of earlier transfers, except the `wanted` files. */
   readonly prune: (wanted: readonly KeptFile[]) => Promise<void>
   readonly hasIntact: (file: KeptFile) => Promise<boolean>
   readonly write: (file: KeptFile, chunks: AsyncIterable<Uint8Array>) => Promise<void>
 }
 
-/** No replica has sent what was asked for. */
+/** No replica could supply the requested kept files. */
 export class NotFetched extends Error {}
 
 /** Does nothing if the file is already intact here. @throws NotFetched */

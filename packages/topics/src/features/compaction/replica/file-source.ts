@@ -12,7 +12,7 @@ import type { KeptView } from './kept-view.ts'
 
 export interface KeptRequest {
   readonly group: number
-  /** Empty asks for the manifest. */
+  /** The file name; an empty name requests the manifest. */
   readonly file: string
   readonly position: number
   readonly length: number
@@ -32,7 +32,7 @@ export class FileSource {
     this.#clock = clock
   }
 
-  /** Not positive if nobody reads the files. */
+  /** Remaining time of the read lease; zero or negative if no peer or backup is reading the files. */
   get leaseLeftMs(): number {
     return this.#leaseEndMs - this.#clock.monotonicMs()
   }
@@ -48,7 +48,10 @@ export class FileSource {
     return await this.#read(file, position, length)
   }
 
-  /** The files that the log continues at this moment; undefined if there are none. @throws MillraceError REPLICA_BEHIND */
+  /**
+   * The kept files that currently precede the log; undefined if there are none.
+   * @throws MillraceError REPLICA_BEHIND
+   */
   backup(): KeptBackup | undefined {
     const { manifest } = this.#view
     this.#view.assertComplete()

@@ -1,6 +1,6 @@
 /**
- * Reads the kept files of one replica. A replica that has not built the newest fold serves its older files and its longer log.
- * A read begins again if a fold replaces the files meanwhile.
+ * Reads the kept files of one replica. A replica that has not built the newest fold serves its older files and its
+ * longer log. A read restarts if a fold replaces the files meanwhile.
  */
 
 import type { GroupLog, SegmentExtent } from '@millrace/log-store'
@@ -77,7 +77,7 @@ export class KeptView implements KeptRecords {
     return keptBytes(this.manifest)
   }
 
-  /** Too high while {@link isCountStale}. */
+  /** Number of records in the kept files. An overestimate while {@link isCountStale}. */
   get records(): number {
     const remainder = this.#remainder
     return this.manifest.files.reduce((sum, file) => sum + (file === remainder?.file ? remainder : file).records, 0)
@@ -103,7 +103,7 @@ export class KeptView implements KeptRecords {
     return lost.first < lost.end ? [...this.damagedFiles, lost] : this.damagedFiles
   }
 
-  /** The first step of a file carries all of its bytes, so that a limit of size removes whole files only. */
+  /** A file's first age step carries all of its bytes, so that size-based retention removes only whole files. */
   extents(): readonly SegmentExtent[] {
     return this.manifest.files.flatMap(({ ages, bytes }) =>
       ages.map(([nextOffset, newestTimestamp], step) => ({
@@ -127,7 +127,7 @@ export class KeptView implements KeptRecords {
     })
   }
 
-  /** As `KeyIndex.newest`. @throws as {@link read} */
+  /** The highest offset in [from, below) whose key hash matches, or −1. Throws like {@link read}. */
   newest(key: Uint8Array, from: number, below: number): Promise<number> {
     return this.#serve(async () => {
       for (const reader of this.#readersIn(from, below).toReversed()) {
@@ -138,7 +138,7 @@ export class KeptView implements KeptRecords {
     })
   }
 
-  /** As `KeyIndex.oldest`. @throws as {@link read} */
+  /** The first `max` offsets in [from, below) whose key hash matches. Throws like {@link read}. */
   oldest(key: Uint8Array, from: number, below: number, max: number): Promise<readonly number[]> {
     return this.#serve(async () => {
       const found: number[] = []
@@ -151,14 +151,17 @@ export class KeptView implements KeptRecords {
     })
   }
 
-  /** Also looks at the part of the file that retention has removed. @throws DamagedRange */
+  /**
+   * Whether the file may contain the key, even in the part that retention has removed.
+   * @throws DamagedRange
+   */
   async mayHave(file: KeptFile, key: Uint8Array): Promise<boolean> {
     return (
       ((await this.#reader(file).search(key, (table, hash) => table.newest(hash, file.first, file.end))) ?? -1) >= 0
     )
   }
 
-  /** The first file must end after the log start. @throws MillraceError */
+  /** Recounts the retained records of the first file, which must end after the log start. */
   async recount(): Promise<void> {
     const [file, from] = [this.manifest.files[0]!, this.removedBelow]
     try {
@@ -168,7 +171,7 @@ export class KeptView implements KeptRecords {
     }
   }
 
-  /** Repeats `read` until it has seen one set of files from its start to its end. */
+  /** Retries `read` until the manifest has not changed during it. */
   async consistently<T>(read: () => Promise<T>): Promise<T> {
     for (;;) {
       const { manifest } = this
@@ -181,7 +184,10 @@ export class KeptView implements KeptRecords {
     }
   }
 
-  /** As {@link read}, but also while the files are too old for readers. @throws DamagedRange */
+  /**
+   * Reads frames even while the kept files are too outdated to serve readers.
+   * @throws DamagedRange
+   */
   async frames(offset: number, bytesMax: number): Promise<readonly Frame[]> {
     const { files } = this.manifest
     const file = files[firstWhere(0, files.length, at => files[at]!.end > offset)]

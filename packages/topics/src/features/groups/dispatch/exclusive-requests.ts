@@ -1,25 +1,25 @@
 /**
- * Seeks, cancellations, commits of Kafka members and the end of a group. They change records for which a hand-out may already
- * be planned, so a `GroupLeader` proposes them only while no other change is under way.
+ * Queues seeks, cancellations, Kafka offset commits and the closing of a consumer group. These affect records that may
+ * already be planned for a hand-out, so a `GroupLeader` proposes them only while no other change is in flight.
  */
 import type { GroupChange, GroupCommit } from '../state/consumer-change.ts'
 import { type ChangeEffect, type ConsumerGroupState, isOlder } from '../state/consumer-group-state.ts'
 
-/** A record that is to be over, whatever it waits for. */
+/** A request to cancel a record, whatever its state. */
 export interface Cancellation {
   readonly offset: number
-  /** Set when it is applied: whether the record was not over before. */
+  /** Set on apply: true unless the record was already settled. */
   isCancelled: boolean
 }
 
 /** A position that a member of a Kafka group commits. */
 export interface Commit {
   readonly position: GroupCommit
-  /** Set when it is applied: whether it was not refused for a later generation of members. */
+  /** Set on apply: false if a later group generation fenced the commit. */
   isCounted: boolean
 }
 
-/** A change, with the requests that it answers. */
+/** A consumer group change, with the requests that it fulfils. */
 export interface ExclusiveChange {
   readonly change: Pick<GroupChange, 'seek' | 'close' | 'cancels' | 'commit'>
   readonly cancels: readonly Cancellation[]
@@ -52,7 +52,10 @@ export class ExclusiveRequests {
     this.#isToClose = true
   }
 
-  /** The next change: first a seek, then all cancellations and commits, and the end last. There must be a request. */
+  /**
+   * Builds the next change: a seek first, then all cancellations and commits, and the close last. The queue must not be
+   * empty.
+   */
   take(state: ConsumerGroupState): ExclusiveChange {
     const commit = newest(this.#commits)
     const seek = this.#seek ?? (commit !== undefined && state.needsSeekFor(commit) ? commit.offset : undefined)
@@ -68,7 +71,7 @@ export class ExclusiveRequests {
     return { change: { ...(offsets.length > 0 && { cancels: offsets }), commit }, cancels, commits }
   }
 
-  /** The change was refused: its requests come first again. */
+  /** Returns the requests of a refused change to the front of the queue. */
   putBack({ change, cancels, commits }: ExclusiveChange): void {
     this.#seek ??= change.seek
     this.#isToClose ||= change.close === true
@@ -77,14 +80,14 @@ export class ExclusiveRequests {
   }
 }
 
-/** Notes in the requests of a change what it has done when it was applied. */
+/** Stores the outcome of an applied change in its requests. */
 export function answerRequests({ change, cancels, commits }: ExclusiveChange, effect: ChangeEffect): void {
   const cancelled = new Set(cancels.length === 0 ? [] : effect.cancelled)
   for (const cancellation of cancels) cancellation.isCancelled = cancelled.has(cancellation.offset)
   for (const each of commits) each.isCounted = effect.commit !== 'old' && !isOlder(each.position, change.commit!)
 }
 
-/** Of several positions the last one counts, unless it is of an older generation. */
+/** The last commit wins, unless it comes from an older group generation. */
 function newest(commits: readonly Commit[]): GroupCommit | undefined {
   let found: GroupCommit | undefined
   for (const { position } of commits) if (found === undefined || !isOlder(position, found)) found = position

@@ -19,7 +19,10 @@ export class FailureShare {
     return this.#refused
   }
 
-  /** Follows the number of failed records. @returns the refused keys, if they have to ask again */
+  /**
+   * Recomputes each key's share from the number of failed records.
+   * @returns the refused keys to recheck, if the share has changed
+   */
   follow(openMax: number): Iterable<number> {
     const left = openMax - this.#state.listed.size
     const before = this.#share

@@ -1,15 +1,15 @@
-/** How many records a group may hand out now, where it has a limit per second. No clock of its own. */
+/** The token bucket for a consumer group's hand-out rate. The caller supplies the time. */
 
-/** Part of a second whose records may go out at once. */
+/** The bucket holds this many seconds' worth of records. */
 const BURST_SECONDS = 0.1
 
-/** How many records may go out at once. */
+/** The burst size in records. */
 export function burstOf(perSecond: number): number {
   return Math.max(1, perSecond * BURST_SECONDS)
 }
 
 export class HandOutRate {
-  /** Records that may go out now; a fraction is left over. */
+  /** Available tokens, one per record; may be fractional. */
   #left = 1
   #nowMs = 0
   #perSecond = 0
@@ -26,11 +26,11 @@ export class HandOutRate {
   }
 
   took(records: number): void {
-    // What went out without a limit is no debt once there is one.
+    // Records handed out without a limit do not count against a later limit.
     if (this.#perSecond > 0) this.#left -= records
   }
 
-  /** When the next record may go out, on the clock of {@link advance}; infinite: nothing has to wait. */
+  /** When the next record may be handed out, on the clock of {@link advance}; Infinity if a token is available now. */
   get nextMs(): number {
     if (this.#perSecond === 0 || this.#left >= 1) return Number.POSITIVE_INFINITY
     return this.#nowMs + ((1 - this.#left) / this.#perSecond) * 1_000

@@ -1,6 +1,6 @@
 /**
- * Acknowledgements with results, from when members send them until an entry has them. They keep their order, and wait while the
- * partition's outbox has no room.
+ * Queues acknowledgements with results until they are put into an entry. They keep their order, and wait while the
+ * partition's outbox is full.
  */
 import type { AddressedRecords } from '@millrace/proto'
 import { Fifo, MillraceError } from '@millrace/record'
@@ -11,12 +11,12 @@ import type { MemberMessage } from './member-table.ts'
 
 export type EndedMessage = Extract<MemberMessage, { type: 'ended' }>
 
-/** A member is done with a record, if these results count with it. */
+/** An acknowledgement that takes effect only together with its results. */
 export interface JobResults {
   readonly fence: number
   readonly offset: number
   readonly results: readonly AddressedRecords[]
-  /** Why the results cannot be taken. The record comes again then. */
+  /** Why the results are refused. The record is then redelivered. */
   readonly refusal?: MillraceError | undefined
 }
 
@@ -25,10 +25,10 @@ export interface GroupOutbox {
   hasRoomFor(results: readonly AddressedRecords[], group: number): boolean
   /** False while the node refuses records for lack of disk space. */
   hasSpace(): boolean
-  /** Whether an acknowledgement with results has counted; undefined: that is not known. */
+  /** Whether an acknowledgement with results took effect; undefined if unknown. */
   hasCounted(fence: number, offset: number): boolean | undefined
   inTransit(): JobsInTransit
-  /** Bytes of results at which an entry is full, and that may wait for one. */
+  /** Maximum bytes of results per entry and in the queue. */
   readonly limits: { readonly entryBytes: number; readonly queuedBytes: number }
 }
 
@@ -57,7 +57,7 @@ export class QueuedResults {
   readonly #outbox: GroupOutbox
   #queue = new Fifo<JobResults>()
   #bytes = 0
-  /** The fences of the results in the queue and in entries that are under way. */
+  /** The fences of queued and in-flight acknowledgements, by job key. */
   readonly #open = new Map<string, number>()
   readonly #refusals = new Map<string, MillraceError>()
 
@@ -71,7 +71,7 @@ export class QueuedResults {
     return this.#queue.length === 0
   }
 
-  /** Why no more can wait here. */
+  /** The error for new results while the queue is full. */
   get refusal(): MillraceError | undefined {
     if (this.#bytes < this.#outbox.limits.queuedBytes) return undefined
     return new MillraceError(
@@ -87,8 +87,8 @@ export class QueuedResults {
   }
 
   /**
-   * Whether new hand-outs would only bring more results to wait. On a full disk they go on until the results fill an entry, since
-   * jobs without results can still be done.
+   * Whether hand-outs should pause because results are blocked. On a full disk they continue until the queued results
+   * fill an entry, since jobs without results can still finish.
    */
   get stopsHandOuts(): boolean {
     return this.isBlocked && (this.#outbox.hasSpace() || this.#bytes >= this.#outbox.limits.entryBytes)
@@ -102,7 +102,7 @@ export class QueuedResults {
     }
   }
 
-  /** Whether it is neither applied nor dropped yet. */
+  /** Whether the acknowledgement is still queued or in flight. */
   has({ fence, offset }: Pick<JobResults, 'fence' | 'offset'>): boolean {
     return this.#open.has(jobKey(fence, offset))
   }
@@ -118,7 +118,7 @@ export class QueuedResults {
     this.#bytes += resultBytes(job.results)
   }
 
-  /** Those for the next entry. */
+  /** Dequeues the acknowledgements for the next entry. */
   take(): readonly JobResults[] {
     const jobs: JobResults[] = []
     for (let bytes = 0; bytes < this.#outbox.limits.entryBytes; ) {
@@ -131,7 +131,7 @@ export class QueuedResults {
     return jobs
   }
 
-  /** They were taken, and are in no entry after all. */
+  /** Returns acknowledgements to the front of the queue after their entry was refused. */
   putBack(jobs: readonly JobResults[]): void {
     if (jobs.length === 0) return
     const later = this.#queue
@@ -145,16 +145,18 @@ export class QueuedResults {
     for (const { fence, offset } of jobs) this.#open.delete(jobKey(fence, offset))
   }
 
-  /** What has become of the results of a record that is no longer in its hand-out. */
+  /** The outcome of an acknowledgement with results whose record is no longer in its hand-out. */
   outcomeOf({ fence, offset }: Pick<JobResults, 'fence' | 'offset'>): 'settled' | 'taken' | 'inDoubt' {
     const hasCounted = this.#outbox.hasCounted(fence, offset)
     if (hasCounted === true) return 'settled'
-    // A job that has counted stays settled, unless a seek or a loss of entries has begun another epoch.
+    // An acknowledged job stays settled, unless a seek or lost entries have started a new epoch.
     const mayHaveCounted = this.#state.isSettled(offset) || this.#state.epoch > FIRST_EPOCH
     return hasCounted === undefined && mayHaveCounted ? 'inDoubt' : 'taken'
   }
 
-  /** The member hears why when the record has left its hand-out: before that it would go on with the key. */
+  /**
+   * Stores a refusal until the record has left its hand-out. Notified earlier, the member would continue with the key.
+   */
   refuse({ fence, offset }: JobResults, refusal: MillraceError): void {
     this.#refusals.set(jobKey(fence, offset), refusal)
   }
@@ -163,7 +165,7 @@ export class QueuedResults {
     return this.#refusals.has(jobKey(fence, offset))
   }
 
-  /** Says of the records in a message whose results were refused why that was. */
+  /** Splits the records whose results were refused into separate messages that carry the reason. */
   withRefusals(message: EndedMessage): readonly EndedMessage[] {
     if (this.#refusals.size === 0) return [message]
     const refused: EndedMessage[] = []

@@ -1,14 +1,14 @@
 /**
- * The records of a group without order that has limits for each key: which of them wait for their key, and which keys may go
- * on. Only a `Dispatcher` has one, and only while there are such limits or after a handler has put off a key.
+ * Per-key queues of an unordered consumer group. A `Dispatcher` has them only while per-key limits are set, or after a
+ * handler has postponed a key.
  *
- * A record that puts off its key counts as held until it is due, and so does a job whose results are in transit.
+ * A record that postpones its key counts as held until it is due, and so does a job whose results are in transit.
  *
- * A key has a *turn* in a ready queue for each record that it could start now. Turns only decide who is next: the limits are
- * checked again when one is used, so a turn that is left over does no harm.
+ * A key has one *ticket* in a ready queue for each record that it could start now. Tickets only decide the order: the
+ * limits are rechecked when one is used, so a stale ticket is harmless.
  *
- * Such records have no lock, so neither members nor the replicated state know their keys. The keys of records from before this
- * object are read from the log, and no record with a key is handed out until those that members hold are counted.
+ * These records have no lock, so neither members nor the replicated state know their keys. The keys of earlier records
+ * are read from the log, and no keyed record is handed out until the held ones are counted.
  */
 import { Fifo } from '@millrace/record'
 import type { ConsumerGroupState } from '../state/consumer-group-state.ts'
@@ -17,15 +17,15 @@ import type { KeyRates } from './key-rates.ts'
 import type { Ready } from './locks.ts'
 import { PendingOffsets } from './pending-offsets.ts'
 
-/** In the place of the hash of a key: the record has none, and no limit. */
+/** The key hash of a record without a key. Per-key limits do not apply to it. */
 export const NO_KEY = 0
 
 interface KeyQueue {
   /** Records that were not tried yet. */
   readonly fresh: PendingOffsets
-  /** Records that come again. They go first: a group that has no room for new records can still hand them out. */
+  /** Records to redeliver. They go first, because a group at its limit on open records can still hand them out. */
   again: PendingOffsets | undefined
-  /** Postponed records for which the whole key waits. */
+  /** Number of postponed records that block the whole key. */
   puttingOff: number
   held: number
   turns: number
@@ -35,7 +35,7 @@ export interface KeyQueuesOptions {
   readonly state: Pick<ConsumerGroupState, 'listed'>
   readonly rates: KeyRates
   readonly share: FailureShare
-  /** Of the dispatcher. Gets the records without a key, and the turns of records that did not have to wait. */
+  /** The dispatcher's ready queue. Receives keyless records, and the tickets of records that no limit delayed. */
   readonly ready: Fifo<Ready>
   /** The records that members hold now. */
   readonly held: Iterable<number>
@@ -52,24 +52,24 @@ export class KeyQueues {
   readonly #ready: Fifo<Ready>
   readonly #isOpen: (offset: number) => boolean
   readonly #queues = new Map<number, KeyQueue>()
-  /** Turns of keys whose records had to wait. */
+  /** Ready queue for keys that a limit had delayed. */
   readonly #resumed = new Fifo<Ready>()
   #isResumedNext = false
   /** By offset: the keys of records that members hold, and of those that wait for another attempt. */
   readonly #heldKeys = new Map<number, number>()
   readonly #waitingKeys = new Map<number, number>()
-  /** Records that members hold and whose keys are not known, and the same with the lowest offset last. */
+  /** Held records whose keys are not known yet. `#toCount` has the same offsets in descending order. */
   readonly #uncounted: Set<number>
   readonly #toCount: number[]
-  /** Postponed records for which their keys wait. */
+  /** Offsets of the postponed records that block their whole key. */
   readonly #puttingOff: Set<number>
-  /** Whether members may hold records of such keys without having been told. */
+  /** Whether members may hold records of postponed keys that have not been recalled yet. */
   #isRecallDue = false
-  /** Records that were offered without their keys. */
+  /** Queued records whose keys are not known yet. */
   readonly #unknown = new PendingOffsets()
   #concurrency = Number.POSITIVE_INFINITY
 
-  /** Takes over what is in `ready`. */
+  /** Takes over the records in `ready`. */
   constructor({ state, rates, share, ready, held, puttingOff, isOpen }: KeyQueuesOptions) {
     this.#state = state
     this.#rates = rates
@@ -82,18 +82,18 @@ export class KeyQueues {
     for (const offset of drain(ready).sort((a, b) => a - b)) this.#unknown.add(offset)
   }
 
-  /** Turns beside those in the dispatcher's queue. */
+  /** Number of ready items outside the dispatcher's queue. */
   get resumed(): number {
     return this.#resumed.length
   }
 
-  /** The record whose key {@link learned} has to be told next; undefined: all are known. */
+  /** The offset whose key must be passed to {@link learned} next; undefined if all keys are known. */
   get unknownAt(): number | undefined {
     while (this.#toCount.length > 0 && !this.#uncounted.has(this.#toCount.at(-1)!)) this.#toCount.pop()
     return this.#toCount.at(-1) ?? this.#unknown.first
   }
 
-  /** The key of the record at {@link unknownAt}. */
+  /** Supplies the key of the record at {@link unknownAt}. */
   learned(key: number): void {
     const offset = this.#toCount.pop()
     if (offset === undefined) {
@@ -115,12 +115,12 @@ export class KeyQueues {
     if (hasNewRate || this.#concurrency > before) this.#resumeAll()
   }
 
-  /** The key of a record that a member holds; undefined: it is not known yet. */
+  /** The key hash of a held record, if it is known yet. */
   keyOf(offset: number): number | undefined {
     return this.#heldKeys.get(offset)
   }
 
-  /** The record can be handed out as soon as the limits of its key allow it. */
+  /** Queues a record to be handed out once the limits of its key allow it. */
   offer(offset: number, knownKey?: number): void {
     this.#endPutOff(offset)
     const key = knownKey ?? this.#waitingKeys.get(offset)
@@ -137,7 +137,7 @@ export class KeyQueues {
     }
   }
 
-  /** What is next. Keys that had to wait alternate with all others, so that neither kind can starve the other. */
+  /** Dequeues the next ready item. Delayed keys alternate with the others, so that neither kind starves. */
   shift(): Ready | undefined {
     this.#isResumedNext = !this.#isResumedNext
     if (this.#isResumedNext) return this.#resumed.shift() ?? this.#ready.shift()
@@ -145,9 +145,9 @@ export class KeyQueues {
   }
 
   /**
-   * The record that a turn of the key stands for. The caller has to call {@link took}, or put the turn back.
+   * The next record of a dequeued key. The caller must call {@link took} or requeue the key.
    *
-   * @returns undefined: there is none, and the turn is used up
+   * @returns undefined if no record may start; the key's ticket is then used up
    */
   nextOf(key: number): number | undefined {
     const queue = this.#queues.get(key)!
@@ -158,7 +158,7 @@ export class KeyQueues {
     return undefined
   }
 
-  /** A member holds the record from now on. */
+  /** Marks the record as held by a member. */
   took(offset: number, key: number): void {
     this.#hold(offset, key)
     const queue = this.#queues.get(key)
@@ -169,13 +169,13 @@ export class KeyQueues {
     this.#giveTurns(key, queue, this.#resumed)
   }
 
-  /** @param comesAgain it will be offered again, unless it is {@link cancelled} */
+  /** @param comesAgain whether the record will be offered again, unless it is {@link cancelled} */
   letGo(offset: number, comesAgain: boolean): void {
     if (this.#state.listed.get(offset)?.holdsKey === true) this.#putOff(offset)
     else this.#release(offset, comesAgain)
   }
 
-  /** The records that members should give back because their keys were put off; undefined: nothing has changed. */
+  /** The records that members should return because their keys were postponed; undefined if nothing has changed. */
   takeRecalled(): ReadonlySet<number> | undefined {
     if (!this.#isRecallDue || this.#uncounted.size > 0) return undefined
     this.#isRecallDue = false
@@ -184,7 +184,7 @@ export class KeyQueues {
     return offsets
   }
 
-  /** A member may have missed a recall. */
+  /** Repeats the recall of records with postponed keys, which a reconnecting member may have missed. */
   recallAgain(): void {
     this.#isRecallDue = this.#puttingOff.size > 0
   }
@@ -216,13 +216,13 @@ export class KeyQueues {
     this.resume(key)
   }
 
-  /** A record that waited for another attempt does not come again. */
+  /** Forgets a record whose pending retry was cancelled. */
   cancelled(offset: number): void {
     this.#endPutOff(offset)
     this.#waitingKeys.delete(offset)
   }
 
-  /** The limits of the key may allow more than before. */
+  /** Rechecks a key whose limits may now allow more records. */
   resume(key: number): void {
     const queue = this.#queues.get(key)
     if (queue === undefined) return
@@ -230,7 +230,7 @@ export class KeyQueues {
     this.#forgetIfIdle(key, queue)
   }
 
-  /** Whether the next record of its key has to wait for the end of this one, which a member holds. */
+  /** Whether this held record blocks the next record of its key. */
   isAwaited(offset: number): boolean {
     if (this.#uncounted.has(offset)) return true
     const queue = this.#queues.get(this.#heldKeys.get(offset) ?? NO_KEY)
@@ -259,7 +259,7 @@ export class KeyQueues {
     }
   }
 
-  /** There are no limits any more: all records go to the dispatcher's queue. This object is of no use afterwards. */
+  /** Moves all records to the dispatcher's queue once the limits are removed. This object is unusable afterwards. */
   dissolve(): void {
     const offsets = drain(this.#ready).filter(ready => ready >= 0)
     const lists = [...this.#queues.values()].flatMap(({ fresh, again }) => (again ? [again, fresh] : [fresh]))

@@ -1,13 +1,15 @@
 /**
- * How many records of each key a group may hand out now, where it has a limit per second. No clock of its own.
+ * Per-key token buckets for a consumer group's hand-out rate. The caller supplies the time.
  *
- * A key may use a burst at once, and earns one record back in each interval. Only the time at which it has its whole burst
- * again is kept, and only until then, so keys that are seldom used cost nothing.
+ * A key earns one token per interval, up to its burst. Only the time at which its bucket is full again is stored, and
+ * only until then, so rarely used keys cost nothing.
  */
 import { burstOf } from './hand-out-rate.ts'
 import { LowestFirst, type QueuedItem } from './lowest-first.ts'
 
-/** A key is remembered at least until records of so many other keys were handed out. Twice as many are kept at most. */
+/**
+ * A key's rate state is kept at least until this many other keys were handed out. At most twice as many keys are kept.
+ */
 export const RATE_KEYS_MAX = 65_536
 
 const NO_KEYS: readonly number[] = []
@@ -18,12 +20,12 @@ export class KeyRates {
   #burst = 1
   #nowMs = 0
   #recent = new Generation()
-  /** Is forgotten as a whole. A key that is in both counts as `#recent` has it. */
+  /** The previous generation of keys, dropped as a whole. `#recent` takes precedence. */
   #older = new Generation()
-  /** Keys that were refused, by the time at which that ends. */
+  /** Rate-limited keys, ordered by the time at which they may continue. */
   readonly #wakes = new LowestFirst()
   readonly #refused = new Map<number, QueuedItem>()
-  /** Whether the times in `#wakes` may be too late. */
+  /** Whether all rate-limited keys must be rechecked, because their wake-up times may be stale. */
   #mustWakeAll = false
 
   /** 0: no limit. */
@@ -31,19 +33,19 @@ export class KeyRates {
     return this.#perSecond
   }
 
-  /** Whether nothing would be lost with this object. */
+  /** Whether no key has rate state, so that this object can be discarded. */
   get isIdle(): boolean {
     return this.#recent.fullAtMs.size + this.#older.fullAtMs.size === 0
   }
 
-  /** When {@link advance} has keys to return; infinite: none was refused. */
+  /** When {@link advance} next has keys to return; Infinity if no key is rate-limited. */
   get nextMs(): number {
     return this.#mustWakeAll ? this.#nowMs : (this.#wakes.first?.at ?? Number.POSITIVE_INFINITY)
   }
 
   /**
-   * @param perSecond for each key; 0: no limit
-   * @returns keys that {@link allows} has refused, and for which it is worth asking again
+   * @param perSecond the rate per key; 0 means unlimited
+   * @returns keys that {@link allows} refused and that should be rechecked now
    */
   advance(nowMs: number, perSecond: number): readonly number[] {
     this.#nowMs = nowMs
@@ -61,7 +63,9 @@ export class KeyRates {
     return keys
   }
 
-  /** Whether so many records of the key may go out now. If they may later, {@link advance} returns the key then. */
+  /**
+   * Whether the key's rate allows `records` more records now. If it will later, {@link advance} returns the key then.
+   */
   allows(key: number, records = 1): boolean {
     if (this.#perSecond === 0) return true
     if (records > this.#burst) return false
@@ -74,19 +78,19 @@ export class KeyRates {
     return false
   }
 
-  /** Keys that wait for their time. */
+  /** The keys that are currently rate-limited. */
   refusedKeys(): Iterable<number> {
     return this.#refused.keys()
   }
 
-  /** A record of the key was handed out. A key never owes more than its burst. */
+  /** Charges one record to the key. A key never owes more than its burst. */
   took(key: number): void {
     if (this.#perSecond === 0) return
     const owedMs = Math.min(this.#fullAtMs(key) - this.#nowMs + this.#intervalMs, this.#burst * this.#intervalMs)
     this.#recent.set(key, this.#nowMs + owedMs)
     if (this.#recent.fullAtMs.size <= RATE_KEYS_MAX) return
     this.#forgetOlder()
-    // Otherwise the keys that wait would have no bound.
+    // Wake all rate-limited keys, or their number would be unbounded.
     this.#mustWakeAll = true
   }
 
@@ -101,7 +105,7 @@ export class KeyRates {
     if (beforeMs !== undefined && unusedMs > 0) fullAtMs.set(key, beforeMs - unusedMs)
   }
 
-  /** Not before now. */
+  /** When the key's bucket is full again; never earlier than now. */
   #fullAtMs(key: number): number {
     return Math.max(this.#nowMs, this.#recent.fullAtMs.get(key) ?? this.#older.fullAtMs.get(key) ?? 0)
   }
@@ -133,9 +137,9 @@ export class KeyRates {
 
 /** The keys of which records were handed out in a span of time. */
 class Generation {
-  /** When each key has its whole burst again. */
+  /** When each key's token bucket is full again. */
   readonly fullAtMs = new Map<number, number>()
-  /** The latest of these times. */
+  /** The latest time in `fullAtMs`. */
   untilMs = 0
 
   set(key: number, fullAtMs: number): void {

@@ -1,4 +1,4 @@
-/** What a `Dispatcher` keeps of each lock. */
+/** A `Dispatcher`'s state for one key lock. */
 import { NO_LOCK } from '../state/consumer-limits.ts'
 import type { QueuedItem } from './lowest-first.ts'
 import type { PendingOffsets } from './pending-offsets.ts'
@@ -7,17 +7,17 @@ export interface Lock {
   readonly pending: PendingOffsets
   /** Records that wait for another attempt, or for the arrival of their results. */
   waiting: number
-  /** Records that a member holds: one member at a time. */
+  /** Number of this lock's records that `holder` holds. */
   held: number
   holder: number
   isReady: boolean
-  /** In the `locks` of its holder: it may be given more of its records. */
+  /** The lock's entry in its holder's `locks` heap, while the holder may get more of its records. */
   queued: QueuedItem | undefined
 }
 
 /**
- * Something that can be handed out: the offset of a record without a lock, or a lock, as a negative number, with its next
- * record. Where `KeyQueues` limits records without a lock, a negative number is a turn of that key.
+ * An item in a ready queue: the offset of a record without a lock, or a negated lock, which stands for its next record.
+ * With `KeyQueues`, a negative number is a negated key hash.
  */
 export type Ready = number
 

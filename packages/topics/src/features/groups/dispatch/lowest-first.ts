@@ -1,4 +1,4 @@
-/** An item that was added. */
+/** A handle to an item in the heap. */
 export interface QueuedItem {
   readonly at: number
   readonly item: number
@@ -7,11 +7,11 @@ export interface QueuedItem {
 
 interface Entry extends QueuedItem {
   at: number
-  /** Where it is in the heap. */
+  /** Index in the heap array. */
   place: number
 }
 
-/** Items in the order of their offsets: a binary heap from which any item can be taken. */
+/** A binary min-heap that supports removing any item. */
 export class LowestFirst {
   readonly #entries: Entry[] = []
 
@@ -19,7 +19,7 @@ export class LowestFirst {
     return this.#entries.length
   }
 
-  /** The item with the lowest offset. */
+  /** The item with the lowest `at`. */
   get first(): QueuedItem | undefined {
     return this.#entries[0]
   }
@@ -35,7 +35,7 @@ export class LowestFirst {
     const { place } = item as Entry
     const last = this.#entries.pop()!
     if (last === item) return
-    // It can belong above the place as well as below.
+    // The moved entry may need to sift either up or down.
     this.#rise(last, place)
     this.#sink(last, last.place)
   }

@@ -1,26 +1,26 @@
-/** How long members keep their records without a sign of life, under one leader and across a change of leaders. Pure. */
+/** Computes how long members keep their records without a heartbeat, including across leader changes. Pure. */
 import type { HandOut } from '../state/consumer-group-state.ts'
 
-/** A member whose connection closed may be restarting: its records wait for it. */
+/** Grace period for the records of a member whose connection closed, since it may be restarting. */
 export const CLOSED_MS = 5_000
-/** A member with a stream loses its records after so long without a sign of life. */
+/** A streaming member loses its records after this long without activity. */
 export const SILENT_MS = 45_000
 /** The least time that members have to find a new leader. Each deadline is postponed for that at most once. */
 export const RETURN_MS = 5_000
 
 /** The moment at which a leader takes over the hand-outs of its predecessors. */
 export interface Takeover {
-  /** Time of day, as entries are stamped. */
+  /** Wall-clock time, as in entry timestamps. */
   readonly timeMs: number
-  /** For how long members could have come back to this leader already. */
+  /** How long members have already had to reconnect to this leader. */
   readonly awaitedMs: number
 }
 
 export interface InheritedDeadline {
-  /** From the takeover. */
+  /** Measured from the new leader's takeover. */
   readonly remainingMs: number
   readonly isFinal: boolean
-  /** False: the leader must store the deadline, or its successor would begin the wait again. */
+  /** If false, the leader must store the deadline, or its successor would restart the timeout. */
   readonly isStored: boolean
 }
 
@@ -30,7 +30,7 @@ export function inheritedDeadline(
   { timeMs, awaitedMs }: Takeover,
 ): InheritedDeadline {
   const allowedMs = leaseMs || SILENT_MS
-  // The member may have given a sign of life just before the change.
+  // The member may have been active just before the leader change.
   if (deadline === undefined) return { remainingMs: allowedMs - awaitedMs, isFinal: false, isStored: false }
   const { isFinal } = deadline
   const remainingMs = deadline.timeMs - timeMs

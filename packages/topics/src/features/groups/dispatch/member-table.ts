@@ -1,11 +1,11 @@
 /**
- * The members of one consumer group on the leader of one partition: who is connected, what they have room for, what they are to
- * hear, and who is lost. Only `GroupLeader` has one, and decides what follows from that.
+ * The members of one consumer group on a partition's leader: their connections, credit, pending messages and deadlines.
+ * Owned by `GroupLeader`.
  *
- * A member must never be given up for a time in which this process stood still.
+ * Time in which this process was paused must never count towards a member's deadline.
  *
- * A member with a stream that comes back is told nothing until its stored deadline is removed. It starts no record before it is
- * told, so no later leader takes a record by that deadline while the member relies on having it.
+ * A reconnecting streaming member gets no messages until its stored deadline is cleared. It starts no record before it
+ * gets them, so no later leader can revoke a record by that deadline while the member relies on holding it.
  */
 import type { MillraceError } from '@millrace/record'
 import type { HandOutEnd, MemberDeadline } from '../state/consumer-change.ts'
@@ -14,76 +14,79 @@ import type { Dispatcher } from './dispatcher.ts'
 import type { MemberRoom } from './holders.ts'
 import { CLOSED_MS, inheritedDeadline, SILENT_MS, type Takeover } from './member-deadlines.ts'
 
-/** Who a member is, for people. */
+/** Describes a member for operators. */
 export interface MemberInfo {
-  /** As it calls itself. */
+  /** The name that the member reports. */
   readonly name: string
   readonly address: string
-  /** Empty: it has none. */
+  /** Empty if the member has no identity. */
   readonly identity: string
-  /** When it began to take part here: time of day. */
+  /** Wall-clock time at which the member joined on this node. */
   readonly joinedMs: number
 }
 
 export type MemberMessage =
   /** Records to be handled. Sent again after a change of leaders if the member did not list them. */
   | { readonly type: 'handOut'; readonly handOut: HandOut }
-  /** All that the member still holds of a hand-out that it listed. */
+  /** The records that the member still holds of a hand-out that it listed when joining. */
   | { readonly type: 'holds'; readonly fence: number; readonly offsets: readonly number[] }
-  /** These records are no longer the member's. `taken`: what it says about them does not count. */
+  /** The member no longer holds these records. With `taken`, its settlements for them are ignored. */
   | {
       readonly type: 'ended'
       readonly fence: number
       readonly offsets: readonly number[]
-      /** The last two only answer an acknowledgement with results. */
+      /** `refused` and `inDoubt` occur only for an acknowledgement with results. */
       readonly as: 'settled' | 'parked' | 'taken' | 'refused' | 'inDoubt'
-      /** With `refused`. */
+      /** Set if `as` is `refused`. */
       readonly refusal?: MillraceError
     }
-  /** The key of these records was put off: the member should give back those that it has not started. */
+  /** The key of these records was postponed: the member should return those that it has not started. */
   | { readonly type: 'recalled'; readonly fence: number; readonly offsets: readonly number[] }
-  /** Records wait, and the member has no room here. */
+  /** Records are available, but the member has no credit on this node. */
   | { readonly type: 'waiting' }
 
-/** What a member has told this node, for all partitions. */
+/** A member's flow-control state on this node, shared by all partitions. */
 export interface Credit {
-  /** Records that it can take, whatever partition they are from. */
+  /** Number of records that the member can accept, from any partition. */
   left: number
-  /** How often it has given room. Each time it assumes that no record waits any more, until it hears so again. */
+  /**
+   * Number of credit grants so far. After each grant the member assumes that there is no backlog until it is notified
+   * again.
+   */
   grants?: number
   /**
-   * How many the member handles at a time. One that says this also says which records it begins, before it does. Undefined:
-   * each record that it holds may have begun.
+   * The member's handler concurrency. A member that reports it also announces each record before starting it. If
+   * undefined, any held record may have started.
    */
   readonly handlers?: number | undefined
-  /** Whether it is being stopped: when it goes away, the records that it holds have not killed it. */
+  /** Whether the member is shutting down, so that its loss does not count as a death for the records that it holds. */
   isStopping?: boolean
-  /** Handlers that run on after their time limit. */
+  /** Number of handlers still running after their timeout. */
   overdueHandlers?: number
 }
 
 export interface Member {
-  /** Undefined: it has not come back yet. */
+  /** Undefined until the member reconnects to this leader. */
   readonly info: MemberInfo | undefined
   readonly leaseMs: number
   readonly credit: Credit
-  /** When it loses its records unless it gives a sign of life; on the clock of {@link MemberTable.nowMs}. */
+  /** When the member loses its records unless it shows activity, on the clock of {@link MemberTable.nowMs}. */
   deadlineMs: number
   /** Whether a new leader has postponed the deadline. */
   isDeadlineFinal: boolean
-  /** Messages that wait until the stored deadline is removed; undefined: messages are sent. */
+  /** Messages held back until the member's stored deadline is cleared. Undefined if messages are sent directly. */
   withheld: MemberMessage[] | undefined
-  /** When it got its last record, or lost one to others; undefined: it never did. */
+  /** When the member last received a record or had one taken back, if ever. */
   servedMs: number | undefined
-  /** Records that it has done. */
+  /** Number of records that the member has completed. */
   done: number
-  /** `awaited`: it holds records since before this leader, and may come back. */
+  /** `awaited` means that the member holds records from an earlier leader and may reconnect. */
   connection: 'awaited' | 'open' | 'closed' | 'left'
-  /** `credit.grants` when it was told that records wait for room; undefined: it was not. */
+  /** The value of `credit.grants` when the member was notified of a backlog; undefined if it was not. */
   toldAtGrants: number | undefined
 }
 
-/** The deadlines of a change that is under way. */
+/** The member deadlines in an in-flight change. */
 export type ProposedDeadlines = ReadonlyMap<Member, MemberDeadline>
 
 /** A member as operators see it. */
@@ -95,7 +98,7 @@ export interface MemberStatus {
   readonly done: number
 }
 
-/** A longer pause between two ticks was one of this process: it says nothing about the members. */
+/** A longer gap between two ticks is a pause of this process, and does not count against the members. */
 const TICK_GAP_MAX_MS = 1_000
 
 export class MemberTable {
@@ -110,8 +113,8 @@ export class MemberTable {
   #tickedMs: number | undefined
 
   /**
-   * @param handOuts from before this leader
-   * @param storesDeadlines whether the feature level allows that
+   * @param handOuts inherited from earlier leaders
+   * @param storesDeadlines whether the feature level allows storing deadlines
    */
   constructor(handOuts: Iterable<HandOut>, takeover: Takeover, storesDeadlines: () => boolean) {
     this.#storesDeadlines = storesDeadlines
@@ -124,7 +127,7 @@ export class MemberTable {
     }
   }
 
-  /** Time as members see it: it stands still while this process does. */
+  /** The clock for member deadlines. It stops while this process is paused. */
   get nowMs(): number {
     return this.#nowMs
   }
@@ -133,7 +136,7 @@ export class MemberTable {
     return this.#members.size
   }
 
-  /** Records that the connected members have room for. */
+  /** Total credit of the connected members, in records. */
   get room(): number {
     const credits = new Set<Credit>()
     for (const { connection, credit } of this.#members.values()) if (connection === 'open') credits.add(credit)
@@ -142,14 +145,14 @@ export class MemberTable {
     return room
   }
 
-  /** Whether a member has room and never got a record. */
+  /** Whether a member has credit and has never received a record. */
   get hasNewcomer(): boolean {
     for (const { connection, credit, servedMs } of this.#members.values())
       if (servedMs === undefined && connection === 'open' && credit.left > 0) return true
     return false
   }
 
-  /** With those that hold records and have not come back yet. */
+  /** The members, including those that hold records and have not reconnected yet. */
   list(): readonly MemberStatus[] {
     return [...this.#members].map(([member, known]) => {
       const { info, credit, done } = known
@@ -164,7 +167,10 @@ export class MemberTable {
     this.#tickedMs = nowMs
   }
 
-  /** The clock of `tick` was put forward. Leases run out; a member that is connected had no time to give a sign of life. */
+  /**
+   * Reports a deliberate clock advance. Leases expire, but connected members had no chance to send a heartbeat and keep
+   * their records.
+   */
   skip(ms: number): void {
     this.#nowMs += ms
     if (this.#tickedMs !== undefined) this.#tickedMs += ms
@@ -178,14 +184,14 @@ export class MemberTable {
     this.#renew(joined)
   }
 
-  /** Whether the member has begun no record other than those it has announced. A call that has left gave its caller none. */
+  /** Whether the member has started only the records that it announced. A polling call that has left delivered none. */
   areStartsKnown(member: number): boolean {
     const known = this.#members.get(member)
     if (known === undefined) return false
     return known.leaseMs > 0 ? known.connection === 'left' : known.credit.handlers !== undefined
   }
 
-  /** 0 for a member with a stream. */
+  /** The member's lease duration; 0 for a streaming member. */
   leaseMsOf(member: number): number {
     return this.#members.get(member)?.leaseMs ?? 0
   }
@@ -236,7 +242,7 @@ export class MemberTable {
     for (const { member } of proposed.values()) this.#unstored.add(member)
   }
 
-  /** So many records are planned for one of {@link withRoom}. */
+  /** Charges planned records to a member returned by {@link withRoom}. */
   gave(member: number, records: number): void {
     const known = this.#members.get(member)!
     known.credit.left -= records
@@ -244,13 +250,13 @@ export class MemberTable {
     this.noteServed(member)
   }
 
-  /** So many records that were planned for the member did not get there. */
+  /** Refunds the credit for planned records that were not handed out. */
   returnRoom(member: number, records: number): void {
     const known = this.#members.get(member)
     if (known !== undefined) known.credit.left += records
   }
 
-  /** All others get records before it. */
+  /** Moves the member to the back of the hand-out order. */
   noteServed(member: number): void {
     const known = this.#members.get(member)
     if (known !== undefined) known.servedMs = this.#nowMs
@@ -261,7 +267,7 @@ export class MemberTable {
     if (known !== undefined) known.done += records
   }
 
-  /** A member that is not connected hears nothing. */
+  /** Queues a message, or drops it if the member is not connected. */
   tell(member: number, message: MemberMessage): void {
     const known = this.#members.get(member)
     if (known?.connection !== 'open') return
@@ -270,8 +276,8 @@ export class MemberTable {
   }
 
   /**
-   * Tells members without room that records wait: their room may be with another node, which has nothing for them. Once for each
-   * grant, since another partition may have used it, or the member may have taken it back.
+   * Notifies members without credit of a backlog, because their credit may sit unused on another node. Repeated once
+   * per grant, since another partition may have used the grant or the member may have withdrawn it.
    */
   tellOfWaiting(isWaiting: boolean): void {
     for (const [member, known] of this.#members) {
@@ -284,25 +290,25 @@ export class MemberTable {
     }
   }
 
-  /** Those that can take records, the one that has waited longest first. */
+  /** The members that have credit, least recently served first. */
   withRoom(): MemberRoom[] {
     return [...this.#members]
       .filter(([, member]) => member.connection === 'open' && member.credit.left > 0 && !this.#isSilent(member))
       .sort(([, a], [, b]) => (a.servedMs ?? 0) - (b.servedMs ?? 0))
       .map(([member, { leaseMs, credit }]) => {
-        // A call for records ends with the first ones, and gets as many as it can.
+        // A polling call ends with its first batch, so it gets as many records as it can accept.
         return { member, leaseMs, room: credit.left, handlers: leaseMs > 0 ? 0 : credit.handlers }
       })
   }
 
-  /** What members are to hear, in order. */
+  /** Removes and returns the queued messages, in order. */
   takeMessages(): readonly { readonly member: number; readonly message: MemberMessage }[] {
     return this.#messages.splice(0)
   }
 
   /**
-   * Members that have left, or were silent for too long, and still hold records. Those that are not connected and hold
-   * nothing are forgotten: each call that takes records is a member, so there may be thousands in a minute.
+   * The members that have left or timed out and still hold records. Also forgets disconnected members without records:
+   * each polling call is a member, so there may be thousands per minute.
    */
   lost(dispatcher: Dispatcher): Map<number, Member> {
     const lost = new Map<number, Member>()
@@ -315,7 +321,7 @@ export class MemberTable {
   }
 
   #isSilent({ connection, deadlineMs, leaseMs }: Member): boolean {
-    // A call that waits for records says nothing: its lease begins when it ends.
+    // A long poll sends no heartbeats. Its lease starts when the call returns.
     if (connection === 'open' && leaseMs > 0) return false
     return this.#nowMs > deadlineMs
   }
@@ -325,7 +331,7 @@ export class MemberTable {
     known.isDeadlineFinal = false
   }
 
-  /** @returns false: the cluster stores no deadlines */
+  /** @returns false if the feature level does not allow stored deadlines */
   #markUnstored(member: number): boolean {
     if (!this.#hasInheritedDeadlines && !this.#storesDeadlines()) return false
     this.#unstored.add(member)
@@ -340,8 +346,8 @@ export class MemberTable {
 }
 
 /**
- * What becomes of the records of members that are lost. Those that come again first, and what was not begun after them: it may
- * stand before a begun one of its key.
+ * Ends the hand-outs of lost members. Started records come first and unstarted ones after them, because an unstarted
+ * record may precede a started one of its key.
  */
 export function lostEnds(
   lost: ReadonlyMap<number, Member>,
@@ -360,7 +366,7 @@ export function lostEnds(
   return [...deaths, ...held.map(({ fence }): HandOutEnd => ({ fence, outcome: 'returned' }))]
 }
 
-/** A record that was begun at so many deaths is parked: it may be what kills. */
+/** Counts a death for each started record, and parks those that reach `deathsMax`: they may be crashing the members. */
 function deathsOf(
   fence: number,
   records: readonly (readonly [number, OpenRecord])[],

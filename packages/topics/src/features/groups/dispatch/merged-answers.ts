@@ -1,4 +1,7 @@
-/** Merges the answers for members. Each job with results ends by itself, and would otherwise cost a message. */
+/**
+ * Merges settlement responses to members. Each job with results is settled separately, and would otherwise cost one
+ * message.
+ */
 import type { MemberMessage } from './member-table.ts'
 
 interface Addressed {
@@ -6,7 +9,7 @@ interface Addressed {
   readonly message: MemberMessage
 }
 
-/** Each member still hears everything in order, and the offsets of a message rise. */
+/** Preserves the message order per member, and keeps the offsets in each message ascending. */
 export function mergedAnswers(messages: readonly Addressed[]): readonly Addressed[] {
   const merged: Addressed[] = []
   const lastAnswers = new Map<number, { readonly fence: number; readonly offsets: number[] }>()

@@ -1,8 +1,8 @@
 import { Fifo } from '@millrace/record'
 
 /**
- * Offsets of one lock that can be handed out, the lowest first. Those that come again have a list of their own: when a member
- * is lost, thousands may come back in front of hundreds of thousands.
+ * The deliverable offsets of one key lock, lowest first. Redeliveries have a separate list: when a member is lost,
+ * thousands may be inserted in front of hundreds of thousands.
  */
 export class PendingOffsets {
   readonly #inOrder = new Fifo<number>()

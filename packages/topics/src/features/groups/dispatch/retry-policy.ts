@@ -3,14 +3,14 @@ import type { GroupSettings, PartitionSettings } from '../../../catalogue/group-
 import type { OpenRecord } from '../state/consumer-group-state.ts'
 import type { RecordEnd, Settlement } from './settlements.ts'
 
-/** @param random from 0 to 1, for the spread of retries */
+/** @param random returns a number from 0 to 1, for retry jitter */
 export function endOf(
   { fence, outcome, delayMs, error, holdsKey }: Settlement,
   { attempts }: OpenRecord,
   settings: PartitionSettings,
   random: () => number,
 ): RecordEnd {
-  // With an order, the lock of a record holds its key.
+  // In an ordered group, the record's lock already blocks its key.
   const marks = holdsKey === true && settings.order === 'none' && settings.storesKeys === true && { holdsKey }
   if (outcome === 'returned' && delayMs !== undefined && delayMs > 0 && settings.mayPostpone === true)
     return { fence, outcome: 'postponed', waitMs: Math.round(delayMs), ...marks }
@@ -20,7 +20,7 @@ export function endOf(
   return { fence, outcome: 'retry', waitMs: Math.round(delayMs ?? backoffMs(settings, attempts, random())), error: why }
 }
 
-/** Doubles with each attempt; between half of it and all, so that records that failed together come back apart. */
+/** Exponential backoff with 50–100% jitter, so that records that failed together are retried apart. */
 function backoffMs({ backoffMinMs, backoffMaxMs }: GroupSettings, attempts: number, random: number): number {
   return Math.min(backoffMaxMs, backoffMinMs * 2 ** attempts) * (0.5 + random / 2)
 }

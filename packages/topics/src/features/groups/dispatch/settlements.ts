@@ -1,43 +1,43 @@
 /**
- * What members have said about their records, and which ends of hand-outs an entry makes of it.
+ * Collects the settlements from members and turns them into the hand-out ends of an entry.
  *
- * An end that brings a record back takes the later records of its key from their member. So the order of the ends matters,
- * and not the order in which results arrived: what is over comes first, and a later record before an earlier one. Otherwise
- * the failure of a record would undo the results of those behind it, and they would be handled again.
+ * An end that returns a record for redelivery also revokes the member's later records of that key. So final outcomes
+ * are ordered first, and later records before earlier ones, regardless of arrival order. Otherwise one failure would
+ * undo the settlements of the following records, and they would be handled again.
  */
 import type { HandOutEnd } from '../state/consumer-change.ts'
 import type { ConsumerGroupState, OpenRecord } from '../state/consumer-group-state.ts'
 
-/** What a member says about records that it was given. */
+/** The outcome that a member reports for records that it holds. */
 export interface Settlement {
   readonly fence: number
   readonly offsets: readonly number[]
   readonly outcome: 'done' | 'failed' | 'parked' | 'returned'
-  /** When to try again; absent: by the backoff of the group. */
+  /** Delay before redelivery. A failure defaults to the consumer group's backoff. */
   readonly delayMs?: number
   readonly error?: string
   /** With `returned`: no handler has started the records. */
   readonly unstarted?: boolean
-  /** With `returned` and a delay: the key waits also in a group without order. */
+  /** With `returned` and a delay, postpones the whole key even in an unordered group. */
   readonly holdsKey?: boolean
 }
 
-/** The end of a single record. */
+/** The outcome of a single record of a hand-out. */
 export type RecordEnd = Omit<HandOutEnd, 'offsets'>
 
 type GroupedEnd = HandOutEnd & { readonly offsets: number[] }
 
-/** Records of one hand-out that are done: most of them are, so they have no entry each. */
+/** The completed records of one hand-out. This is the common case, so they share one object. */
 interface Done {
-  /** As they were said. */
+  /** In arrival order. */
   readonly offsets: number[]
-  /** The highest of them. */
+  /** The highest value in `offsets`. */
   last: number
 }
 
 export class Settlements {
   readonly #done = new Map<number, Done>()
-  /** What was not done, by fence and offset. */
+  /** Settlements other than `done`, by fence and offset. */
   readonly #others = new Map<number, Map<number, Settlement>>()
 
   get isEmpty(): boolean {
@@ -48,7 +48,7 @@ export class Settlements {
     return this.#isDone(fence, offset) || this.#others.get(fence)?.has(offset) === true
   }
 
-  /** What was said last about a record counts. */
+  /** The last settlement of a record wins. */
   add(offset: number, settlement: Settlement): void {
     const { fence, outcome } = settlement
     const others = this.#others.get(fence)
@@ -74,7 +74,7 @@ export class Settlements {
       for (const [offset, settlement] of others) this.add(offset, settlement)
   }
 
-  /** @param endOf what becomes of a record that was not done */
+  /** @param endOf decides the outcome of a record that was not completed */
   ends(
     state: ConsumerGroupState,
     endOf: (settlement: Settlement, record: OpenRecord, offset: number) => RecordEnd,
@@ -104,7 +104,7 @@ export class Settlements {
       const records = state.handOuts.get(fence)?.records
       const left = records === undefined ? [] : offsets.filter(offset => records.has(offset))
       if (left.length === 0) continue
-      // A hand-out that is done as a whole needs no list.
+      // A fully completed hand-out needs no offset list.
       const isWhole = left.length === records!.size
       ends.push({ fence, outcome: 'done', ...(!isWhole && { offsets: left.sort((a, b) => a - b) }) })
     }
@@ -117,7 +117,7 @@ export class Settlements {
   }
 }
 
-/** Only the last kind brings records back. */
+/** Sorts `parked` before the outcomes that cause a redelivery. */
 function rank({ outcome }: HandOutEnd): number {
   return outcome === 'parked' ? 0 : 1
 }

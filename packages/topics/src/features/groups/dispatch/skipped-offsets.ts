@@ -1,4 +1,4 @@
-/** The offsets that a scan has found and that no member gets. They wait here for the change that ends them. */
+/** Scanned offsets that are never handed out, collected until a change settles them. */
 import type { OffsetSpan } from '@millrace/proto'
 import { WORK_SIZES } from '../../../base/work-sizes.ts'
 
@@ -12,7 +12,7 @@ export class SkippedOffsets {
     return this.cancels.length + this.gaps.length === 0
   }
 
-  /** Whether one change can take no more. A gap counts as one item, whatever its length. */
+  /** Whether there are enough items to fill one change. A gap counts as one item, whatever its length. */
   get isFull(): boolean {
     return this.cancels.length + this.gaps.length >= WORK_SIZES.plannedRecords
   }

@@ -1,9 +1,10 @@
 /**
- * Answers to acknowledgements with results that must not be sent yet.
+ * Delays the responses to acknowledgements with results.
  *
- * A member that holds further records of a key begins the next one when it gets the answer. The answer therefore waits until
- * the results have arrived. If the target is slow, the leader takes those records back and then answers, so an acknowledgement
- * never depends on a target. Members need no support for this, and one without further records is answered at once.
+ * A member that holds further records of a key starts the next one when it gets the response, so the response waits
+ * until the results have arrived. If the target partition is slow, the leader takes those records back and then
+ * responds, so an acknowledgement never depends on a target. Members need no support for this, and one without further
+ * records gets an immediate response.
  */
 
 import { jobKey } from '../state/consumer-change.ts'
@@ -13,11 +14,13 @@ import type { EndedMessage, JobResults } from './job-results.ts'
 type Job = Pick<JobResults, 'fence' | 'offset'>
 
 /**
- * How long an answer waits for the target before the further records of its key are taken back. It must be longer than two
- * transfers under full load, or handing the records out again would add to that load.
+ * How long a response waits for the results to reach their target before the key's further records are taken back. Must
+ * exceed two transfers under full load, or the redeliveries would add to that load.
  */
 export const STREAM_WAIT_MS = 1_000
-/** Longer, because a caller without a stream is not told that it has lost records, and handles them in vain. */
+/**
+ * Polling members get a longer wait, because they are not notified of revoked records and would process them in vain.
+ */
 const CALL_WAIT_MS = 2_000
 
 export interface Answer {
@@ -28,7 +31,7 @@ export interface Answer {
 interface Withheld {
   readonly offset: number
   readonly lock: number
-  /** Undefined: only a call waits. */
+  /** Undefined if only a polling call is waiting. */
   answer: Answer | undefined
   dueMs: number
   /** Once records are being taken back, the member must not begin them even if the results arrive. */
@@ -85,7 +88,10 @@ export class WithheldAnswers {
     return ready
   }
 
-  /** The locks whose records the caller must take back. A lock comes again later if a hand-out in flight was missed. */
+  /**
+   * The key locks whose records the caller must take back. A lock is returned again later in case an in-flight hand-out
+   * was missed.
+   */
   takeOverdueLocks(nowMs: number): ReadonlySet<number> {
     const locks = new Set<number>()
     this.#nextDueMs = Number.POSITIVE_INFINITY

@@ -1,7 +1,9 @@
 import type { MemoryAccount } from '../../../base/memory-account.ts'
 import { CONSUMER_LIMITS } from '../state/consumer-limits.ts'
 
-/** Enough for workers to go on, while a group whose records all fail stops early. */
+/**
+ * Limit on open records under memory pressure. Workers can continue, but a group whose records all fail stops early.
+ */
 const OPEN_WITHOUT_MEMORY_MAX = 256
 
 /** How many records of a group may be open in a partition before no new one is handed out. */

@@ -16,27 +16,27 @@ export interface GroupProgress {
   readonly id: number
   readonly group: string
   readonly unsettled: number
-  /** No worker has come here, nothing was committed, and nobody has moved the group. */
+  /** Whether the consumer group has had no member, commit or seek in this partition. */
   readonly isUnbegun: boolean
-  /** The first record that is neither done nor parked; undefined: there is none. */
+  /** Offset of the first record that is neither done nor parked, if any. */
   readonly firstOpen: number | undefined
   readonly parked: number
   readonly removed: number
-  /** Records that members have. */
+  /** Number of records that members hold. */
   readonly handedOut: number
-  /** When the first of them was handed out: time of day. */
+  /** Wall-clock time of the oldest open hand-out. */
   readonly heldSinceMs: number | undefined
-  /** Records that failed and come again. */
+  /** Number of records that await a retry. */
   readonly waiting: number
-  /** Records that wait for a later time, and those of their keys behind them. */
+  /** Number of retries that are not due yet, plus the records blocked behind them. */
   readonly delayed: number
   readonly isPaused: boolean
   readonly highWatermark: number
-  /** The state is contradicted: nothing is handed out until a seek. */
+  /** An entry contradicted the consumer group's state, so nothing is handed out until a seek. */
   readonly isStopped: boolean
   /** No new records are handed out: too many are open, or the group is stopped. */
   readonly isHeldBack: boolean
-  /** Those that are connected. */
+  /** Ids of the connected members. */
   readonly members: readonly number[]
 }
 
@@ -65,13 +65,13 @@ export class PartitionGroups {
     return this.#host
   }
 
-  /** How many groups the topic has. */
+  /** Number of consumer groups of the topic. */
   get size(): number {
     const { state } = this.#catalogue
     return state.consumers.countOf(state.topic(this.#replica.topic)?.info.id ?? 0)
   }
 
-  /** All groups of the topic have done the records below this offset; undefined: the topic has no groups. */
+  /** The offset below which all consumer groups have settled every record. Undefined if the topic has none. */
   doneBefore(topicId: number): number | undefined {
     const offsets = this.#ofTopic(topicId).map(group => this.#firstUnsettled(group))
     return offsets.length === 0 ? undefined : Math.min(...offsets)
@@ -88,10 +88,10 @@ export class PartitionGroups {
   }
 
   /**
-   * Begins the unused groups of the topic that would lose records below `offset`, because only a group that has begun counts
-   * removed records. The replica must lead.
+   * Opens the unused consumer groups that would lose records below `offset`, because only an open group counts removed
+   * records. The replica must lead.
    *
-   * @returns undefined: there are no such groups
+   * @returns undefined if there are no such groups
    * @throws MillraceError NOT_LEADER, NO_LEADER
    */
   beginBefore(topicId: number, offset: number): Promise<unknown> | undefined {
@@ -102,7 +102,7 @@ export class PartitionGroups {
     return unused.length === 0 ? undefined : Promise.all(unused.map(info => this.host.committed(info)))
   }
 
-  /** For each group, the records that may have the key and are handed out, parked or waiting for another attempt. */
+  /** Lists, per consumer group, the records that may have the key and are handed out, parked or awaiting a retry. */
   openRecords(keyHash: number): readonly { readonly group: ConsumerGroupInfo; readonly offsets: readonly number[] }[] {
     const { consumers } = this.#replica.machine
     return consumers.ids().flatMap(id => {
@@ -167,7 +167,7 @@ export class PartitionGroups {
     return this.#catalogue.state.consumers.ofTopic(topicId)
   }
 
-  /** For a group that has not begun in this partition, the offset at which it will begin. */
+  /** The group's first unsettled offset, or its start offset if it has not read this partition yet. */
   #firstUnsettled(info: ConsumerGroupInfo): number {
     const { consumers, logStartOffset } = this.#replica.machine
     return consumers.get(info.id)?.firstUnsettled ?? Math.max(firstOffset(info, this.#replica), logStartOffset)

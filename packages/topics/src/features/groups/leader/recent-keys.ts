@@ -14,16 +14,16 @@ import {
   recordSetIndex,
 } from '@millrace/record'
 
-/** Records that are kept at most, apart from the last batch. */
+/** Maximum cached records. The last batch is always kept. */
 const RECORDS_MAX = 65_536
 /** The objects of a batch take as much memory as the hashes of about 64 records. */
 const BATCHES_MAX = 1_024
 
-/** Stands for the key of a record in the order of a consumer group; 0: it has none. */
+/** The key hash by which consumer groups order each record; 0 for a record without a key. */
 function keyHashes(set: RecordSetIndex): Uint32Array {
   const hashes = set.keyHashes ?? new Uint32Array(set.count)
   const isHidden = (hash: number, i: number): boolean => hash === 0 && set.hasKey(i)
-  // The hash of a key may be 0 as well.
+  // Map a real hash of 0 to 1, because 0 means no key.
   return hashes.some(isHidden) ? hashes.map((hash, i) => (isHidden(hash, i) ? 1 : hash)) : hashes
 }
 
@@ -32,9 +32,9 @@ export interface KeyBatch {
   readonly baseOffset: number
   readonly end: number
   readonly hashes: Uint32Array
-  /** The offset of each record. Undefined: the batch has no gaps. */
+  /** The offset of each record. Undefined if the batch has no gaps. */
   readonly offsets: readonly number[] | undefined
-  /** Offsets of those that are control records of streams. Undefined: there are none. */
+  /** Offsets of the stream control records in the batch, if any. */
   readonly control: ReadonlySet<number> | undefined
 }
 

@@ -1,40 +1,40 @@
-/** What an entry of kind `cursor` says about consumer groups, apart from its encoding. */
+/** The decoded form of `cursor` entries, which change consumer groups. */
 import type { AddressedRecords, OffsetSpan } from '@millrace/proto'
 import type { KeyMarks } from './key-marks.ts'
 
-/** How a hand-out ends for some of its records. `postponed`: as `returned`, but they wait first. */
+/** How a hand-out ends for some of its records. `postponed` is `returned` with a delay. */
 export type Outcome = 'done' | 'retry' | 'parked' | 'returned' | 'died' | 'postponed'
 
-/** Offsets rise in every list. */
+/** Ends a hand-out for some of its records. All offset lists in a change are ascending. */
 export interface HandOutEnd extends KeyMarks {
   readonly fence: number
-  /** Absent: all that are left. */
+  /** Defaults to all remaining records of the hand-out. */
   readonly offsets?: readonly number[] | undefined
   readonly outcome: Outcome
   /** How long the records wait before they are handed out again. */
   readonly waitMs?: number
   readonly error?: string
-  /** Records that are parked keep the time of the entry. */
+  /** Whether parked records store the entry's timestamp as their park time. */
   readonly keepsTime?: boolean
-  /** Of a single record that is done: they count if it is still in the hand-out. */
+  /** The results of a single completed record. They take effect only if it is still in the hand-out. */
   readonly results?: readonly AddressedRecords[]
 }
 
 export interface HandOutStart {
   readonly member: number
-  /** How long the member keeps the records without a sign of life; 0: while its stream is open. */
+  /** How long the member keeps the records without a renewal. With 0 it keeps them while its stream is open. */
   readonly leaseMs: number
   readonly offsets: readonly number[]
-  /** One for each offset: what the record shares with others that must be handled in order. */
+  /** The ordering lock of each offset. Records with the same lock are handled in order. */
   readonly locks: readonly number[]
 }
 
 /** Sets the deadline of all hand-outs of a member, for later leaders. */
 export interface MemberDeadline {
   readonly member: number
-  /** From the time of the entry. Undefined: the member has a stream, and its hand-outs have no deadline. */
+  /** Measured from the entry's timestamp. Undefined for a streaming member, whose hand-outs have no deadline. */
   readonly remainingMs: number | undefined
-  /** A new leader has postponed the deadline, and no other one may. */
+  /** A new leader has extended the deadline, and later leaders may not extend it again. */
   readonly isFinal: boolean
 }
 
@@ -42,19 +42,19 @@ export interface MemberDeadline {
 export interface Release {
   readonly offsets: readonly number[]
   readonly drop: boolean
-  /** Records that wait for another attempt are meant instead. They are due at once, and keep their attempts. */
+  /** Targets pending retries instead of parked records. They become due immediately and keep their attempt counts. */
   readonly waiting?: boolean
 }
 
-/** How far a member of a Kafka group is. */
+/** The committed offset of a Kafka consumer. */
 export interface CommittedPosition {
-  /** The next record to be read. −1: the end of the partition, −2: its beginning, wherever that is then. */
+  /** The next offset to read. −1 means the end of the partition and −2 its start, resolved when used. */
   readonly offset: number
-  /** Text of the member. */
+  /** Opaque text from the consumer. */
   readonly metadata: string
 }
 
-/** Who commits: the term of the leader that coordinates the group, and its generation of members. */
+/** Fences stale Kafka offset commits by the coordinator's term and the group generation. */
 export interface CommitFence {
   readonly term: number
   readonly generation: number
@@ -67,21 +67,21 @@ export interface GroupCommit extends CommittedPosition, CommitFence {
 
 export interface GroupChange {
   readonly group: number
-  /** Only while the partition has jobs of flows. */
+  /** The consumer group's name. Present only while the partition has flow jobs. */
   readonly name?: string | undefined
-  /** All but `open` counts only if the group is in this epoch. */
+  /** The change applies only if the consumer group is in this epoch, except for `open` and `close`. */
   readonly epoch: number
-  /** The offset with which the group begins here. */
+  /** Opens the consumer group in this partition at this offset. */
   readonly open?: number | undefined
-  /** With `open`: no member has asked for it. */
+  /** Whether `open` happens without a member. */
   readonly isUnused?: boolean
   readonly seek?: number | undefined
   readonly close?: boolean
   readonly ends?: readonly HandOutEnd[]
   readonly releases?: readonly Release[]
-  /** Records that are over for the group, wherever they are. */
+  /** Offsets of records to cancel, whatever their state. */
   readonly cancels?: readonly number[]
-  /** Offsets whose records compaction has removed, rising. Those that are free end as cancelled. */
+  /** Ascending ranges of offsets that compaction has removed. The free ones are settled as cancelled. */
   readonly gaps?: readonly OffsetSpan[]
   readonly commit?: GroupCommit | undefined
   readonly starts?: readonly HandOutStart[]
@@ -102,17 +102,16 @@ export function jobKey(fence: number, offset: number): string {
   return `${fence} ${offset}`
 }
 
-/** Where a change stands, and what it may refer to. */
+/** The context in which a consumer group change is applied. */
 export interface ChangePosition {
   readonly index: number
   /** The feature level of the entry. Default: 0. */
   readonly level?: number
   /** Time of the entry. */
   readonly timeMs: number
-  /** Records below it are gone. */
   readonly logStartOffset: number
   readonly nextOffset: number
-  /** Takes the results of a record, at the moment at which it is done. */
+  /** Receives a job's results when its acknowledgement is applied. */
   readonly onResults?: (job: AcknowledgedJob, results: readonly AddressedRecords[]) => void
   /** Returns the change that is applied in place of the stored one. It must be the same on all replicas. */
   readonly amend?: (change: GroupChange) => GroupChange

@@ -8,7 +8,7 @@ export function encodeCommit({ offset, metadata, term, generation, skippedFrom }
   return create(GroupCommitSchema, { offset: BigInt(offset), metadata, term: BigInt(term), generation, ...skipped })
 }
 
-/** @throws Error for what no version has written */
+/** @throws Error if the commit has fields that this version does not know */
 export function decodeCommit({
   offset,
   metadata,

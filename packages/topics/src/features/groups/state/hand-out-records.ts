@@ -1,6 +1,6 @@
 /**
- * The records of one hand-out, of which thousands are held at a time: their offsets, their locks, and a bit for each that has
- * left. Only those that failed before have more.
+ * Compact storage for the thousands of records of a hand-out: offsets, locks, and a bitmap of removed records. Attempt
+ * counts are stored only for records that failed before.
  */
 import type { OpenRecord } from './consumer-group-state.ts'
 
@@ -15,10 +15,10 @@ export class HandOutRecords implements ReadonlyMap<number, OpenRecord> {
   readonly #offsets: readonly number[]
   readonly #locks: readonly number[]
   readonly #tries: ReadonlyMap<number, Tries>
-  /** A bit for each record that has left. */
+  /** One bit per record, set once it has left the hand-out. */
   readonly #gone: Uint32Array
   #size: number
-  /** Where the last one was found: the next offset is mostly behind it. */
+  /** Index of the last lookup. The next lookup is usually for the following offset. */
   #found = 0
 
   /** @param offsets rising */
@@ -41,12 +41,12 @@ export class HandOutRecords implements ReadonlyMap<number, OpenRecord> {
     return this.#size
   }
 
-  /** Whether none failed before. */
+  /** Whether no record has failed before. */
   get isFresh(): boolean {
     return this.#tries.size === 0
   }
 
-  /** One that stays as this one is now. */
+  /** A snapshot that later deletions do not affect. */
   copy(): HandOutRecords {
     const copy = new HandOutRecords(this.#offsets, this.#locks, this.#tries)
     copy.#gone.set(this.#gone)
@@ -63,12 +63,10 @@ export class HandOutRecords implements ReadonlyMap<number, OpenRecord> {
     return at < 0 ? undefined : this.#recordAt(at)
   }
 
-  /** Undefined where the record is not there. */
   lockOf(offset: number): number | undefined {
     return this.#locks[this.#indexOf(offset)]
   }
 
-  /** @returns whether it was there */
   delete(offset: number): boolean {
     const at = this.#indexOf(offset)
     if (at < 0) return false
@@ -77,12 +75,12 @@ export class HandOutRecords implements ReadonlyMap<number, OpenRecord> {
     return true
   }
 
-  /** Rising. */
+  /** The remaining offsets, ascending. */
   offsets(): readonly number[] {
     return this.#size === this.#offsets.length ? this.#offsets : this.#offsets.filter((_, at) => !this.#isGone(at))
   }
 
-  /** Of `offsets()`. */
+  /** The locks, in the order of `offsets()`. */
   locks(): readonly number[] {
     return this.#size === this.#locks.length ? this.#locks : this.#locks.filter((_, at) => !this.#isGone(at))
   }
@@ -116,7 +114,7 @@ export class HandOutRecords implements ReadonlyMap<number, OpenRecord> {
     return (this.#gone[at >>> 5]! & (1 << (at & 31))) !== 0
   }
 
-  /** @returns -1: it is not there */
+  /** @returns -1 if the record is absent */
   #indexOf(offset: number): number {
     const at = this.#offsets[this.#found] === offset ? this.#found : this.#search(offset)
     if (at < 0) return -1

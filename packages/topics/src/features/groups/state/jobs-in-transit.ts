@@ -1,8 +1,9 @@
 /**
  * The acknowledged jobs of a partition whose results have not all reached their targets. Such a job has not ended.
  *
- * This is an index of the outbox, and is not replicated: a leader removes a job at the target's answer, and the other replicas
- * at the entry that records the answer. A new leader may therefore list a job again until it has asked the target.
+ * This is an index of the outbox, and is not replicated: a leader removes a job when the target responds, and the other
+ * replicas when they apply the entry that records the response. A new leader may therefore list a job again until it
+ * has queried the target.
  */
 import type { AcknowledgedJob } from './consumer-change.ts'
 
@@ -12,7 +13,7 @@ export type GroupTransit = ReadonlyMap<number, Pick<AcknowledgedJob, 'fence' | '
 export const NO_TRANSIT: GroupTransit = new Map()
 
 interface GroupJobs {
-  /** After a seek, two runs of a record may share an entry. It has the fence of the later one. */
+  /** After a seek, two runs of a record may share a map entry, which has the fence of the later run. */
   readonly jobs: Map<number, { readonly fence: number; readonly lock: number; items: number }>
   bytes: number
 }
@@ -31,7 +32,7 @@ export class JobsInTransit {
     return this.#groups.get(group)?.jobs ?? NO_TRANSIT
   }
 
-  /** The memory of the group's items that have not arrived. */
+  /** Memory used by the consumer group's undelivered outbox items. */
   bytesOf(group: number): number {
     return this.#groups.get(group)?.bytes ?? 0
   }

@@ -1,6 +1,6 @@
 /** The stored key of a delayed or parked record. A group without order needs it, because its records have no locks. */
 export interface KeyMarks {
-  /** The hash of the key. Absent: the record has none, or the leader did not know it. */
+  /** The key hash. Absent if the record has no key or the leader did not know it. */
   readonly key?: number | undefined
   /** Whether all records of the key wait until this one is due. */
   readonly holdsKey?: boolean | undefined

@@ -19,7 +19,6 @@ export class ListedRecords<R extends { readonly lock: number; readonly key?: num
     this.#records.set(offset, record)
   }
 
-  /** @returns whether the record was listed */
   delete(offset: number): boolean {
     this.#count(this.#records.get(offset), -1)
     return this.#records.delete(offset)

@@ -1,7 +1,4 @@
-/**
- * Numbers by offset, for thousands of offsets that are mostly near each other: in blocks, so that none has an entry in a map.
- * The numbers are not negative.
- */
+/** Maps thousands of clustered offsets to non-negative numbers. Typed-array blocks avoid one Map entry per offset. */
 interface Block {
   readonly at: number
   readonly values: Float64Array
@@ -14,9 +11,9 @@ const NO_BLOCK: Block = { at: ABSENT, values: new Float64Array(0), size: 0 }
 
 export class OffsetMap {
   readonly #blocks = new Map<number, Block>()
-  /** The last one that was used: the next offset is mostly there, too. */
+  /** The most recently used block, which usually has the next offset too. */
   #last = NO_BLOCK
-  /** An empty one, to be used again. */
+  /** An empty block, kept for reuse. */
   #spare: Float64Array | undefined
   #size = 0
 
@@ -24,7 +21,7 @@ export class OffsetMap {
     return this.#size
   }
 
-  /** The memory of its blocks. */
+  /** Memory used by the blocks. */
   get bytes(): number {
     return (this.#blocks.size + Number(this.#spare !== undefined)) * BLOCK_OFFSETS * Float64Array.BYTES_PER_ELEMENT
   }
@@ -49,7 +46,6 @@ export class OffsetMap {
     block.values[index] = value
   }
 
-  /** @returns whether it was there */
   delete(offset: number): boolean {
     const block = this.#find(Math.floor(offset / BLOCK_OFFSETS))
     const index = offset % BLOCK_OFFSETS
@@ -69,7 +65,7 @@ export class OffsetMap {
     this.#size = 0
   }
 
-  /** Offsets of one block rise. */
+  /** Offsets are ascending within a block only. */
   *keys(): Generator<number> {
     for (const { at, values } of this.#blocks.values())
       for (const [index, value] of values.entries()) if (value !== ABSENT) yield at * BLOCK_OFFSETS + index

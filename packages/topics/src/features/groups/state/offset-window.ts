@@ -1,10 +1,10 @@
 /**
- * The offsets that a consumer group is past: all below `start`, and some above it, as a bitmap that grows with the distance.
- * `start` moves by itself over offsets that follow each other.
+ * The set of offsets that a consumer group has passed: all below `start`, plus a growing bitmap above it. `start`
+ * advances automatically over consecutive offsets.
  */
 export class OffsetWindow {
   #start: number
-  /** One after the highest offset in it. */
+  /** The highest offset in the set, plus one. */
   #end: number
   /** Bit `offset % capacity` stands for an offset from `start` on; its length is a power of two. */
   #words = new Uint32Array(2)
@@ -65,7 +65,7 @@ export class OffsetWindow {
     return this.#find(Math.max(from, this.#start), this.#end, false)
   }
 
-  /** Everything below `offset` counts as in it. */
+  /** Adds all offsets below `offset`. */
   moveTo(offset: number): void {
     this.#fill(this.#start, Math.min(offset, this.#end), false)
     if (offset > this.#start) this.#start = offset

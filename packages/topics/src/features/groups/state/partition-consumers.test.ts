@@ -96,7 +96,7 @@ test('fences rise, also after a restart and for another group', async () => {
 test('records that retention removed count as removed, however many they are', async () => {
   const log = await busy()
   log.machine.consumers.removeBelow(7)
-  // Of group 1: record 2 is held, 3 waited, 4 is done, 5 was free, 6 was parked.
+  // In group 1, record 2 is held, 3 awaited a retry, 4 is done, 5 was free and 6 was parked.
   const [one, two] = [log.machine.consumers.get(1)!, log.machine.consumers.get(2)!]
   expect([one.cursor, one.removed, one.handedOut, one.listed.size]).toEqual([7, 3, 1, 0])
   expect([two.cursor, two.removed]).toEqual([7, 7])

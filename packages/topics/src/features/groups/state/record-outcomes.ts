@@ -10,7 +10,7 @@ export const OUTCOMES_LEVEL: number = storedLevel(ConsumerGroupCheckpointSchema.
 
 interface OutcomeRange {
   readonly from: number
-  /** The offset behind the range. */
+  /** Exclusive end offset. */
   readonly to: number
   readonly outcome: OutcomeName
 }
@@ -56,7 +56,7 @@ export class RecordOutcomes {
     if (ranges.length > CONSUMER_LIMITS.outcomeRangesMax) this.markIncompleteBelow(ranges.shift()!.to)
   }
 
-  /** Records below the offset may have ended in any way. */
+  /** Marks the outcomes below `offset` as unknown, unless a range has them. */
   markIncompleteBelow(offset: number): void {
     this.#completeFrom = Math.max(this.#completeFrom, offset)
   }

@@ -1,4 +1,4 @@
-/** Finds the partitions that were added after the cancel of a flow's jobs, and still have to hear of it. Pure. */
+/** Finds the partitions that were added after a flow's jobs were cancelled, and must still be notified. Pure. */
 import { create } from '@bufbuild/protobuf'
 import { FlowState, JobsReportSchema, type ReportJobsRequest, ReportJobsRequestSchema } from '@millrace/proto'
 import { TOPIC_LIMITS } from '../../../base/topic-limits.ts'
@@ -8,10 +8,13 @@ import { targetKey } from '../state/outbox.ts'
 import { RESULT_LIMITS } from '../state/result-limits.ts'
 import { partitionsToNotify } from './cancel-scope.ts'
 
-/** Below the index of any real report, so it replaces none. */
+/** Lower than the log index of any real report, so a placeholder report never replaces one. */
 const FIRST_INDEX = 1n
 
-/** Empty reports in the name of these partitions. The home closes an ended flow in each partition that reports it. */
+/**
+ * Builds empty reports on behalf of the added partitions. The home closes an ended flow in each partition that reports
+ * it.
+ */
 export function reportsOfAddedPartitions(
   flows: FlowTable,
   catalogue: CatalogueState,
@@ -39,7 +42,7 @@ export function reportsOfAddedPartitions(
   return requests
 }
 
-/** When a topic last got more partitions; 0: never. */
+/** When partitions were last added to any topic, or 0. */
 export function lastGrowthMs(catalogue: CatalogueState): number {
   let lastMs = 0
   for (const { growths } of catalogue.topics()) lastMs = Math.max(lastMs, growths.at(-1)?.timestamp ?? 0)

@@ -1,4 +1,4 @@
-/** Decides which partitions and consumer groups the cancel of a flow's jobs reaches. Pure. */
+/** Decides which partitions and consumer groups the cancellation of a flow's jobs affects. Pure. */
 import { create } from '@bufbuild/protobuf'
 import { type FlowCondition, type FlowRow, type JobSource, JobSourceSchema } from '@millrace/proto'
 import { grantedNames, matchesName } from '../../../base/identity-info.ts'
@@ -7,22 +7,25 @@ import { FlowTotals } from './flow-totals.ts'
 
 export type Cancel = Pick<FlowRow, 'cancels' | 'rights'>
 
-/** The groups for which a partition cancels the jobs. They need not exist yet. */
+/** The consumer groups for which a partition cancels a flow's jobs. They need not exist yet. */
 export function cancelledGroups({ cancels, rights }: Cancel, source: JobSource, catalogue: CatalogueState): string[] {
   const groups = cancels.filter(({ topic }) => topic === '' || topic === source.topic).map(({ group }) => group)
   if (new FlowTotals(cancels, [], catalogue).awaitsAnyGroup(source) && !lacksGroup(cancels, catalogue))
     groups.push(...catalogue.consumers.ofTopic(Number(source.topicId)).map(({ name }) => name))
-  // Without rights, the node that took the call has checked each topic and group of `cancels`.
+  // If `rights` is empty, the node that received the call has already authorized each topic and group in `cancels`.
   return [...new Set(groups)].filter(group => rights.length === 0 || mayConsume(rights, source.topic, group))
 }
 
-/** A group that exists nowhere yet may be meant for any topic, whose other groups must then keep their records. */
+/**
+ * Whether a condition names a consumer group that exists in no topic yet. It could be meant for any topic, whose other
+ * groups must then keep their jobs.
+ */
 function lacksGroup(conditions: readonly FlowCondition[], catalogue: CatalogueState): boolean {
   const existing = new Set(Array.from(catalogue.consumers.list(), ({ name }) => name))
   return conditions.some(({ topic, group }) => topic === '' && !existing.has(group))
 }
 
-/** Whether the cancel passes down to the inner flows that wait in a topic. */
+/** Whether the cancellation propagates to the inner flows that wait in a topic. */
 export function reachesInnerFlows({ rights }: Cancel, topic: string): boolean {
   return rights.some(right => matchesName(grantedNames(right).topic, topic))
 }

@@ -1,6 +1,6 @@
 /**
- * Tells the partitions of a flow's jobs that the flow is over, on the leader of its home. The stored counts list those that have
- * not confirmed it, so a new leader continues.
+ * Notifies the partitions with a flow's jobs that the flow has ended. Runs on the leader of the flow's home. The stored
+ * counts list the partitions that have not confirmed, so a new leader can continue.
  */
 import { create } from '@bufbuild/protobuf'
 import {
@@ -20,13 +20,16 @@ import { Lanes } from './lanes.ts'
 import type { ResultsTerm } from './results-term.ts'
 
 const RETRY_MS = 250
-/** The pause before a partition is asked again whether its inner flows are cancelled. */
+/** Interval for polling a partition until its inner flows are cancelled. */
 const PENDING_MS = 50
-/** A partition that hears of a cancel late still needs some time to pass it down. */
+/** Minimum time for which a partition keeps a cancellation, so that even a late one can propagate to inner flows. */
 const REFUSAL_MIN_MS = 5_000
-/** An id stays taken so long after a confirmation. An earlier call that arrives late would close the next flow with that id. */
+/**
+ * A flow id stays reserved this long after its close is confirmed. A delayed earlier request would otherwise close the
+ * next flow with that id.
+ */
 const LATE_CALL_MS = 5_000
-/** Names of groups and rights in one call. */
+/** Maximum consumer group names and grants per request. */
 const NAMES_AT_ONCE = 2_048
 const ALL_REPORTS = BigInt(Number.MAX_SAFE_INTEGER)
 
@@ -63,15 +66,16 @@ export class FlowCloser {
     await waiter.promise
   }
 
-  /** The keys of the outer flows whose cancel has passed down to flows that are still being closed. */
+  /** The keys of the outer flows whose cancellation has propagated to flows that are still being closed. */
   cancellingFor(): ReadonlySet<string | undefined> {
     const { table } = this.#term.tables.flows.counts
     return new Set(Array.from(this.#closing.keys(), id => table.get(id)?.cancelledBy))
   }
 
   /**
-   * Whether further inner flows have to wait for their cancel, which adds a source for each partition of their jobs. One source of
-   * each flow does not count: it takes no more memory than the waiting flow did, and so a dead partition stops no cancel.
+   * Whether cancelling more inner flows must wait, because each cancellation stores one unconfirmed item per partition
+   * with jobs. One item per flow is exempt: it takes no more memory than the waiting flow did, so one dead partition
+   * blocks no cancellation.
    */
   get isBusy(): boolean {
     const { table } = this.#term.tables.flows.counts
@@ -83,7 +87,7 @@ export class FlowCloser {
     return unconfirmed >= RESULT_LIMITS.unconfirmedCancels
   }
 
-  /** The leadership has ended. */
+  /** Rejects the waiting callers when the leadership ends. */
   end(): void {
     for (const waiter of this.#closing.values()) waiter?.reject(this.#lost())
   }
@@ -152,7 +156,7 @@ export class FlowCloser {
     return taken
   }
 
-  /** @returns undefined: the partition has confirmed the end of the flow */
+  /** @returns undefined once the partition has confirmed the end of the flow */
   #sourceOf(id: string, key: string): JobSource | undefined {
     const { flows } = this.#term.tables
     return flows.isClosing(id) ? flows.counts.sourcesOf(id).find(source => targetKey(source) === key) : undefined

@@ -1,9 +1,9 @@
 /**
- * Ends the flows that wait in a partition, on its leader: when their conditions hold, when their outer flow is cancelled, or on
- * request.
+ * Ends the flows that wait in a partition, on its leader: when their conditions hold, when their outer flow is
+ * cancelled, or on request.
  *
- * A last record goes into the outbox by the entry that ends its flow, and that entry counts only if the flow still waits as the
- * leader knew it. So it comes once. Partitions report committed totals only, so it never comes early.
+ * The entry that ends a flow also puts its last record into the outbox, and takes effect only if the flow is unchanged
+ * and still waiting. So the record is delivered once. Partitions report only committed totals, so it is never early.
  */
 import { create } from '@bufbuild/protobuf'
 import { type FlowEnd, FlowEndSchema, type FlowProgress, type FlowRow, FlowSchema } from '@millrace/proto'
@@ -19,9 +19,9 @@ import type { ReportReceiver } from './report-receiver.ts'
 import type { ResultsTerm } from './results-term.ts'
 
 const RETRY_MS = 500
-/** Expired flows wait so long for an entry that ends others, before they get one of their own. */
+/** How long the removal of expired flows waits to piggyback on an entry that ends other flows. */
 const FORGET_DELAY_MS = 60_000
-/** Conditions, rights and partitions in one entry. */
+/** Maximum total of conditions, grants and partitions in one `endFlows` entry. */
 const ITEMS_AT_ONCE = 1_024
 
 export class FlowEnder {
@@ -49,7 +49,7 @@ export class FlowEnder {
     this.#term.wake()
   }
 
-  /** @returns the time until it has to be called again although nothing has happened */
+  /** @returns the delay until the next call is needed, unless an event comes first */
   work(): number {
     const { tables, options } = this.#term
     const { firstExpiryMs } = tables.flows
@@ -58,7 +58,10 @@ export class FlowEnder {
     return Number.isFinite(firstExpiryMs) ? FORGET_DELAY_MS : Number.POSITIVE_INFINITY
   }
 
-  /** Has no effect if the last record is replaced meanwhile. @throws MillraceError as a proposal does */
+  /**
+   * Ends a flow on request. Has no effect if its last record is replaced meanwhile.
+   * @throws MillraceError if the proposal fails
+   */
   async endNow(id: string, flow: FlowRow | undefined, isFinished: boolean, { cancels, rights }: Cancel): Promise<void> {
     const isByRights = flow !== undefined && rights.length > 0 && this.#term.storesCounts
     await this.#propose([
@@ -82,7 +85,7 @@ export class FlowEnder {
         if (ends.length >= RESULT_LIMITS.flowsAtOnce || items >= ITEMS_AT_ONCE) break
       }
       if (ends.length > 0 || hasExpired) await this.#propose(ends)
-      // Otherwise the next round would run in this turn too.
+      // Yield to the event loop before checking the next batch of flows.
       else if (this.#due.size > 0) await this.#term.sleep(0)
     } catch (error) {
       for (const { id } of ends) this.#due.add(id)
@@ -116,7 +119,7 @@ export class FlowEnder {
     }
   }
 
-  /** @returns undefined unless the flow is part of a flow whose cancel passes down to it */
+  /** @returns undefined unless the flow has an outer flow whose cancellation propagates to it */
   #outerCancelOf({ recordSet }: FlowRow): { readonly key: string; readonly rights: string[] } | undefined {
     const { tables, options } = this.#term
     const outer = outerFlowOf(recordSet)

@@ -1,4 +1,4 @@
-/** The calls about the flows that wait in a partition, on its leader. */
+/** Handles the requests for flows whose home is this partition, on its leader. */
 
 import { create } from '@bufbuild/protobuf'
 import {
@@ -28,7 +28,7 @@ import type { JobReporter } from './job-reporter.ts'
 import { ReportReceiver } from './report-receiver.ts'
 import type { ResultsTerm } from './results-term.ts'
 
-/** A waiting flow, and when it was scheduled or a job was last appended or has ended: time of day. */
+/** A waiting flow and the wall-clock time of its last progress: its start, or the append or end of a job. */
 export interface StalledFlow {
   readonly id: string
   readonly sinceMs: number
@@ -40,7 +40,7 @@ export class FlowLeader {
   readonly ender: FlowEnder
   readonly #term: ResultsTerm
   readonly #reporter: JobReporter
-  /** The last addition of partitions that {@link closeInAddedPartitions} has followed. */
+  /** Time of the last addition of partitions that {@link closeInAddedPartitions} has handled. */
   #growthMs = 0
 
   constructor(term: ResultsTerm, reporter: JobReporter) {
@@ -55,7 +55,7 @@ export class FlowLeader {
     return this.ender.isIdle && this.closer.isIdle
   }
 
-  /** The waiting flow that has made no progress for the longest time. Inner flows that wait stand for their outer one. */
+  /** The waiting flow that has made no progress for the longest time. Skips flows that wait for an inner flow. */
   get mostStalled(): StalledFlow | undefined {
     let found: StalledFlow | undefined
     for (const [id, { startTime }] of this.#term.tables.flows.waiting) {
@@ -68,7 +68,10 @@ export class FlowLeader {
     return found
   }
 
-  /** @throws MillraceError SCHEDULE_FULL, INVALID_ARGUMENT, and as a proposal does */
+  /**
+   * Schedules a flow's last record.
+   * @throws MillraceError SCHEDULE_FULL, INVALID_ARGUMENT, or a proposal error
+   */
   async start(flow: Pick<WaitingFlow, 'id' | 'after' | 'recordSet' | 'partition'>): Promise<Flow> {
     const term = this.#term
     const { id, after, recordSet, partition } = flow
@@ -82,12 +85,12 @@ export class FlowLeader {
     const refusal = stale ?? term.replica.machine.results.cancelRefusal(recordSet, term.options.timeMs())
     if (refusal !== undefined) throw refusal
     const { flows, outbox } = term.tables
-    // Last records go into the outbox also when it is full, and keep their room here while they wait there.
+    // The last records of flows enter even a full outbox, so its excess counts against the flow budget.
     const bytes = flows.bytes + Math.max(0, outbox.bytes - RESULT_LIMITS.outboxBytes)
     const growth = flowBytes(id, flow) - (known === undefined ? 0 : flowBytes(id, known))
     if (bytes >= RESULT_LIMITS.flowBytes && growth > 0)
       throw new MillraceError('SCHEDULE_FULL', `as many flows wait in ${term.name} as it has room for`)
-    // The jobs of a flow keep their memory until its last record has come.
+    // A flow that has jobs may use the memory reserve, because they hold their memory until it ends.
     const mayUseReserve = this.reports.has(id)
     const endRequest = term.replica.takeMemory({
       bytes: growth,
@@ -97,12 +100,15 @@ export class FlowLeader {
     })
     await term.propose({ case: 'startFlow', value: { id, after, recordSet, partition } }).finally(endRequest)
     this.ender.check([id])
-    // A call with another key may have been in flight.
+    // Check again: a concurrent call may have started the flow with another key.
     this.#assertKey(id, recordSet)
     return await this.#confirmStart(id, recordSet)
   }
 
-  /** A job may schedule an inner flow and then end. The outer flow has to know of the inner one before it hears of that end. */
+  /**
+   * A job may schedule an inner flow and then end. The outer flow must learn of the inner one before it learns of that
+   * end.
+   */
   async #confirmStart(id: string, recordSet: Uint8Array): Promise<Flow> {
     const { replica, storesCounts } = this.#term
     const flow = this.#describe(id) ?? create(FlowSchema, { topic: replica.topic, id, state: FlowState.WAITING })
@@ -116,13 +122,13 @@ export class FlowLeader {
     return flow
   }
 
-  /** @returns undefined: nothing is known of it */
+  /** @returns undefined if the flow is unknown */
   async describe(id: string): Promise<Flow | undefined> {
     await this.#term.confirm()
     return this.#describe(id)
   }
 
-  /** @returns one more than `size` where more follow */
+  /** @returns up to `size` + 1 flows; the extra one shows that more follow */
   async list({ prefix, states, afterId, size }: ListFlowsRequest): Promise<Flow[]> {
     await this.#term.confirm()
     const { flows } = this.#term.tables
@@ -143,9 +149,10 @@ export class FlowLeader {
   }
 
   /**
-   * Ends a flow without waiting for its jobs. If they are cancelled, it resolves when no partition hands them out any more.
+   * Ends a flow without waiting for its jobs. If they are cancelled, resolves once no partition hands them out any
+   * more.
    *
-   * @throws MillraceError INVALID_ARGUMENT, and as a proposal does
+   * @throws MillraceError INVALID_ARGUMENT, or a proposal error
    */
   async end(request: EndFlowRequest): Promise<{ flow: Flow | undefined; ended: boolean }> {
     const { id, finish, cancelJobs } = request
@@ -167,13 +174,19 @@ export class FlowLeader {
     }
   }
 
-  /** Cancels the flows whose last records have the key. Their jobs go on. @throws MillraceError as a proposal does */
+  /**
+   * Cancels the flows whose last records have the key. Their jobs continue.
+   * @throws MillraceError if a proposal fails
+   */
   async cancelKey(key: Uint8Array): Promise<void> {
     const flows = [...this.#term.tables.flows.waiting].filter(([, { recordSet }]) => hasKey(recordSet, key))
     for (const [id] of flows) await this.end(create(EndFlowRequestSchema, { id }))
   }
 
-  /** Takes in how far jobs are in another partition. @throws MillraceError as a proposal does */
+  /**
+   * Receives another partition's job counts.
+   * @throws MillraceError if the proposal fails
+   */
   async report(request: ReportJobsRequest): Promise<JobsAnswer[]> {
     const answers = await this.reports.receive(request)
     const ids = request.flows.map(({ id }) => id)
@@ -182,7 +195,10 @@ export class FlowLeader {
     return answers
   }
 
-  /** Extends earlier cancels to the partitions that were added since. @throws MillraceError as a proposal does */
+  /**
+   * Extends earlier flow cancellations to partitions that were added since.
+   * @throws MillraceError if a proposal fails
+   */
   async closeInAddedPartitions(): Promise<void> {
     const { tables, options } = this.#term
     if (tables.flows.endedBytes === 0) return
@@ -194,7 +210,7 @@ export class FlowLeader {
   }
 
   /**
-   * Passes the cancels among `closed`, which this partition has stored, down to the flows that wait here.
+   * Propagates stored cancellations to the inner flows that wait in this partition.
    *
    * @returns the ids of the outer flows for which that is not complete yet
    */

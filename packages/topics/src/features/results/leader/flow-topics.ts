@@ -15,7 +15,7 @@ function deletedTopicsOf({ tables, options, replica }: ResultsTerm): FlowTopic[]
   )
 }
 
-/** Proposes the entries at once. If they fail, the next job or recount repeats them. */
+/** Proposes to forget the flows of deleted topics. After a failure, the next job or recount retries. */
 export function forgetDeletedTopics(term: ResultsTerm): void {
   for (const value of deletedTopicsOf(term))
     term
@@ -31,7 +31,7 @@ export function staleTopicsRefusal(term: ResultsTerm): MillraceError | undefined
   return term.catalogueRefusal
 }
 
-/** @throws MillraceError NO_LEADER unless this node's catalogue has the topic; and as a proposal does */
+/** @throws MillraceError NO_LEADER unless the local catalogue has the topic, or a proposal error */
 export async function bindTopic(term: ResultsTerm, topic: string, topicId: bigint): Promise<void> {
   const isBound = (): boolean => term.tables.flowTopics.get(topic)?.topicId === topicId
   if (isBound()) return

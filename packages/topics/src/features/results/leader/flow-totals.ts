@@ -1,11 +1,11 @@
 /**
- * Decides from the reports of partitions how far a flow is. Pure.
+ * Computes a flow's progress from the reports of partitions. Pure.
  *
- * Why a flow with `jobs` does not end early, although its reports are of different moments. Jobs that a job adds are counted
- * twice: as sent, before that job ends, and as received, together with their append. The flow waits until the callers' n jobs are
- * reported, no reported job is open, and each partition has received what the others have sent. Transfers keep their order, so
- * the children of each ended job are then reported too, and so have ended. A child that is reported before its parent does not
- * count as one of the n.
+ * A flow with `jobs` never ends early, although its reports come from different moments. Child jobs are counted twice:
+ * as sent, before their parent ends, and as received, together with their append. The flow waits until the n jobs
+ * appended by clients are reported, no reported job is open, and each partition has received what the others have sent.
+ * Transfers keep their order, so the children of each ended job are then reported too, and so have ended. A child that
+ * is reported before its parent does not count as one of the n.
  */
 import { create } from '@bufbuild/protobuf'
 import {
@@ -80,7 +80,7 @@ export class FlowTotals {
     return sum(named, callersJobs) >= condition.done && this.#unreceived() === 0n
   }
 
-  /** The added jobs that their partitions have not reported yet. */
+  /** Counts the child jobs that were sent but that their target partitions have not reported yet. */
   #unreceived(): bigint {
     const received = new Map<string, bigint>()
     for (const source of this.#sources)
@@ -95,7 +95,7 @@ export class FlowTotals {
 
   #sharesOf(condition: FlowCondition): readonly Share[] {
     const { topic, group, awaitsAll, done } = condition
-    // Until the condition's own group shows up, other groups must not look like progress.
+    // Until the consumer group that the condition names appears, other groups must not count as progress.
     const countsOthers = awaitsAll && (done === 0n || this.#sources.some(source => this.#names(condition, source)))
     return this.#sources.flatMap(source => {
       const isNamed = this.#names(condition, source)
@@ -120,7 +120,10 @@ export class FlowTotals {
     })
   }
 
-  /** Leaves out the groups that have begun behind jobs which another group still gets. They count those as removed. */
+  /**
+   * Excludes consumer groups that started after jobs which another group still receives. They count those jobs as
+   * removed.
+   */
   #groupsWithAllJobs({ topicId, report: { groups } }: Reported): readonly GroupJobs[] {
     const removed = new Map(groups.map(({ group, counts }) => [group, Number(counts?.removed ?? 0)]))
     const least = Math.min(
@@ -129,7 +132,7 @@ export class FlowTotals {
     return groups.filter(({ group }) => removed.get(group)! <= least)
   }
 
-  /** Whether a condition names the topic of a partition, or a group of it. */
+  /** Whether a flow condition names the partition's topic or one of its consumer groups. */
   #names({ topic, group }: FlowCondition, source: JobSource): boolean {
     if (topic !== '') return topic === source.topic
     const hasReported = source.report?.groups.some(jobs => jobs.group === group) === true
@@ -151,7 +154,10 @@ function endedFor({ countsParked }: FlowCondition, counts: JobCounts): bigint {
   return endedOf(counts) + (countsParked ? counts.parked : 0n)
 }
 
-/** The ended jobs of a deleted topic still count. Callers can append their open ones again; added ones count as removed. */
+/**
+ * The ended jobs of a deleted topic still count. Clients can append their open jobs again; open child jobs count as
+ * removed.
+ */
 function afterDeletion(condition: FlowCondition, source: Reported, counts: JobCounts): JobCounts {
   const ended = endedFor(condition, counts)
   const lost = BigInt(condition.awaitsAll ? Math.min(Number(counts.appended - ended), Number(addedIn(source))) : 0)
@@ -163,7 +169,7 @@ function afterDeletion(condition: FlowCondition, source: Reported, counts: JobCo
   }
 }
 
-/** The jobs and inner flows that no job of the flow has added. */
+/** Counts the jobs and inner flows that clients added directly, excluding child jobs. */
 function callersJobs({ source, counts }: Share): bigint {
   return counts.appended + source.report.finishedFlows - addedIn(source)
 }

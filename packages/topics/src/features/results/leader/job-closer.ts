@@ -1,8 +1,8 @@
 /**
- * Closes the jobs of flows that are over, on the leader of the jobs' partition.
+ * Closes the jobs of ended flows, on the leader of the jobs' partition.
  *
- * Once the entry is applied, no replica hands out a cancelled job. The leader takes back those that workers have before it answers,
- * and settles the others in the background, so that they do not count as a backlog.
+ * Once the entry is applied, no replica hands out a cancelled job. The leader revokes the handed-out jobs before it
+ * responds, and settles the others in the background so that they do not count as backlog.
  */
 import type { ClosedFlows } from '@millrace/proto'
 import { flowKey } from '../state/flow-names.ts'
@@ -11,7 +11,7 @@ import { bindTopic } from './flow-topics.ts'
 import type { ResultsTerm } from './results-term.ts'
 
 const RETRY_MS = 500
-/** A partition keeps its latest cancels even if other partitions have used up the node's share. */
+/** A partition keeps this many recent flow cancellations even if the node's memory share for them is used up. */
 const CANCELS_MIN = 8
 
 export class JobCloser {
@@ -28,7 +28,7 @@ export class JobCloser {
     return !this.#isDue && !this.#isSettling
   }
 
-  /** @returns an index up to which the partition has no jobs of these flows. @throws MillraceError */
+  /** @returns the log index up to which this partition's reports about these flows are obsolete */
   async close(closed: ClosedFlows): Promise<number> {
     const term = this.#term
     const { tables, replica, options } = term
@@ -60,7 +60,10 @@ export class JobCloser {
     if (this.#isDue && !this.#isSettling) void this.#settle()
   }
 
-  /** @throws MillraceError as a proposal does */
+  /**
+   * Removes expired flow cancellations.
+   * @throws MillraceError if the proposal fails
+   */
   async forgetExpired(): Promise<void> {
     const { tables, options } = this.#term
     const timeMs = options.timeMs()
@@ -68,14 +71,14 @@ export class JobCloser {
       await this.#term.propose({ case: 'closeJobs', value: {} })
   }
 
-  /** The leadership has ended. */
+  /** Must be called when the leadership ends. */
   end(): void {
     this.#term.tables.cancelled.onAdded = undefined
   }
 
   /**
-   * Each partition of a flow's jobs stores its cancel, so the node's memory bounds how many it keeps. The cancelled jobs stay so.
-   * A new job of a forgotten flow is reported to the home, which closes the flow again.
+   * Evicts the oldest flow cancellations to bound memory. Cancelled jobs stay cancelled. A new job of an evicted flow
+   * is reported to the home, which closes the flow again.
    */
   async #forgetOldest({ topic, flows }: ClosedFlows): Promise<void> {
     const { cancelled, flows: waiting } = this.#term.tables

@@ -28,7 +28,7 @@ export class Lanes<Target, Item> {
 
   async #run(key: string, target: Target, due: Set<Item>): Promise<void> {
     this.#due.set(key, due)
-    // The caller may add further items in this turn.
+    // Wait one microtask, so that the caller can add further items to the batch.
     await Promise.resolve()
     while (this.#term.isCurrent && due.size > 0) {
       await this.#send(target, due)

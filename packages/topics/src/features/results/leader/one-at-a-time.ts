@@ -1,4 +1,4 @@
-/** Runs tasks with the same key one after the other. A task that need not wait begins at once. */
+/** Serializes tasks with the same key. A task that need not wait starts synchronously. */
 export class OneAtATime {
   readonly #last = new Map<string, Promise<unknown>>()
 

@@ -1,6 +1,6 @@
 /**
- * Takes the reports about jobs, on the leader of the flows' home, and stores them. Below feature level 16 it keeps them in
- * memory, and the partitions of the jobs repeat them.
+ * Receives and stores job reports, on the leader of the flows' home. Below feature level 16 they are kept only in
+ * memory, and the jobs' partitions keep resending them.
  */
 import { create } from '@bufbuild/protobuf'
 import {
@@ -30,7 +30,7 @@ export class ReportReceiver {
     this.#term = term
   }
 
-  /** The flows that have reports. An id may come twice. */
+  /** The ids of the flows that have reports, possibly with duplicates. */
   ids(): string[] {
     return [...this.#term.tables.flows.counts.table.all.keys(), ...this.#unstored.table.all.keys()]
   }
@@ -44,7 +44,7 @@ export class ReportReceiver {
     return (counts.has(id) ? counts : this.#unstored).sourcesOf(id)
   }
 
-  /** @throws MillraceError as a proposal does */
+  /** @throws MillraceError if a proposal fails */
   async receive(request: ReportJobsRequest): Promise<JobsAnswer[]> {
     const { fromTopic: topic, fromTopicId: topicId, fromPartition: partition, fromIndex: index, flows } = request
     const source = create(JobSourceSchema, { topic, topicId, partition, index })
@@ -58,7 +58,8 @@ export class ReportReceiver {
     const stored = new Set(this.#hasMemoryFor(active.length - known.length) ? active : known)
     if (stored.size > 0) await this.#term.propose({ case: 'countJobs', value: { source, flows: [...stored] } })
     for (const { id } of stored) this.dropUnstored(id)
-    // The partition forgets these jobs when it gets the answer. Their totals would hold the next flow with the id indefinitely.
+    // The reporting partition forgets these jobs when it gets the response. Their stale totals would block the next
+    // flow with the same id indefinitely.
     const ids = abandoned.map(({ id }) => id)
     if (ids.length > 0) await this.#term.propose({ case: 'forgetCounts', value: { sources: [{ source, ids }] } })
     return flows.map(report =>
@@ -66,12 +67,15 @@ export class ReportReceiver {
     )
   }
 
-  /** Drops the reports that only this leader has. */
+  /** Drops a flow's reports that exist only in this leader's memory. */
   dropUnstored(id: string): void {
     this.#unstored.remove(id)
   }
 
-  /** Forgets the reports about flows that nobody has scheduled in time. @throws MillraceError as a proposal does */
+  /**
+   * Forgets the reports about flows that were not scheduled in time.
+   * @throws MillraceError if a proposal fails
+   */
   async forgetAbandoned(): Promise<void> {
     const { tables } = this.#term
     const isUnscheduled = (id: string): boolean => this.#stateOf(id) === FlowState.UNSPECIFIED

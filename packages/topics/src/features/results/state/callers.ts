@@ -1,6 +1,7 @@
 /**
- * The calls of `appendAll` that a partition has decided, and where their records are, so that a call that is sent again counts
- * once and gets the same answer. A caller says which calls it no longer sends. Changed by committed entries only.
+ * Remembers the `appendAll` calls that a partition has committed and the positions of their records, so that a retry
+ * takes effect once and gets the same response. Clients report which calls they will no longer retry. Changed by
+ * committed entries only.
  */
 import { create } from '@bufbuild/protobuf'
 import { CallerRowSchema, type Decision } from '@millrace/proto'
@@ -10,22 +11,22 @@ import { messageCodec, type Row, type RowCodec, RowTable } from '../../../checkp
 import type { CallPart } from './outbox.ts'
 import { RESULT_LIMITS } from './result-limits.ts'
 
-/** Offsets that are none. */
+/** Sentinel offsets for records that are in transit or were dropped. */
 export const ON_ITS_WAY = -1
 export const DROPPED = -2
 
-/** Where the first record of a part is. */
+/** The position of the first record of an `appendAll` call in one partition. */
 export interface PartPlace {
   readonly offset: number
   readonly timestamp: number
 }
 
 interface Caller {
-  /** Of the entry of its last call. */
+  /** Log index of the client's last `appendAll` call. */
   readonly index: number
   readonly timeMs: number
   readonly openFrom: number
-  /** By number. The first part is that of the deciding partition. */
+  /** Record positions by call number. The deciding partition's position comes first. */
   readonly calls: Map<number, PartPlace[]>
 }
 
@@ -35,9 +36,9 @@ export function callerKey(caller: Uint8Array): string {
 
 export class Callers {
   readonly table: RowTable<Caller>
-  /** Calls up to this time may have been forgotten. */
+  /** `appendAll` calls up to this time may have been forgotten. */
   forgottenMs: number
-  /** The one that has been silent longest comes first. */
+  /** Caller keys, least recently active first. */
   readonly #byAge: Set<string>
   /** The number of remembered calls, over all callers. */
   #calls = 0
@@ -49,7 +50,7 @@ export class Callers {
     for (const { calls } of this.table.all.values()) this.#calls += calls.size
   }
 
-  /** In memory. */
+  /** Estimated memory use. */
   get bytes(): number {
     return this.#byAge.size * MEMORY_SIZES.caller + this.#calls * MEMORY_SIZES.call
   }
@@ -58,7 +59,7 @@ export class Callers {
     return this.table.get(callerKey(caller))?.calls.get(number)
   }
 
-  /** Whether the caller has said that it does not send this call again. */
+  /** Whether the client has reported that it will not retry this call. */
   isOver(caller: Uint8Array, number: number): boolean {
     return number < (this.table.get(callerKey(caller))?.openFrom ?? 0)
   }

@@ -33,7 +33,7 @@ export class CancelledJobs {
     return this.flows.all.size + this.byGroup.all.size === 0
   }
 
-  /** In memory. */
+  /** Estimated memory use. */
   get bytes(): number {
     let bytes = this.flows.all.size * MEMORY_SIZES.cancelledFlow
     for (const { bounds } of this.byGroup.all.values()) bytes += bounds.length * Float64Array.BYTES_PER_ELEMENT
@@ -47,7 +47,9 @@ export class CancelledJobs {
     return flow !== undefined && timeMs < flow.untilTime ? flow : undefined
   }
 
-  /** @param state the jobs that it has settled are left out, so that a seek still replays them */
+  /**
+   * @param state the consumer group's state; jobs that it has settled are excluded, so that a seek still replays them
+   */
   add(group: string, jobs: OffsetRanges, state?: ConsumerGroupState): void {
     const cancelled = this.byGroup.get(group) ?? new OffsetRanges()
     const settled = state && new SettledRanges(state)
@@ -63,7 +65,7 @@ export class CancelledJobs {
     this.onAdded?.()
   }
 
-  /** Turns the hand-outs of cancelled jobs into cancellations, whenever the leader has planned them. */
+  /** Turns hand-outs of cancelled jobs into cancellations at apply time, even if the leader planned them earlier. */
   amend(change: GroupChange): GroupChange {
     const cancelled = change.name === undefined ? undefined : this.byGroup.get(change.name)
     if (cancelled === undefined || change.starts === undefined) return change
@@ -83,7 +85,7 @@ export class CancelledJobs {
     if (ranges > RESULT_LIMITS.cancelledRanges) this.#trim(group, state.firstUnsettled)
   }
 
-  /** Retention has removed the records below `offset`. */
+  /** Forgets the cancelled jobs below `offset`, which retention has removed. */
   removeBelow(offset: number): void {
     for (const group of this.byGroup.all.keys()) this.#trim(group, offset)
   }

@@ -1,22 +1,22 @@
 /**
- * The latest acknowledgements with results that have counted. A member whose answer was lost sends its acknowledgement again,
- * and finds its job done: by itself, or by somebody else. Every replica notes this as it applies entries. It is no part of the
- * state, so after a restart the answer may be unknown.
+ * Remembers recently applied acknowledgements with results. A member that retries after a lost response finds its job
+ * done, and must learn whether its own acknowledgement did that. Every replica tracks this during apply, but it is not
+ * checkpointed, so after a restart the outcome may be unknown.
  */
 import { RESULT_LIMITS } from './result-limits.ts'
 
 export class CountedJobs {
   readonly #byFence = new Map<number, Set<number>>()
   #size = 0
-  /** Nothing is missing of hand-outs with higher fences. */
+  /** The set is complete for hand-outs with fences above this one. */
   #completeAbove: number
 
-  /** @param lastFence of the state that this replica has begun with */
+  /** @param lastFence the highest fence in the state that this replica started from */
   constructor(lastFence: number) {
     this.#completeAbove = lastFence
   }
 
-  /** @returns undefined: it is not known */
+  /** @returns undefined if it is unknown whether the acknowledgement was applied */
   has(fence: number, offset: number): boolean | undefined {
     if (this.#byFence.get(fence)?.has(offset) === true) return true
     return fence > this.#completeAbove ? false : undefined
@@ -31,7 +31,7 @@ export class CountedJobs {
     this.missed(oldest)
   }
 
-  /** Acknowledgements of hand-outs up to this fence may be missing. */
+  /** Marks the acknowledgements of hand-outs up to this fence as possibly missing. */
   missed(fence: number): void {
     this.#completeAbove = Math.max(this.#completeAbove, fence)
   }

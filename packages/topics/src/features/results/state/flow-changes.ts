@@ -31,7 +31,7 @@ export function startFlow(tables: ResultTables, flow: WaitingFlow, header: Frame
   }
 }
 
-/** The last record of an inner flow travels as an added job, so the outer flow keeps waiting while it is in transit. */
+/** An inner flow's last record is sent as a child job, so the outer flow keeps waiting while it is in transit. */
 export function endFlows(tables: ResultTables, { ends }: FlowEnds, header: FrameHeader): void {
   const { flows, jobs, outbox } = tables
   const { timestamp } = header
@@ -45,7 +45,7 @@ export function endFlows(tables: ResultTables, { ends }: FlowEnds, header: Frame
   })
 }
 
-/** The outer flow that counts the flow with this last record. */
+/** The outer flow that tracks the inner flow with this last record, unless it is cancelled. */
 function countingFlow({ cancelled }: ResultTables, recordSet: Uint8Array, header: FrameHeader): FlowName | undefined {
   const outer = header.level < JOB_ENDS_LEVEL ? undefined : outerFlowOf(recordSet)
   return cancelled.get(outer, header.timestamp) === undefined ? outer : undefined
@@ -65,7 +65,10 @@ export function storeJobs({ jobs, cancelled }: ResultTables, frame: Frame): void
   jobs.appended(counted, baseOffset, timestamp)
 }
 
-/** Counts the results that add jobs to the flow which has produced them. @returns undefined: there are none */
+/**
+ * Counts the results that are child jobs of the flow that produced them.
+ * @returns undefined if there are none
+ */
 export function sendJobs(
   { jobs }: ResultTables,
   flow: JobsOfFlow | undefined,

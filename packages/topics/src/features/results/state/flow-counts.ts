@@ -1,6 +1,7 @@
 /**
- * The latest report of each partition that has jobs of a flow, in the flow's home. Reports hold totals, so they may be late or
- * repeated. When the flow is over, its row lists the partitions that have not confirmed that yet.
+ * The latest report from each partition that has jobs of a flow, stored in the flow's home. Reports hold totals, so
+ * they may be late or repeated. After the flow has ended, its row lists the partitions that have not confirmed that
+ * yet.
  */
 import { create } from '@bufbuild/protobuf'
 import {
@@ -26,7 +27,7 @@ export function excess(count: bigint, bound: bigint): bigint {
 
 export class FlowCounts {
   readonly table: RowTable<CountsRow>
-  /** In memory. */
+  /** Estimated memory use. */
   bytes = 0
 
   constructor(rows: readonly Row[] = []) {
@@ -52,7 +53,7 @@ export class FlowCounts {
     this.#put(report.id, known === undefined ? sources.concat(next) : sources.with(at, next))
   }
 
-  /** Adds the partitions that have to hear of a cancel. */
+  /** Adds the partitions that must be notified of a flow's cancellation. */
   notify(id: string, partitions: readonly JobSource[], cancelledBy: string): void {
     const sources = this.sourcesOf(id)
     const unknown = partitions.filter(partition => !sources.some(source => isSame(source, partition)))
@@ -84,12 +85,15 @@ function isSame(a: JobSource, b: JobSource): boolean {
   return a.partition === b.partition && a.topicId === b.topicId
 }
 
-/** Jobs that have ended or failed stay so, even if the partition has lost the counts of a deleted group. */
+/**
+ * Merges two reports. Ended and parked jobs stay counted even if the partition has lost the counts of a deleted
+ * consumer group.
+ */
 function merged(known: JobsReport | undefined, report: JobsReport): JobsReport {
   const groups = new Map(report.groups.map(jobs => [jobs.group, jobs]))
   for (const before of known?.groups ?? []) {
     const hasWorked = endedOf(before.counts) + before.counts!.parked > before.counts!.removed
-    // Groups that come and go at the end of the topic would otherwise fill the row.
+    // Short-lived consumer groups that start at the end of the topic would otherwise fill the row.
     if (!groups.has(before.group) && !hasWorked && groups.size >= RESULT_LIMITS.groupsOfFlow) continue
     const now = groups.get(before.group) ?? { ...before, isDeleted: true }
     const counts = (endedOf(before.counts) > endedOf(now.counts) ? before : now).counts!
@@ -100,7 +104,7 @@ function merged(known: JobsReport | undefined, report: JobsReport): JobsReport {
   return { ...report, id: '', appended, groups: [...groups.values()] }
 }
 
-/** The jobs that have ended since `earlier` may be its parked ones, which must not count twice. */
+/** Jobs that have ended since `earlier` may be the ones that were parked then, and must not count twice. */
 function stillParked(earlier: JobCounts, later: JobCounts): bigint {
   return excess(earlier.parked, endedOf(later) - endedOf(earlier))
 }

@@ -22,19 +22,19 @@ import { SettledRanges } from './settled-ranges.ts'
 /** A consumer group, right after an entry has changed it. */
 export interface GroupAt {
   readonly id: number
-  /** Undefined: the entry does not carry it. */
+  /** Undefined if the entry does not carry the consumer group's name. */
   readonly name?: string | undefined
   readonly state: ConsumerGroupState
-  /** Of the entry. */
+  /** Timestamp of the entry. */
   readonly timeMs: number
 }
 
 export class FlowJobs {
   readonly table: RowTable<JobsOfFlow>
-  /** Hears of a flow whose counts may have changed, from within apply. */
+  /** Called during apply when a flow's counts may have changed. */
   onChange: ((flow: JobsOfFlow) => void) | undefined
   readonly #index: JobIndex<JobsOfFlow>
-  /** The cursor of each group after its last change. Only saves work: what is settled below it has been counted. */
+  /** Each consumer group's cursor after its last change. An optimization: settled jobs below it are already counted. */
   readonly #cursors = new Map<number, number>()
   #flowBytes = 0
   #groupCounts = 0
@@ -53,7 +53,7 @@ export class FlowJobs {
     return this.table.all.size
   }
 
-  /** In memory, without the counts of consumer groups. */
+  /** Estimated memory use, excluding the counts of consumer groups. */
   get bytes(): number {
     return this.#flowBytes + this.#index.size * MEMORY_SIZES.jobRange
   }
@@ -63,7 +63,7 @@ export class FlowJobs {
     return this.#groupCounts
   }
 
-  /** Whether as many flows as one transfer may bring have jobs here that no group has ended. */
+  /** Whether at least `transferFlows` flows have jobs here that no consumer group has finished. */
   get hasBacklog(): boolean {
     let open = 0
     for (const { jobs, groups } of this.table.all.values()) {
@@ -73,7 +73,10 @@ export class FlowJobs {
     return false
   }
 
-  /** The memory that a batch adds, with the counts of one group. @param names as for {@link appended} */
+  /**
+   * The memory that a batch of jobs adds, assuming one consumer group.
+   * @param names the flow of each record
+   */
   growthBy(names: readonly (FlowName | undefined)[]): { readonly bytes: number; readonly newFlows: number } {
     const runs = names.filter((name, i): name is FlowName => name !== undefined && name !== names[i - 1])
     const added = Array.from(new Set(runs), flowKey).filter(key => this.table.get(key) === undefined)
@@ -82,7 +85,7 @@ export class FlowJobs {
     return { bytes: flowBytes + runs.length * MEMORY_SIZES.jobRange, newFlows: added.length }
   }
 
-  /** False once it was forgotten. */
+  /** False once the flow was forgotten. */
   has(flow: JobsOfFlow): boolean {
     return this.table.get(flow.key) === flow
   }
@@ -91,7 +94,7 @@ export class FlowJobs {
     return this.#index.flowOf(offset)
   }
 
-  /** @param names for each record of a batch */
+  /** @param names the flow of each record in the batch */
   appended(names: readonly (FlowName | undefined)[], baseOffset: number, timeMs: number): void {
     const flows = new Map<FlowName, JobsOfFlow>()
     for (const [i, name] of names.entries()) {
@@ -104,13 +107,19 @@ export class FlowJobs {
     for (const flow of flows.values()) this.#changed(flow, timeMs)
   }
 
-  /** Jobs of the flow have added jobs to it. @param added its key is that of the other partition */
+  /**
+   * Counts child jobs that were sent to or received from another partition.
+   * @param added its key identifies that partition
+   */
   added(flow: JobsOfFlow, direction: 'sent' | 'received', added: AddedJobs, timeMs: number): void {
     flow[direction] = withAdded(flow[direction], added)
     this.#changed(flow, timeMs)
   }
 
-  /** A target that has more jobs than were sent would hide the next ones while they are in transit. */
+  /**
+   * Raises the sent counts of child jobs to what the target has received. A surplus there would hide later jobs in
+   * transit.
+   */
   raiseSent({ targetKey, flows }: SentJobs, timeMs: number): void {
     for (const received of flows) {
       const flow = this.#open(flowOfKey(received.key), timeMs)
@@ -119,7 +128,10 @@ export class FlowJobs {
     }
   }
 
-  /** An inner flow of `outer` has begun or ceased to wait here. @param end absent: it has not ended */
+  /**
+   * Records that an inner flow of `outer` has started or stopped waiting here.
+   * @param end absent unless the inner flow has ended
+   */
   innerFlowChanged(outer: FlowName, timeMs: number, end?: 'cancelledFlows' | 'finishedFlows'): JobsOfFlow {
     const flow = this.#open(outer, timeMs)
     if (end !== undefined) flow[end]++
@@ -140,7 +152,7 @@ export class FlowJobs {
       for (const offset of offsets) {
         const flow = this.flowOf(offset)
         if (flow === undefined) continue
-        // The job may have been parked or released.
+        // The job may have been parked or unparked, which changes the flow's report.
         if (!group.state.isSettled(offset)) this.onChange?.(flow)
         else if (fence !== undefined && hasResults(fence, offset)) this.#awaitResults(group, flow, fence, offset)
         else this.#count(group, flow, offset, offset + 1, end)
@@ -157,11 +169,11 @@ export class FlowJobs {
     if (isSeek) this.countSettled(group, 0, cursor, 'cancelled')
     else if (change.open !== undefined) this.countSettled(group, 0, cursor, 'removed')
     else if (isCommit) this.countSettled(group, this.#cursors.get(group.id) ?? 0, cursor, 'done')
-    // A job that fails after retention has removed it cannot come again.
+    // A job that fails after retention has removed it cannot be redelivered.
     for (const { outcome, offsets } of effect.ended)
       if (outcome !== 'done') count(offsets, isCommit ? 'done' : 'removed')
     this.#cursors.set(group.id, cursor)
-    // After a seek no job is parked.
+    // A seek unparks all jobs, so the report of every flow may change.
     if (isSeek) for (const flow of this.table.all.values()) this.onChange?.(flow)
   }
 
@@ -173,7 +185,7 @@ export class FlowJobs {
     )
   }
 
-  /** The last results of a job have left the outbox. */
+  /** Counts a job as done once its last results have left the outbox. */
   delivered({ fence, offset }: AcknowledgedJob, timeMs: number): void {
     const flow = this.flowOf(offset)
     if (flow === undefined) return
@@ -186,7 +198,10 @@ export class FlowJobs {
     }
   }
 
-  /** Counts with a name stay, up to a limit; the home has stored them too. Those without one cannot be reported any more. */
+  /**
+   * Keeps a deleted consumer group's named counts up to a limit; the home has stored them too. Unnamed counts can no
+   * longer be reported and are dropped.
+   */
   groupClosed(id: number): void {
     this.#cursors.delete(id)
     for (const flow of this.table.all.values()) {
@@ -205,7 +220,7 @@ export class FlowJobs {
     this.#flowBytes -= bytesOf(flow.key)
     this.#groupCounts -= flow.groups.size
     this.#index.removed(flow.jobs.bounds.length / 2)
-    // Without flows, changes of groups are not followed.
+    // Consumer group changes are not tracked while there are no flows, so the cached cursors would go stale.
     if (this.size === 0) this.#cursors.clear()
   }
 
@@ -230,7 +245,7 @@ export class FlowJobs {
     return flow
   }
 
-  /** A group takes over the counts of a deleted group with its name. */
+  /** A new consumer group inherits the job counts of a deleted group with the same name. */
   #inherit({ id, name }: GroupAt): void {
     for (const flow of this.table.all.values())
       for (const [earlier, ended] of flow.groups) {

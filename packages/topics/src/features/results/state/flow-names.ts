@@ -1,7 +1,7 @@
-/** The flows that record sets name. */
+/** Helpers for the flow names in record sets. */
 import { type FlowName, MillraceError, recordSetFlows } from '@millrace/record'
 
-/** The name of a topic has no space. */
+/** A space is a safe separator, because topic names contain none. */
 export function flowKey({ topic, id }: FlowName): string {
   return `${topic} ${id}`
 }
@@ -11,7 +11,7 @@ export function flowOfKey(key: string): FlowName {
   return { topic: key.slice(0, space), id: key.slice(space + 1) }
 }
 
-/** As `recordSetFlows`, for `apply`, which must not throw: bytes that are no record set name no flows. */
+/** A variant of `recordSetFlows` for `apply`, which must not throw: an invalid record set has no flows. */
 export function flowsIn(recordSet: Uint8Array): readonly (FlowName | undefined)[] {
   try {
     return recordSetFlows(recordSet) ?? []

@@ -1,4 +1,4 @@
-/** The flows whose last records wait in a partition, and those that have ended lately. Changed by committed entries only. */
+/** The waiting and recently ended flows whose home is this partition. Changed by committed entries only. */
 import { create } from '@bufbuild/protobuf'
 import {
   type FlowEnd,
@@ -33,9 +33,9 @@ export class FlowTable {
   bytes = 0
   endedBytes = 0
   readonly #waiting: RowTable<FlowRow>
-  /** Encoded rows, in the order of their ends, and of their ids within an entry. */
+  /** The encoded rows of ended flows, ordered by the ending entry and then by id. */
   readonly #ended: RowTable<string>
-  /** The ids of waiting flows, by the key of the flow of which they are jobs. */
+  /** The ids of waiting inner flows, by the key of their outer flow. */
   readonly #inner = new Map<string, Set<string>>()
 
   constructor(rows: readonly Row[]) {
@@ -61,18 +61,18 @@ export class FlowTable {
     return this.#waiting.all
   }
 
-  /** When the first ended flow expires; infinite: none will. It stays in memory until the next {@link end}. */
+  /** When the first ended flow expires, or Infinity. It stays in memory until the next {@link end}. */
   get firstExpiryMs(): number {
     for (const id of this.#ended.all.keys()) if (!this.counts.has(id)) return expiryMs(this.stored(id)!)
     return Number.POSITIVE_INFINITY
   }
 
-  /** Including those that have expired. */
+  /** All flow ids, including those of expired flows. */
   ids(): string[] {
     return [...this.#waiting.all.keys(), ...this.#ended.all.keys()]
   }
 
-  /** The state of {@link stored}, without decoding the row: it is the first field, behind a tag of one byte. */
+  /** The flow's state without decoding its row: the state is the first field, after a one-byte tag. */
   stateOf(id: string): FlowState {
     const ended = this.#ended.get(id)?.charCodeAt(1) as FlowState | undefined
     return ended ?? this.#waiting.get(id)?.state ?? FlowState.UNSPECIFIED
@@ -84,7 +84,7 @@ export class FlowTable {
     return packed === undefined ? this.#waiting.get(id) : ROW.decode(PACKED.encode(packed), id)
   }
 
-  /** @returns undefined also for a flow that has expired at `timeMs` */
+  /** @returns undefined if the flow is unknown or has expired at `timeMs` */
   get(id: string, timeMs: number): FlowRow | undefined {
     const flow = this.stored(id)
     return flow?.state === FlowState.WAITING || this.isClosing(id) || (flow !== undefined && timeMs < expiryMs(flow))
@@ -93,8 +93,8 @@ export class FlowTable {
   }
 
   /**
-   * Whether the flow is over, and partitions still have its jobs. It does not expire meanwhile, so these jobs never count for a
-   * later flow with its id.
+   * Whether the flow has ended while partitions still track its jobs. It cannot expire meanwhile, so those jobs never
+   * count for a later flow with its id.
    */
   isClosing(id: string): boolean {
     return this.counts.has(id) && this.#ended.all.has(id)
@@ -105,7 +105,7 @@ export class FlowTable {
     return this.#inner.get(outer)
   }
 
-  /** The outer flow is over, so its waiting inner flows must not belong to a later one with its name. */
+  /** Detaches the waiting inner flows of an ended flow, so that they do not join a later flow with its name. */
   detachInnerFlows(outer: string): void {
     for (const id of [...(this.#inner.get(outer) ?? [])]) {
       const flow = this.#waiting.get(id)!
@@ -113,7 +113,10 @@ export class FlowTable {
     }
   }
 
-  /** Replaces a flow that waits with the same key. One that is over stays so. @returns whether the entry counts */
+  /**
+   * Starts a flow, or replaces a waiting one with the same key. An ended flow stays ended.
+   * @returns whether the entry took effect
+   */
   start({ id, after, recordSet, partition }: WaitingFlow, { index, timestamp, level }: Entry): boolean {
     const before = this.get(id, timestamp)
     if (before !== undefined && before.state !== FlowState.WAITING) return false
@@ -122,7 +125,7 @@ export class FlowTable {
       state: FlowState.WAITING,
       after,
       partition,
-      // A view would keep the whole entry.
+      // Copy the bytes: a view would keep the whole entry in memory.
       recordSet: new Uint8Array(recordSet),
       index: BigInt(index),
       startTime: before?.startTime ?? BigInt(timestamp),
@@ -174,7 +177,7 @@ export class FlowTable {
   takeChanges(): RowChanges {
     const both = [this.#waiting.takeChanges(), this.#ended.takeChanges()]
     const puts = both.flatMap(changes => changes.puts)
-    // A flow that has moved from one table to the other keeps its key.
+    // Both tables use the same checkpoint keys, so a flow that moved between them must not be deleted.
     const kept = new Set(puts.map(([key]) => key))
     const deletes = both.flatMap(changes => changes.deletes).filter(key => !kept.has(key))
     const retain = (): void => {
@@ -196,7 +199,7 @@ export class FlowTable {
     this.#ended.delete(id)
   }
 
-  /** Adds a stored flow to the sums and the index, or takes it out. */
+  /** Adds a stored flow to the memory totals and the inner flow index, or removes it. */
   #track(id: string, sign: 1 | -1): void {
     const packed = this.#ended.get(id)
     if (packed !== undefined) this.endedBytes += sign * (MEMORY_SIZES.endedFlow + id.length + packed.length)
@@ -221,12 +224,12 @@ export class FlowTable {
   }
 }
 
-/** What a flow that waits takes in memory. */
+/** Estimated memory use of a waiting flow. */
 export function flowBytes(id: string, { recordSet, after }: Pick<WaitingFlow, 'recordSet' | 'after'>): number {
   return MEMORY_SIZES.waitingFlow + id.length + recordSet.length + after.length * MEMORY_SIZES.flowCondition
 }
 
-/** Whether a last record has another key than that of the flow with its id. */
+/** Whether a new last record has a different key than the existing flow with the same id. */
 export function hasOtherKey(flow: FlowRow | undefined, recordSet: Uint8Array): boolean {
   const hash = flow?.state === FlowState.WAITING ? keyHashOf(flow.recordSet) : flow?.keyHash
   return hash !== undefined && hash !== keyHashOf(recordSet)
@@ -236,7 +239,7 @@ export function compareIds(a: string, b: string): number {
   return a < b ? -1 : Number(a > b)
 }
 
-/** When the id of a flow that is over becomes free. */
+/** When the id of an ended flow can be reused. */
 export function expiryMs({ endTime }: FlowRow): number {
   return Number(endTime) + RESULT_LIMITS.endedFlowMs
 }

@@ -8,7 +8,7 @@ interface Range<F> {
 }
 
 export class JobIndex<F> {
-  /** Rising. May have ranges of flows that are gone. */
+  /** Ascending offset ranges. May include those of removed flows. */
   #ranges: Range<F>[]
   #gone = 0
   readonly #isThere: (flow: F) => boolean
@@ -24,19 +24,19 @@ export class JobIndex<F> {
     this.#ranges.sort((a, b) => a.first - b.first)
   }
 
-  /** Ranges of the flows that are there. */
+  /** Number of offset ranges of live flows. */
   get size(): number {
     return this.#ranges.length - this.#gone
   }
 
-  /** @param offset above all others */
+  /** @param offset must be above all indexed offsets */
   add(offset: number, flow: F): void {
     const last = this.#ranges.at(-1)
     if (last?.flow === flow && last.end === offset) last.end++
     else this.#ranges.push({ first: offset, end: offset + 1, flow })
   }
 
-  /** A flow with so many ranges is gone. */
+  /** Accounts for the ranges of a removed flow, and compacts the index once half of it is stale. */
   removed(ranges: number): void {
     this.#gone += ranges
     if (this.#gone * 2 < this.#ranges.length) return

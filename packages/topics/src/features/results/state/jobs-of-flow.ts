@@ -9,7 +9,7 @@ import { OffsetRanges } from './offset-ranges.ts'
 /** The jobs that one consumer group has settled. */
 export interface EndedJobs extends Record<OutcomeName, number> {
   readonly jobs: OffsetRanges
-  /** The name of the group; empty until an entry has carried it. */
+  /** The consumer group's name; empty until an entry has carried it. */
   name: string
   /** The fences of the jobs that are not counted yet because their results are in the outbox, by offset. */
   delivering: Map<number, number> | undefined
@@ -20,9 +20,9 @@ export interface JobsOfFlow extends FlowName {
   readonly jobs: OffsetRanges
   /** When a job was last appended, or has ended. */
   timeMs: number
-  /** By the id of the consumer group. */
+  /** Settled jobs by consumer group id. */
   readonly groups: Map<number, EndedJobs>
-  /** These four are as in `JobsReport`. */
+  /** `JobsReport` documents this field and the next three. */
   sent: AddedJobs[]
   received: AddedJobs[]
   cancelledFlows: number

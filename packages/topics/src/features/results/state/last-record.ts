@@ -5,14 +5,14 @@ import { encodeRecordSet, type FlowName, keyHash, MillraceError, recordInputs, r
 import { isSameKey } from '../../keys/partition-keys.ts'
 import { flowsIn } from './flow-names.ts'
 
-/** The flow of which the last record is a job. */
+/** The outer flow that an inner flow's last record belongs to, if any. */
 export function outerFlowOf(recordSet: Uint8Array): FlowName | undefined {
   return flowsIn(recordSet)[0]
 }
 
 export function withoutOuterFlow(recordSet: Uint8Array): Uint8Array {
   const encode = (): Uint8Array => encodeRecordSet([{ ...recordInputs(recordSet)[0]!, partOf: undefined }]).bytes
-  // A view would keep the encoder's buffer.
+  // Copy the bytes: a view would keep the encoder's buffer in memory.
   return new Uint8Array(unlessInvalid(encode, recordSet))
 }
 

@@ -6,20 +6,19 @@ export class OffsetRanges {
   readonly #bounds: number[]
   #size = 0
 
-  /** @param bounds as {@link bounds} gives them */
   constructor(bounds: readonly number[] = []) {
     this.#bounds = [...bounds]
     for (let at = 0; at < bounds.length; at += 2) this.#size += bounds[at + 1]! - bounds[at]!
   }
 
-  /** @param runs as {@link runs} gives them */
+  /** The inverse of {@link runs}. */
   static ofRuns(runs: readonly bigint[]): OffsetRanges {
     const bounds: number[] = []
     for (const length of runs) bounds.push((bounds.at(-1) ?? 0) + Number(length))
     return new OffsetRanges(bounds)
   }
 
-  /** The distances between its bounds, which take a byte each where flows alternate. */
+  /** The delta-encoded bounds. Each takes one byte when the jobs of flows are interleaved. */
   get runs(): bigint[] {
     return this.#bounds.map((bound, at) => BigInt(bound - (this.#bounds[at - 1] ?? 0)))
   }
@@ -63,7 +62,7 @@ export class OffsetRanges {
       yield [Math.max(bounds[at]!, from), Math.min(bounds[at + 1]!, to)]
   }
 
-  /** How many bounds are at most `offset`. */
+  /** Counts the range boundaries at or below `offset`. */
   #boundsUpTo(offset: number): number {
     return firstWhere(0, this.#bounds.length, at => this.#bounds[at]! > offset)
   }

@@ -1,8 +1,8 @@
 /**
- * The records that a partition has accepted for other partitions, until those have them. Changed by committed entries only.
+ * Holds records for other partitions until they are delivered. Changed by committed entries only.
  *
- * Each item has a number. Numbers rise, and follow the time of the entries, so that a partition that was restored from a
- * backup does not give them again.
+ * Item numbers rise and are derived from entry timestamps, so that a partition restored from a backup does not reuse
+ * them.
  */
 import { create } from '@bufbuild/protobuf'
 import {
@@ -18,38 +18,38 @@ import { messageCodec, type Row, type RowCodec, RowTable } from '../../../checkp
 import type { AcknowledgedJob } from '../../groups/state/consumer-change.ts'
 import { JobsInTransit } from '../../groups/state/jobs-in-transit.ts'
 
-/** Which records of a call of `appendAll`. */
+/** Identifies one partition's share of an `appendAll` call. */
 export interface CallPart {
   readonly caller: Uint8Array
   readonly call: number
   readonly part: number
 }
 
-/** Where an item comes from. */
+/** The origin of an outbox item. */
 interface ItemOrigin {
-  /** The call that waits for the place of the records. */
+  /** The `appendAll` call that waits for the records' offsets. */
   readonly of?: CallPart | undefined
-  /** The job that ends when all of its items have arrived. */
+  /** The job that ends when all its outbox items have arrived. */
   readonly job?: AcknowledgedJob | undefined
-  /** The records that are jobs of the same flow as `job`, or the last record of an inner flow. */
+  /** Counts the records that are child jobs in the flow of `job`, or an inner flow's last record. */
   readonly added?: AddedJobs | undefined
 }
 
 export interface OutboxItem extends ItemOrigin {
   readonly number: number
   readonly records: AddressedRecords
-  /** How many they are. */
+  /** Number of records. */
   readonly count: number
 }
 
 export type Target = Pick<AddressedRecords, 'topicId' | 'partition'>
 
-/** The items for one partition, in the order of their numbers. Never empty. */
+/** The outbox items for one target partition, in order. Never empty. */
 export interface TargetQueue {
   readonly items: Fifo<OutboxItem>
-  /** Kept as a sum: metrics ask for it most when outboxes are full. */
+  /** Total records, kept as a running sum so that metrics stay cheap for a full outbox. */
   records: number
-  /** In memory. */
+  /** Estimated memory use. */
   bytes: number
   /** How many of the first items the target has confirmed to this replica. Not replicated. */
   arrived: number
@@ -61,12 +61,12 @@ export function targetKey({ topicId, partition }: Target): string {
   return `${topicId}/${partition}`
 }
 
-/** When an item was accepted: time of day. */
+/** The wall-clock time at which an outbox item was accepted. */
 export function itemTimeMs({ number }: Pick<OutboxItem, 'number'>): number {
   return Math.floor(number / NUMBERS_PER_MS)
 }
 
-/** Nodes refuse bytes that are no record set. If an entry has some all the same, applying it must not throw. */
+/** Returns 0 for an invalid record set. Nodes refuse those, but apply must not throw if an entry has one anyway. */
 function countOf({ recordSet }: AddressedRecords): number {
   try {
     return recordSetIndex(recordSet).count
@@ -76,12 +76,12 @@ function countOf({ recordSet }: AddressedRecords): number {
   }
 }
 
-/** What records take in memory. */
+/** Estimated memory use of an outbox item. */
 export function bytesOf({ recordSet }: AddressedRecords): number {
   return recordSet.length + MEMORY_SIZES.outboxItem
 }
 
-/** The size of its record sets. */
+/** Total size of the queue's record sets. */
 export function encodedBytesOf({ items, bytes }: TargetQueue): number {
   return bytes - items.length * MEMORY_SIZES.outboxItem
 }
@@ -94,7 +94,7 @@ export class Outbox {
   lastNumber: number
   bytes = 0
   readonly #queues = new Map<string, TargetQueue>()
-  /** For the offset of each job, the fence of each of its items. */
+  /** By job offset, the fence of each of the job's outbox items. */
   readonly #fencesOfJob = new Map<number, number[]>()
 
   constructor(rows: readonly Row[], lastNumber: number) {
@@ -104,7 +104,7 @@ export class Outbox {
     for (const item of [...this.items.all.values()].sort((a, b) => a.number - b.number)) this.#enqueue(item)
   }
 
-  /** By {@link targetKey}. */
+  /** The queue of each target partition, by {@link targetKey}. */
   get queues(): ReadonlyMap<string, TargetQueue> {
     return this.#queues
   }
@@ -115,19 +115,19 @@ export class Outbox {
     return item !== undefined && targetKey(item.records) === key
   }
 
-  /** Whether results of the job are still here. */
+  /** Whether the outbox still holds results of the job. */
   hasJob(job: Pick<AcknowledgedJob, 'fence' | 'offset'>): boolean {
     return this.#fencesOfJob.get(job.offset)?.includes(job.fence) === true
   }
 
-  /** @param timeMs of the entry */
+  /** @param timeMs timestamp of the entry */
   add(
     { $typeName, topic, topicId, partition, recordSet }: AddressedRecords,
     timeMs: number,
     { of, job, added }: ItemOrigin = {},
   ): void {
     this.lastNumber = Math.max(this.lastNumber + 1, NUMBERS_PER_MS * timeMs)
-    // A view would keep the whole entry.
+    // Copy the bytes: a view would keep the whole entry in memory.
     const records = { $typeName, topic, topicId, partition, recordSet: new Uint8Array(recordSet) }
     const item = { number: this.lastNumber, records, count: countOf(records), of, job, added }
     this.items.set(String(item.number), item)
@@ -146,10 +146,10 @@ export class Outbox {
   }
 
   /**
-   * The target has all items up to its last transfer.
+   * Removes the items that the target has received.
    *
-   * @param last undefined: its topic was deleted, and it never gets any
-   * @returns the items that have left the outbox
+   * @param last the target's last transfer; undefined drops all items, because its topic was deleted
+   * @returns the removed items
    */
   remove(target: Target, last: LastTransfer | undefined): readonly OutboxItem[] {
     const key = targetKey(target)

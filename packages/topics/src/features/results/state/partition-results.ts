@@ -1,9 +1,9 @@
 /**
- * What a partition keeps for results and flows: its outbox, the last transfer from each other partition, decided calls, waiting
- * flows, and the jobs of flows. Changed by committed entries only, so it is equal on all replicas.
+ * A partition's replicated state for results and flows: its outbox, the last transfer from each other partition,
+ * committed `appendAll` calls, waiting flows, and flow jobs.
  *
- * An operator may give up entries that no replica can read, and they may have changed this. Then the leader restates its rows,
- * and all replicas take them. docs/internals/results.md has the protocol.
+ * An operator may abandon unreadable entries that changed this state. The leader then replicates its own rows, and all
+ * replicas adopt them. See docs/internals/results.md for the protocol.
  */
 import { create } from '@bufbuild/protobuf'
 import {
@@ -38,13 +38,13 @@ import { JOB_ENDS_LEVEL, RESULTS_LEVEL } from './result-levels.ts'
 import { RESULT_LIMITS } from './result-limits.ts'
 import { ResultTables } from './result-tables.ts'
 
-const KIND = 0x52 // R
+const KIND = 0x52 // ASCII 'R'
 
 export function isResultsEntry(key: Uint8Array): boolean {
   return key[0] === KIND
 }
 
-/** Whether a `PartitionCommand` begins with its field 27. */
+/** Whether an encoded `PartitionCommand` starts with the tag of field 27, `results`. */
 export function isResultsCommand(payload: Uint8Array): boolean {
   return payload[0] === 0xda && payload[1] === 0x01
 }
@@ -52,10 +52,10 @@ export function isResultsCommand(payload: Uint8Array): boolean {
 type Groups = Pick<PartitionConsumers, 'ids' | 'get' | 'lastFence'>
 
 export class PartitionResults {
-  /** Another object after a loss of entries, and after each part of the leader's rows. */
+  /** Replaced after a loss of entries, and after each chunk of the leader's resync. */
   tables: ResultTables
   readonly counted: CountedJobs
-  /** Hears that there may be work for the leader, from within apply. */
+  /** Called during apply when there may be work for the leader. */
   onChange: (() => void) | undefined
   readonly #groups: Groups
 
@@ -67,10 +67,11 @@ export class PartitionResults {
   }
 
   /**
-   * For the leader, before it adds to the outbox. The bounds are passed by what is in flight, and by the last item.
+   * Whether the leader may add records for these targets to the outbox. In-flight entries and the last item may exceed
+   * the limits.
    *
-   * @param group the consumer group whose results these are
-   * @param isNodeCrowded whether the node takes only records that are within their share
+   * @param group the consumer group that produced the results
+   * @param isNodeCrowded whether the node accepts only records within their group's and target's share
    */
   hasRoomFor(targets: readonly AddressedRecords[], group?: number, isNodeCrowded = false): boolean {
     const { outbox, isRestoring } = this.tables
@@ -82,7 +83,7 @@ export class PartitionResults {
     return targets.every(target => (outbox.queues.get(targetKey(target))?.bytes ?? 0) < bytesMax)
   }
 
-  /** Why the leader takes no jobs of flows now. */
+  /** The error while the leader cannot accept flow jobs. */
   jobsRefusal(bytesMax: number = RESULT_LIMITS.flowBytes): MillraceError | undefined {
     const { isRestoring, jobs } = this.tables
     if (isRestoring)
@@ -105,7 +106,7 @@ export class PartitionResults {
     return level >= JOB_ENDS_LEVEL && (this.tables.jobs.size > 0 || !this.tables.cancelled.isEmpty)
   }
 
-  /** @returns whether so much has changed that the next checkpoint has to hold everything */
+  /** @returns whether the next checkpoint must be a full one */
   apply({ command }: ResultsCommand, header: FrameHeader): boolean {
     const { tables } = this
     switch (command.case) {
@@ -158,22 +159,25 @@ export class PartitionResults {
     return command.case === 'restate'
   }
 
-  /** Must be called first for every entry. A decision or announcement that is not followed by its records does not count. */
+  /**
+   * Must be called first for every entry. Discards a `decide` or `announce` command that is not directly followed by
+   * its records.
+   */
   next(header: FrameHeader): void {
     const { staged, announced } = this.tables
     if ((staged ?? announced) !== undefined && (!isMarked(header.producerId) || isErasure(header)))
       this.tables.unstage()
   }
 
-  /** Records were stored. */
+  /** Applies a frame of records. */
   stored(frame: Frame): void {
     const { header } = frame
-    // Below that level nobody has checked these fields.
+    // Below this feature level, the flow fields of record sets were not validated.
     if (header.level >= RESULTS_LEVEL) storeJobs(this.tables, frame)
     if (isMarked(header.producerId)) this.#marked(header)
   }
 
-  /** A job is done by the entry that is being applied, so its results count. */
+  /** Adds the results of a job that the current entry completes to the outbox. */
   acknowledged(job: AcknowledgedJob, results: readonly AddressedRecords[], { timestamp, level }: FrameHeader): void {
     const { tables } = this
     for (const records of results) {
@@ -187,7 +191,10 @@ export class PartitionResults {
     this.onChange?.()
   }
 
-  /** As `ChangePosition.amend`. While the rows are restated, replicas may disagree on which jobs are cancelled. */
+  /**
+   * Turns hand-outs of cancelled jobs into cancellations, except during a resync, when replicas may disagree on those
+   * jobs.
+   */
   amend(change: GroupChange): GroupChange {
     return this.tables.isRestoring ? change : this.tables.cancelled.amend(change)
   }
@@ -215,17 +222,17 @@ export class PartitionResults {
   }
 
   /**
-   * Entries were given up that may have changed this, or one contradicts it.
+   * Requires a resync after abandoned entries or a contradicting entry.
    *
-   * @param level feature level of the entry that says so
+   * @param level feature level of the triggering entry
    */
   interrupt(level: number): void {
-    // The next records that are applied may be those of another decision.
+    // The next applied records may belong to a different `appendAll` call than the staged one.
     this.tables.unstage()
     const rows = this.tables.rows()
     this.counted.missed(this.#groups.lastFence)
     if (level < RESULTS_LEVEL && rows.length === 0) return
-    // An entry that was applied in part may have left the indexes behind.
+    // Rebuild the indexes, which a partly applied entry may have left stale.
     this.tables = new ResultTables(rows)
     this.tables.isRestoring = true
     this.onChange?.()
@@ -260,7 +267,10 @@ export class PartitionResults {
     this.onChange?.()
   }
 
-  /** A transfer with records of a call is recorded before the next one is sent, so their places follow from its end. */
+  /**
+   * A transfer with `appendAll` records is recorded before the next one is sent, so their offsets can be derived from
+   * its end offset.
+   */
   #delivered(target: Delivered, timeMs: number): void {
     const { outbox, callers, jobs } = this.tables
     const { last } = target
@@ -282,14 +292,14 @@ export class PartitionResults {
     const kept = this.tables.rows().filter(([key]) => key < from || (end !== undefined && key >= end))
     this.tables = new ResultTables([...kept, ...keys.map((key, i): Row => [key, values[i]!])])
     this.tables.isRestoring = end !== undefined
-    // Groups have gone on while the rows were on their way.
+    // Consumer groups may have settled jobs during the resync.
     if (end === undefined) this.#countSettled(0, Number.POSITIVE_INFINITY, 'done', timestamp)
   }
 
   #countSettled(from: number, to: number, end: OutcomeName, timeMs: number): void {
     const { jobs } = this.tables
     if (jobs.size === 0) return
-    // The order decides that of the groups in a row, and must be the same on all replicas.
+    // Sort the ids: they determine the order of the consumer groups in a stored row, which must match on all replicas.
     for (const id of this.#groups.ids().toSorted((a, b) => a - b)) {
       const state = this.#groups.get(id)
       if (state !== undefined) jobs.countSettled({ id, state, timeMs }, from, to, end)

@@ -1,4 +1,4 @@
-/** All rows that a partition keeps for results and flows, to checkpoints and back. */
+/** The tables of a partition's results and flows, and their conversion to and from checkpoints. */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
 import {
   type AnnouncedJobs,
@@ -29,17 +29,17 @@ export class ResultTables {
   readonly flows: FlowTable
   readonly jobs: FlowJobs
   readonly cancelled: CancelledJobs
-  /** The topics whose flows `jobs` and `cancelled` mean, by name. */
+  /** Binds the topic names in `jobs` and `cancelled` to topic ids. */
   readonly flowTopics: RowTable<FlowTopic>
   /** The deleted topics whose flows had jobs in the log, by name. */
   readonly deletedTopics: RowTable<DeletedTopicRow>
-  /** Replicas may have different rows, until the leader has restated its own. */
+  /** Set after lost entries, while replicas may differ, until the leader has resynced them. */
   isRestoring: boolean
-  /** The decision of the last entry, which counts only with the next one. */
+  /** The `appendAll` decision of the previous entry. It takes effect only if the next entry has its records. */
   staged: Decision | undefined
-  /** The same for the added jobs of a transfer. */
+  /** The child jobs that the previous entry announced. They count only if the next entry is their transfer. */
   announced: AnnouncedJobs | undefined
-  /** Whether a checkpoint may have the common row. */
+  /** Whether a checkpoint may contain the `COMMON` row. */
   #wasUsed: boolean
 
   constructor(rows: readonly Row[] = []) {
@@ -59,7 +59,7 @@ export class ResultTables {
     this.deletedTopics = new RowTable('e', messageCodec(DeletedTopicRowSchema), rows)
   }
 
-  /** None until something is used, since older versions could not read them. */
+  /** Empty until results or flows are used, because older versions cannot read these rows. */
   rows(): readonly Row[] {
     return [...this.#common(), ...this.#tables().flatMap(table => table.rows())]
   }

@@ -3,7 +3,7 @@ import { firstWhere } from '@millrace/record'
 import type { ConsumerGroupState } from '../../groups/state/consumer-group-state.ts'
 import { CONSUMER_LIMITS } from '../../groups/state/consumer-limits.ts'
 
-/** Shorter ranges are not worth sorting the open records. */
+/** Below this length, checking each offset is cheaper than sorting the open records. */
 const LONG_RANGE = 256
 
 /** The records that members hold, that wait for another attempt, or that are parked, in no order. */
@@ -11,7 +11,7 @@ export function openOffsets({ handOuts, listed }: ConsumerGroupState): number[] 
   return [...Array.from(handOuts.values(), ({ records }) => records.offsets()).flat(), ...listed.keys()]
 }
 
-/** Valid until the group changes. */
+/** Valid until the consumer group's state changes. */
 export class SettledRanges {
   readonly #state: ConsumerGroupState
   #open: readonly number[] | undefined

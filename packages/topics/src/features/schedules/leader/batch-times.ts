@@ -1,11 +1,14 @@
-/** The next times of the cron expressions in one batch, which may have more of them than `nextOccurrence` keeps. */
+/**
+ * Caches the next occurrences of the cron expressions in one batch, which may have more of them than `nextOccurrence`
+ * caches.
+ */
 import { nextOccurrence, type Repetition } from './recurrence.ts'
 
 export class BatchTimes {
-  /** Only times: a parsed expression has 80 KB. */
+  /** Stores only times, because a parsed cron expression takes 80 KB. */
   readonly #known = new Map<string, { readonly fromMs: number; readonly nextMs: number }>()
 
-  /** The first time after `timeMs`. @throws as `nextOccurrence` */
+  /** The first occurrence after `timeMs`. Throws like `nextOccurrence`. */
   next(repetition: Repetition, timeMs: number): number {
     if (repetition.everyMs > 0n) return nextOccurrence(repetition, timeMs, timeMs)
     const key = `${repetition.timeZone} ${repetition.cron}`

@@ -1,9 +1,9 @@
 /**
- * Expressions of other schedulers that would be read here with another meaning. Only new records are checked: those that
- * wait go on as they were taken.
+ * Detects cron expressions from other schedulers that would mean something else here. Only new records are checked;
+ * existing schedules continue unchanged.
  */
 
-/** @returns why the expression is refused, and what to write instead; undefined: it is not one of those */
+/** @returns why the cron expression is refused and what to write instead, or undefined if it is accepted */
 export function foreignCron(cron: string): string | undefined {
   if (/^\s*(cron|rate|at)\(/i.test(cron))
     return "this is EventBridge's form: write five fields without the year, or use everyMs or at"
@@ -23,7 +23,10 @@ export function foreignCron(cron: string): string | undefined {
   return undefined
 }
 
-/** Whether days are given by numbers that Quartz has too: it has no 0. Numbers behind `#` and `/` are no days. */
+/**
+ * Whether the weekdays are numbers that are also valid in Quartz, which has no 0. Numbers after `#` and `/` are not
+ * days.
+ */
 function mayCountFromSunday(weekdays: string): boolean {
   const days = weekdays.replace(/[#/]\d+/g, '').match(/\d+/g)
   return days?.every(day => Number(day) > 0) === true

@@ -1,16 +1,16 @@
 /**
- * The id under which a waiting record is appended to another partition, because that has its key now. It is the same for every
- * attempt, so the record is stored there once.
+ * The record id under which a scheduled record is forwarded to another partition. It is the same for every attempt, so
+ * the record is stored there once.
  */
 
-/** @param group of the partition in which it waited, under `number` */
+/** @param group the Raft group in which the record was scheduled, as row `number` */
 export function movedRecordId(group: number, number: number): string {
   return `moved ${group} ${number}`
 }
 
 const ID = /^moved (\d+) (\d+)$/
 
-/** @returns undefined for other ids */
+/** @returns undefined unless the id belongs to a forwarded scheduled record */
 export function parseMovedRecordId(id: string): { readonly group: number; readonly number: number } | undefined {
   const [, group, number] = ID.exec(id) ?? []
   return number === undefined ? undefined : { group: Number(group), number: Number(number) }

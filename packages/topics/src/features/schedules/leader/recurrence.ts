@@ -1,9 +1,9 @@
 /**
- * When a repeated record comes next. Only the leader works that out, since time zones differ between versions of Node.
+ * Computes the next occurrence of a recurring schedule. Only the leader does this, because time zone data differs
+ * between Node versions.
  *
- * Summer time is handled as by cron(8). If an expression names its times of day, one that the change leaves out comes when
- * the clocks have changed, and one that the change back repeats comes once. An expression with `*` in its seconds, minutes
- * or hours follows the time that passes.
+ * Daylight saving time is handled as in cron(8). A fixed time that the change skips fires right after the change, and
+ * one that the change repeats fires once. An expression with `*` in its seconds, minutes or hours follows elapsed time.
  */
 import type { Schedule } from '@millrace/proto'
 import { MillraceError } from '@millrace/record'
@@ -11,22 +11,22 @@ import { Cron } from 'croner'
 
 export type Repetition = Pick<Schedule, 'cron' | 'timeZone' | 'everyMs'>
 
-/** An expression, and the first time that is after another one. 0: there is none. */
+/** A parsed cron expression and its first occurrence after `fromMs`; 0 if there is none. */
 interface Known {
   readonly cron: Cron
   fromMs: number
   nextMs: number
 }
 
-/** Expressions that are kept: one takes up to 0.4 ms, and many records may have the same. */
+/** Size of the cron expression cache. Parsing takes up to 0.4 ms, and many records may share an expression. */
 const KNOWN_MAX = 1_000
 const known = new Map<string, Known>()
 
 /**
- * The first time that is after both.
+ * The first occurrence after both `lastMs` and `nowMs`.
  *
- * @param lastMs when it came last
- * @returns 0: it never comes again
+ * @param lastMs time of the previous occurrence
+ * @returns 0 if there is none
  * @throws INVALID_ARGUMENT naming what is wrong with the expression
  */
 export function nextOccurrence(repetition: Repetition, lastMs: number, nowMs: number): number {
@@ -51,7 +51,7 @@ function cronOf({ cron, timeZone }: Repetition): Known {
 
 function parse(cron: string, timeZone: string): Cron {
   try {
-    // Only a look at the next time finds out that a zone does not exist.
+    // An unknown time zone is detected only by computing the next run.
     const options = { timezone: timeZone, fixedTimeRule: 'no-wildcard' } as const
     const parsed = new Cron(cron, options)
     parsed.nextRun()
@@ -63,7 +63,9 @@ function parse(cron: string, timeZone: string): Cron {
   }
 }
 
-/** Writes the hours `2-14/12` as `2,14`, and so minutes and seconds: croner takes every step for a `*`. */
+/**
+ * Expands stepped ranges in seconds, minutes and hours (`2-14/12` to `2,14`), because croner treats every step as `*`.
+ */
 function withListedTimes(valid: string): string {
   if (!/\d\//.test(valid)) return valid
   const fields = valid.trim().split(/\s+/)

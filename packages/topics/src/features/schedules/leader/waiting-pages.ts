@@ -1,21 +1,21 @@
-/** Makes replicas equal that may know different waiting records, because entries were given up. */
+/** Resynchronizes replicas whose scheduled records may differ after abandoned entries. */
 
 import type { NewPartitionCommand } from '@millrace/proto'
 import { WORK_SIZES } from '../../../base/work-sizes.ts'
 import type { PartitionSchedules } from '../state/partition-schedules.ts'
 
 /**
- * A partition skips this many numbers after it has lost entries. Those may have assigned numbers, which other partitions still use
- * to detect duplicates.
+ * Row numbers to skip after lost entries. Those may have assigned numbers that other partitions still use to detect
+ * duplicates.
  */
 export const LOST_NUMBERS_MAX = 4_194_304
 
-/** Tells all replicas which records wait, as the leader knows it. @throws what `propose` does */
+/** Replicates the leader's scheduled records to all replicas. Rethrows errors from `propose`. */
 export async function tellWaiting(
   { waiting }: PartitionSchedules,
   propose: (command: NewPartitionCommand) => Promise<unknown>,
 ): Promise<void> {
-  // Rule states nearly double the size of a page.
+  // `RuleState` rows nearly double the size of a page.
   const pagesMax = Math.ceil(WORK_SIZES.pagesAtOnce / (waiting.ruleRows.size === 0 ? 1 : 2))
   for (let first = 0, isLast = false; !isLast; ) {
     const pages = waiting.pagesFrom(first, pagesMax)

@@ -1,4 +1,4 @@
-/** Finds waiting records by their key, or by the beginning of their ids. The state has only hashes, so both are read from the log. */
+/** Finds scheduled records by key or id prefix. The state has only hashes, so both are read from the log. */
 
 import type { Clock } from '@millrace/raft-node'
 import { WORK_SIZES } from '../../../base/work-sizes.ts'
@@ -12,18 +12,17 @@ export type WaitingFilter = { readonly prefix: string } | { readonly key: Uint8A
 
 export interface CancelledPortion {
   readonly cancelled: number
-  /** The number behind which the next portion begins; undefined: this was the last one. */
+  /** The row number after which the next call continues; undefined at the end. */
   readonly next: number | undefined
 }
 
-/** Entries of the log in one portion: each may need a read of its own. */
+/** Maximum log entries per search call, since each may need its own read. */
 const ENTRIES_MAX = 256
 
 /**
- * Looks at one portion of the records with numbers above `after`.
+ * Searches one slice of the scheduled records with row numbers above `after`. Rethrows errors from reading the log.
  *
- * @returns those that were found, by number and without data, and `next` as in {@link CancelledPortion}
- * @throws what a read of the log throws
+ * @returns the matches in row order and without values, and the row number after which to continue
  */
 export async function findWaiting(
   replica: Pick<PartitionReplica, 'handle' | 'machine'>,
@@ -40,7 +39,8 @@ export async function findWaiting(
     clock,
     'key' in wanted ? Number.MAX_SAFE_INTEGER : 0,
   )
-  // The others were copied meanwhile, and trimmed: they follow under new numbers.
+  // Ignore unreadable rows that were removed: their records were copied and trimmed meanwhile, and follow under new
+  // numbers.
   const failure = unreadable.find(({ number }) => waiting.state(number) !== RowState.gone)
   if (failure !== undefined) throw failure.error
   const isLast = numbers.length === following.length && unreadable.length === 0

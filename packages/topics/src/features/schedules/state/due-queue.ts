@@ -1,4 +1,4 @@
-/** Numbers of rows with a time, such as waiting records, the next one that is due first: a binary heap in two arrays. */
+/** A min-heap of row numbers by due time, stored in two typed arrays. */
 export class DueQueue {
   #dueMs = new Float64Array(64)
   #numbers = new Float64Array(64)
@@ -8,7 +8,7 @@ export class DueQueue {
     return this.#size
   }
 
-  /** When the first one is due; infinite: there is none. */
+  /** The earliest due time; Infinity if the queue is empty. */
   get firstMs(): number {
     return this.#size === 0 ? Number.POSITIVE_INFINITY : this.#dueMs[0]!
   }
@@ -26,7 +26,7 @@ export class DueQueue {
     this.#numbers[at] = number
   }
 
-  /** @returns the first number; undefined: there is none */
+  /** Removes and returns the row number that is due first. */
   shift(): number | undefined {
     if (this.#size === 0) return undefined
     const first = this.#numbers[0]!
@@ -49,7 +49,7 @@ export class DueQueue {
     return first
   }
 
-  /** Counts the numbers that are due by `timeMs` and pass `test`. */
+  /** Counts the rows that are due by `timeMs` and pass `test`. */
   count(timeMs: number, test: (number: number) => boolean, at = 0): number {
     if (at >= this.#size || this.#dueMs[at]! > timeMs) return 0
     const below = this.count(timeMs, test, at * 2 + 1) + this.count(timeMs, test, at * 2 + 2)

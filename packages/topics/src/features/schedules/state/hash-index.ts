@@ -3,7 +3,7 @@
  * `Map` would take three times the memory.
  */
 const SLOTS_MIN = 16
-/** A slot without a number. */
+/** Marks an empty slot. */
 const EMPTY = 0
 
 export class HashIndex {
@@ -12,18 +12,21 @@ export class HashIndex {
   #starts = new Uint32Array(SLOTS_MIN)
   #size = 0
 
-  /** @param hashOf the hash of a row, to compare all of it */
+  /** @param hashOf returns a row's full hash */
   constructor(hashOf: (number: number) => Uint8Array) {
     this.#hashOf = hashOf
   }
 
-  /** @returns the number of the row; undefined: there is none */
+  /** @returns the row number, if any */
   get(hash: Uint8Array): number | undefined {
     const at = this.#find(hash)
     return at < 0 ? undefined : this.#numbers[at]
   }
 
-  /** Replaces what was under the hash. @param number not 0 */
+  /**
+   * Inserts or replaces a mapping.
+   * @param number the row number, which must not be 0
+   */
   set(hash: Uint8Array, number: number): void {
     const known = this.#find(hash)
     if (known >= 0) {
@@ -41,7 +44,7 @@ export class HashIndex {
     this.#size--
     const mask = this.#numbers.length - 1
     for (let at = (gap + 1) & mask; this.#numbers[at] !== EMPTY; at = (at + 1) & mask) {
-      // What is between its first slot and here moves up, so that a search never meets the gap before it.
+      // Backward-shift deletion: move an item into the gap if the gap lies on its probe path.
       const home = this.#starts[at]! & mask
       if (((at - home) & mask) < ((at - gap) & mask)) continue
       this.#numbers[gap] = this.#numbers[at]!

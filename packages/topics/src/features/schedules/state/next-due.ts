@@ -1,8 +1,8 @@
-/** Finds the waiting records that are due first. Their rows are kept by number, so all of them are looked at, in steps. */
+/** Finds the scheduled records that are due first. Rows are ordered by number, so all are scanned, in steps. */
 import { RowState } from './numbered-rows.ts'
 import type { WaitingRecords } from './waiting-records.ts'
 
-/** The place of a record in the order of time. One whose next time is not known yet has the time 0. */
+/** A scheduled record's position in due-time order. `dueMs` is 0 while its next occurrence is not set. */
 export interface DuePlace {
   readonly dueMs: number
   readonly number: number
@@ -10,10 +10,10 @@ export interface DuePlace {
 
 const ROWS_PER_STEP = 2_048
 
-/** @returns the numbers of the first `count` records behind `after`, in the order of time */
+/** @returns the row numbers of the first `count` records after `after`, by due time */
 export function* nextDue(waiting: WaitingRecords, after: DuePlace, count: number): Generator<undefined, number[]> {
   let found: DuePlace[] = []
-  // Records that come meanwhile would keep the search from ending.
+  // Fix the upper bound, or newly scheduled records could keep the scan from ending.
   const { lastNumber } = waiting.rows
   for (let last = 0; last < lastNumber; yield) {
     const numbers = waiting.rows.after(last, ROWS_PER_STEP)

@@ -1,11 +1,12 @@
 /**
- * Rows of fixed size under rising numbers, for a million of them in little memory and with small checkpoints.
+ * Fixed-size rows with ascending numbers. Holds a million rows with little memory and small checkpoints.
  *
- * 256 numbers share a page, which is one entry of a checkpoint as it is in memory. A row never changes. What becomes of it
- * stands in two bits beside the pages, 8,192 numbers to an entry, so that a change writes little. Rows that are gone stay
- * in their page until half of it is gone.
+ * 256 numbers share a page, which is stored verbatim as one checkpoint entry. Rows are immutable. Their two-bit states
+ * are stored separately, 8,192 per entry, so that a state change writes little. A page is compacted when half of its
+ * rows are removed.
  *
- * Invariant: everything here follows from the calls of `add` and `setState`, so replicas with equal logs write equal entries.
+ * Invariant: the content depends only on the calls of `add` and `setState`, so replicas with equal logs write equal
+ * entries.
  */
 import { InvariantError } from '../../../base/invariant-error.ts'
 import { WORK_SIZES } from '../../../base/work-sizes.ts'
@@ -14,18 +15,18 @@ import type { StateEntry } from '../../../checkpoints/state-store.ts'
 export const RowState = { gone: 0, waiting: 1, past: 2, leaving: 3 } as const
 export type RowState = (typeof RowState)[keyof typeof RowState]
 
-const PAGE = 0x70 // p
-const STATES = 0x73 // s
+const PAGE = 0x70 // ASCII 'p'
+const STATES = 0x73 // ASCII 's'
 const KEY_BYTES = 10
 
-/** A page as replicas send it to each other. */
+/** A page of rows in the form that a resync replicates. */
 export interface RowPage {
   readonly page: number
   readonly rows: Uint8Array
   readonly states: Uint8Array
 }
 
-/** A `Buffer`, as far as rows are read: the published types name none of Node's. */
+/** The subset of `Buffer` needed to read rows. Published types must not refer to Node's types. */
 export interface RowContent extends Uint8Array {
   readDoubleLE(offset: number): number
   readUInt32LE(offset: number): number
@@ -34,22 +35,22 @@ export interface RowContent extends Uint8Array {
 
 interface Page {
   bytes: Buffer
-  /** With those that are gone. */
+  /** Row count, including removed rows. */
   rows: number
   live: number
 }
 
 interface Block {
-  /** Two bits for each number. */
+  /** Two state bits per row number. */
   readonly bits: Uint8Array
   live: number
 }
 
 export class NumberedRows {
-  /** Rows that are not gone. */
+  /** Number of live rows. */
   size = 0
   readonly #kind: number
-  /** With the low byte of the number, which stands in front. */
+  /** Bytes per row, including a prefix with the low byte of the row number. */
   readonly #rowBytes: number
   readonly #pages = new Map<number, Page>()
   readonly #blocks = new Map<number, Block>()
@@ -58,7 +59,7 @@ export class NumberedRows {
   #changed = new Set<number>()
 
   /**
-   * @param kind the first byte of its entries' keys
+   * @param kind the first byte of the checkpoint keys
    * @param entries from a checkpoint, together with `lastNumber`
    */
   constructor(kind: number, contentBytes: number, entries: readonly StateEntry[] = [], lastNumber = 0) {
@@ -77,7 +78,7 @@ export class NumberedRows {
     })
   }
 
-  /** The last number that was given; 0: none. */
+  /** The last assigned row number, or 0. */
   get lastNumber(): number {
     return this.#lastNumber
   }
@@ -118,7 +119,7 @@ export class NumberedRows {
     return ((bits >>> ((number & 3) * 2)) & 3) as RowState
   }
 
-  /** Of a row that is not gone. */
+  /** The row must be live. */
   setState(number: number, state: RowState): void {
     this.#write(number, state)
     if (state !== RowState.gone) return
@@ -135,7 +136,10 @@ export class NumberedRows {
     this.#changed.add(pageKey(id))
   }
 
-  /** The content of a row that is not gone, as a view. @throws InvariantError */
+  /**
+   * A view of a live row's content.
+   * @throws InvariantError if the row is missing
+   */
   content(number: number): RowContent {
     const page = this.#pages.get(pageOf(number))
     const at = page === undefined ? -1 : this.#find(page, number % WORK_SIZES.pageRows)
@@ -143,7 +147,10 @@ export class NumberedRows {
     return page.bytes.subarray(at + 1, at + this.#rowBytes)
   }
 
-  /** Goes through the rows that are not gone, by number. @param visit gets a content only to read it at once */
+  /**
+   * Visits the live rows in order.
+   * @param visit must not retain `content`
+   */
   each(visit: (number: number, content: RowContent, state: RowState) => void): void {
     for (const id of [...this.#pages.keys()].sort((a, b) => a - b)) {
       const { bytes, rows } = this.#pages.get(id)!
@@ -155,7 +162,7 @@ export class NumberedRows {
     }
   }
 
-  /** Numbers above `number` that are not gone, at most `countMax`. */
+  /** Up to `countMax` live row numbers above `number`. */
   after(number: number, countMax: number): readonly number[] {
     const found: number[] = []
     for (let next = number + 1; next <= this.#lastNumber && found.length < countMax; next++) {
@@ -165,7 +172,7 @@ export class NumberedRows {
     return found
   }
 
-  /** Pages from `first` on, at most `countMax`, to make other replicas equal. */
+  /** Up to `countMax` pages from `first` on, for resynchronizing other replicas. */
   pagesFrom(first: number, countMax: number): readonly RowPage[] {
     const ids = [...this.#pages.keys()].filter(id => id >= first).sort((a, b) => a - b)
     return ids.slice(0, countMax).map(page => {
@@ -207,7 +214,7 @@ export class NumberedRows {
     return numbers
   }
 
-  /** The whole content, as copies. */
+  /** Copies of all checkpoint entries. */
   entries(): readonly StateEntry[] {
     const keys = [...Array.from(this.#pages.keys(), pageKey), ...Array.from(this.#blocks.keys(), blockKey)]
     return keys.map(key => this.#entry(key)!)
@@ -252,7 +259,7 @@ export class NumberedRows {
     return block
   }
 
-  /** Where the row with this low byte begins; −1: it is not there. */
+  /** Byte position in the page of the row whose number has this low byte, or −1. */
   #find({ bytes, rows }: Page, slot: number): number {
     let low = 0
     let high = rows - 1
@@ -305,7 +312,7 @@ function blockOf(number: number): number {
   return Math.floor(number / WORK_SIZES.blockRows)
 }
 
-/** Pages have even keys and blocks odd ones. */
+/** Row pages have even checkpoint keys, and state blocks odd ones. */
 function pageKey(id: number): number {
   return id * 2
 }
