@@ -2,7 +2,7 @@
 import type { Clock } from '@millrace/raft-node'
 import { queueMicrotask } from '@millrace/record/real-timers'
 
-const REST_MIN_MS = 5
+const DELAY_MIN_MS = 5
 
 export class WorkSchedule {
   readonly #clock: Pick<Clock, 'setTimer'>
@@ -28,7 +28,7 @@ export class WorkSchedule {
   /** Sets the timer, replacing any earlier one. */
   after(ms: number, run: () => void): void {
     this.cancel()
-    this.#timer = this.#clock.setTimer(Math.max(ms, REST_MIN_MS), run)
+    this.#timer = this.#clock.setTimer(Math.max(ms, DELAY_MIN_MS), run)
   }
 
   /** Cancels the timer. Work requested with {@link soon} still runs. */

@@ -4,7 +4,7 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import { TOPIC_DEFAULTS } from '../base/topic-config.ts'
 import type { CatalogueCommand } from './catalogue-command.ts'
 import { type CatalogueResult, CatalogueState } from './catalogue-state.ts'
-import { foundingOf } from './topic-places.ts'
+import { foundingOf } from './topic-placement.ts'
 import { desiredMembersByGroup, WantedReplicas } from './wanted-replicas.ts'
 
 const FOUNDED = { replicas: [1, 2, 3].map(node => ({ replica: node, node })), nextReplica: 4 }

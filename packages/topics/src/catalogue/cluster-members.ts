@@ -146,7 +146,7 @@ export function clusterMembers(
       if (Object.keys(changes).length === 0) throw invalid(`node ${node}: nothing was named that is to be changed`)
       await proposals.propose({ type: 'updateNode', node, changes })
     },
-    balance: dryRun => proposals.after(changesPlaces, () => balance(dryRun)),
+    balance: dryRun => proposals.after(changesPlacement, () => balance(dryRun)),
     featureLevels: () => levels.nodes(),
     async raiseFeatureLevel() {
       proposals.mustLead()
@@ -168,7 +168,7 @@ export function clusterMembers(
 }
 
 /** Whether a command changes where the replicas of existing partitions are, or may be. */
-function changesPlaces(command: CatalogueCommand): boolean {
+function changesPlacement(command: CatalogueCommand): boolean {
   if (command.type === 'alterTopic') return command.changes.replication !== undefined
   return command.type === 'moveReplicas' || changesNodes(command)
 }

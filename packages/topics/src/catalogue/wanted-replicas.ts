@@ -3,7 +3,7 @@ import type { ReplicaPlace } from '@millrace/raft-node'
 import type { PartitionInfo } from '../base/topic-config.ts'
 import type { CatalogueState, CatalogueTopicEntry } from './catalogue-state.ts'
 import type { DesiredMembers } from './desired-members.ts'
-import { desiredMembersOf, foundingOf } from './topic-places.ts'
+import { desiredMembersOf, foundingOf } from './topic-placement.ts'
 
 /** A replica that belongs on this node, according to the catalogue. */
 export interface ReplicaPlan {

@@ -10,7 +10,7 @@ const FORMAT = 1
 const HEAD_BYTES = 24
 const ENTRY_HEAD_BYTES = 8
 /** Entries are collected into chunks of about this size. */
-const PIECE_BYTES = 64 * 1024
+const CHUNK_BYTES = 64 * 1024
 
 /** The content in chunks. `entries` must not change, because they are read while the machine continues to apply. */
 export async function* encodeStateSnapshot(
@@ -30,7 +30,7 @@ export async function* encodeStateSnapshot(
     lengths.writeUInt32LE(value.length, 4)
     gathered.push(lengths, key, value)
     bytes += ENTRY_HEAD_BYTES + key.length + value.length
-    if (bytes < PIECE_BYTES) continue
+    if (bytes < CHUNK_BYTES) continue
     yield Buffer.concat(gathered)
     gathered = []
     bytes = 0

@@ -88,7 +88,7 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
     const { memory = new MemoryAccount(clock) } = options
     const shared = { clock, machine, peers, replicas, log }
     const timeMs = (): number => time.wallMs()
-    const hasRoomForResults = (): boolean => this.results.hasRoom
+    const hasOutboxCapacity = (): boolean => this.results.hasCapacity
     const recordsMax = options.scheduledRecordsMax ?? TOPIC_LIMITS.scheduledRecordsMax
     this.#options = options
     this.#memory = memory
@@ -101,7 +101,7 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
       timeMs,
       proposals,
       hasSpace,
-      hasRoomForResults,
+      hasOutboxCapacity,
       areOutboxesCrowded: () => this.results.isCrowded,
       memory,
     })
@@ -122,7 +122,7 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
       consumedBefore: replica => replica.groups.doneBefore(topicId(replica)),
       copiesIn: replica => logCopiesOf(replica, replica.groups.doneBefore(topicId(replica))),
       beforeRemoval: (replica, offset) => replica.groups.beginBefore(topicId(replica), offset),
-      beforeTrim: replica => replica.schedules.makeRoom(),
+      beforeTrim: replica => replica.schedules.copyBeforeTrim(),
     })
     this.compaction = new Compaction({
       ...options.compaction,
@@ -191,7 +191,7 @@ export class NodeFeatures implements ReplicaFactory<HostedReplica> {
       whenCatalogueCurrent: this.#options.whenCatalogueCurrent,
       waitCatalogue: this.#options.waitCatalogue,
       others: {
-        placesOf: topic => schedules.placesOfIds(topic),
+        placesOf: topic => schedules.historyInIdWindow(topic),
         ask: (topic, question) => peers.findIds(topic, question),
       },
       consumers,

@@ -13,7 +13,7 @@ import type { AppendBatch, Appended } from '../partition/partition.ts'
 import type { KeptRequest } from './compaction/replica/file-source.ts'
 import type { KeyAnswer, KeyQuestion } from './groups/dispatch/moved-keys.ts'
 import type { IdAnswer, IdQuestion } from './ids/identified-appends.ts'
-import type { KeyPlace } from './keys/condition-bases.ts'
+import type { KeyPosition } from './keys/condition-bases.ts'
 import type { UnfinishedQuestion } from './schedules/leader/overlaps.ts'
 
 /**
@@ -30,7 +30,7 @@ export interface PartitionPeers {
     topic: string,
     partitions: readonly number[],
     keys: readonly Uint8Array[],
-  ): Promise<readonly (KeyPlace | undefined)[]>
+  ): Promise<readonly (KeyPosition | undefined)[]>
   /** Answered by `ScheduleHost.findUnfinished`. */
   findUnfinished(topic: string, question: UnfinishedQuestion): Promise<readonly number[]>
   /** Answered by `ConsumerHost.openKeys`. */

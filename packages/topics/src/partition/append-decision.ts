@@ -72,7 +72,7 @@ function decideProducer(state: DecisionState, batch: AppendBatch, at: ProducerPo
   const next = at.epoch > epoch ? 0 : sequenceAfter(key, tail ?? known!.batches.at(-1)!)
   if (at.sequence !== next) {
     if (isCounting) return decideCounted(batch, at, known, pending) ?? gap(at, next)
-    return at.sequence < next ? decideRepeated(batch, at, known, pending) : gap(at, next)
+    return at.sequence < next ? decideRetry(batch, at, known, pending) : gap(at, next)
   }
   const inFlight = pending?.length ?? 0
   if (inFlight < LIMITS.producerRememberedBatches) return ACCEPT
@@ -89,7 +89,7 @@ function decideUnknown(producers: ProducerTable, at: ProducerPosition): AppendDe
 }
 
 /** A sequence that was already used: either the same batch again, or a different one with the same number. */
-function decideRepeated(
+function decideRetry(
   batch: AppendBatch,
   at: ProducerPosition,
   known: ProducerEntry | undefined,

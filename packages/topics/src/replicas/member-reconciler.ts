@@ -36,7 +36,7 @@ interface Round {
 const INTERVAL_MS = 200
 /** A replica has caught up when it needed no longer than this for a round (Raft thesis, section 4.2.1). */
 const LAST_ROUND_MS = 1_000
-const HAND_OVER_AGAIN_MS = 2_000
+const HAND_OVER_RETRY_MS = 2_000
 
 export class MemberReconciler {
   readonly #clock: Pick<Clock, 'setTimer' | 'monotonicMs'>
@@ -184,7 +184,7 @@ export class MemberReconciler {
   #handOver(toNodes: readonly number[], handle: GroupHandle, { followers }: GroupStatus, work: Work): void {
     const nowMs = this.#clock.monotonicMs()
     if (nowMs < (work.handOverAtMs ?? 0)) return
-    work.handOverAtMs = nowMs + HAND_OVER_AGAIN_MS
+    work.handOverAtMs = nowMs + HAND_OVER_RETRY_MS
     const able = followers.filter(
       ({ node, learner, recentlyActive }) => toNodes.includes(node) && !learner && recentlyActive,
     )

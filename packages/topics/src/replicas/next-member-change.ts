@@ -48,12 +48,12 @@ export function nextChange({ replicas: wanted, nextReplica }: DesiredMembers, vi
   if (joining !== undefined) {
     if (view.isCaughtUp(joining)) return promotion(joining, desiredReplicas, view)
     const node = view.configuration.places.find(place => place.replica === joining)?.node
-    return inTheWay(node, desiredReplicas, view) ?? catchUp(joining)
+    return blockingRemoval(node, desiredReplicas, view) ?? catchUp(joining)
   }
   // Add replicas in id order: once a higher id has been a member, a lower one can never be added.
   const [missing] = replicas.filter(({ replica }) => !members.includes(replica)).sort((a, b) => a.replica - b.replica)
   if (missing !== undefined)
-    return inTheWay(missing.node, desiredReplicas, view) ?? addition(missing.replica, missing.node, view)
+    return blockingRemoval(missing.node, desiredReplicas, view) ?? addition(missing.replica, missing.node, view)
   return removal(desiredReplicas, view)
 }
 
@@ -82,7 +82,7 @@ function accepted(replicas: DesiredMembers['replicas'], view: GroupSituation): D
 }
 
 /** A node hosts one replica per Raft group, so an obsolete voter that still runs there must be removed first. */
-function inTheWay(
+function blockingRemoval(
   node: number | undefined,
   desiredReplicas: ReadonlyMap<number, unknown>,
   view: GroupSituation,

@@ -7,7 +7,7 @@
 import type { ReplicaPlan } from '../catalogue/wanted-replicas.ts'
 
 /** Below this feature level some nodes always prefer the first replica, and would undo the transfers of this node. */
-const TURNS_FEATURE_LEVEL = 2
+const ROTATION_FEATURE_LEVEL = 2
 
 /** @param featureLevel feature level of the cluster */
 export function preferredLeader(
@@ -15,7 +15,7 @@ export function preferredLeader(
   featureLevel: number,
 ): number | undefined {
   const [first, ...others] = places
-  if (first === undefined || others.length === 0 || featureLevel < TURNS_FEATURE_LEVEL) return first?.node
+  if (first === undefined || others.length === 0 || featureLevel < ROTATION_FEATURE_LEVEL) return first?.node
   // Ids up to the number of replicas were assigned when the group was created; later ones are higher.
   const lastOfFounding = Math.max(first.replica, places.length)
   if (!others.every(({ replica }) => replica > lastOfFounding)) return first.node

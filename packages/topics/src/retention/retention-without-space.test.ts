@@ -32,14 +32,14 @@ test('passes are more frequent while there is no space for appends', async () =>
     hasSpace: () => hasSpace,
     log,
   })
-  const look = vi.spyOn(retention, 'look').mockResolvedValue()
+  const runPass = vi.spyOn(retention, 'runPass').mockResolvedValue()
   retention.start()
   await vi.advanceTimersByTimeAsync(29_000)
-  expect(look).toHaveBeenCalledTimes(0)
+  expect(runPass).toHaveBeenCalledTimes(0)
   await vi.advanceTimersByTimeAsync(1_000)
-  expect(look).toHaveBeenCalledTimes(1)
+  expect(runPass).toHaveBeenCalledTimes(1)
   hasSpace = false
   await vi.advanceTimersByTimeAsync(3_000)
-  expect(look).toHaveBeenCalledTimes(4)
+  expect(runPass).toHaveBeenCalledTimes(4)
   await retention.stop()
 })

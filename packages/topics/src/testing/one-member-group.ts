@@ -43,7 +43,7 @@ export class OneMemberGroup {
       random: () => 1,
       outbox: {
         ...NO_OUTBOX,
-        hasRoomFor: () => true,
+        hasCapacityFor: () => true,
         hasCounted: (fence, offset) => this.outbox.hasJob({ fence, offset }),
         inTransit: () => this.outbox.inTransit,
         limits: RESULT_LIMITS,

@@ -88,12 +88,12 @@ export class ObservedTime {
 
   /** Shrinks the most recent gaps after the clock was set back, because it had been running ahead. */
   #setBack(byMs: number): void {
-    let restMs = byMs
-    while (restMs > 0) {
+    let remainingMs = byMs
+    while (remainingMs > 0) {
       const last = this.#gaps.pop()
       if (last === undefined) return
-      const takenMs = Math.min(restMs, last.toMs - last.fromMs)
-      restMs -= takenMs
+      const takenMs = Math.min(remainingMs, last.toMs - last.fromMs)
+      remainingMs -= takenMs
       const toMs = last.toMs - takenMs
       if (toMs > last.fromMs) this.#gaps.push({ fromMs: last.fromMs, toMs })
     }

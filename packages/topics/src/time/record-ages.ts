@@ -37,7 +37,7 @@ export class RecordAges {
   #time: ObservedTime | undefined
   #wallMs = 0
   #savedMs = 0
-  #hasNews = false
+  #isDirty = false
   #failure = ''
   #saving: Promise<void> = Promise.resolve()
 
@@ -75,7 +75,7 @@ export class RecordAges {
     }
     const noted = marks ?? new ArrivalMarks()
     this.#arrivals.set(group, noted)
-    if (noted.note(highWatermark, this.#wallMs)) this.#hasNews = true
+    if (noted.note(highWatermark, this.#wallMs)) this.#isDirty = true
   }
 
   /** The same segments, with `newestTimestamp` replaced so that it gives the known age of the newest record. */
@@ -102,7 +102,7 @@ export class RecordAges {
    */
   async save(groups: ReadonlySet<number>): Promise<void> {
     for (const group of this.#arrivals.keys()) if (!groups.has(group)) this.#arrivals.delete(group)
-    const isDue = this.#hasNews || Math.abs(this.#wallMs - this.#savedMs) >= SAVE_EVERY_MS
+    const isDue = this.#isDirty || Math.abs(this.#wallMs - this.#savedMs) >= SAVE_EVERY_MS
     if (isDue) await this.#save()
   }
 
@@ -160,7 +160,7 @@ export class RecordAges {
     try {
       await this.#file.save(`${JSON.stringify(notes)}\n`)
       this.#savedMs = this.#wallMs
-      this.#hasNews = false
+      this.#isDirty = false
       this.#failure = ''
     } catch (error) {
       const failure = String(error)

@@ -16,7 +16,7 @@ const NAMED_RECORDS_MAX = 512
 /** Limits how long a failed look-up is remembered: its duration may include a pause of the process. */
 const FAILURE_MS_MAX = 2_000
 
-export interface KeyPlace {
+export interface KeyPosition {
   readonly partition: number
   readonly offset: number
 }
@@ -25,7 +25,7 @@ export interface KeyPlace {
 export interface SiblingKeys {
   exist(): boolean
   /** @returns each key's newest record in the other partitions */
-  find(keys: readonly Uint8Array[]): Promise<readonly (KeyPlace | undefined)[]>
+  find(keys: readonly Uint8Array[]): Promise<readonly (KeyPosition | undefined)[]>
 }
 
 export interface BasedCondition extends KeyCondition {
@@ -35,7 +35,7 @@ export interface BasedCondition extends KeyCondition {
    * `lost` if a different record now has the offset; a position if only another partition has the key; undefined until
    * examined.
    */
-  basis?: 'sound' | 'lost' | KeyPlace
+  basis?: 'sound' | 'lost' | KeyPosition
 }
 
 export class ConditionBases {

@@ -8,18 +8,18 @@
  */
 import { type Frame, framePayload, MillraceError, nextOffsetAfter, recordSetIndex } from '@millrace/record'
 import { type HashSeed, keyHashOf } from './key-hash.ts'
+import { KeyMemtable } from './key-memtable.ts'
 import type { KeyTable } from './key-table.ts'
 import type { KeyTables } from './key-tables.ts'
-import { YoungKeys } from './young-keys.ts'
 
 /** The memtable is flushed after at most this many log bytes, because they must be reread after a crash. */
-const YOUNG_LOG_BYTES_MAX = 16 * 1_048_576
-const WRITE_AGAIN_MS = 5_000
+const MEMTABLE_LOG_BYTES_MAX = 16 * 1_048_576
+const WRITE_RETRY_MS = 5_000
 
 export interface KeyIndexOptions {
   readonly seed: HashSeed
   /** Entry count at which the memtable is flushed to a table. */
-  readonly youngEntriesMax: () => number
+  readonly memtableEntriesMax: () => number
   readonly nowMs: () => number
   /** Called when a table could not be written. Its entries stay in memory, and the write is retried. */
   readonly onProblem: (error: unknown) => void
@@ -27,7 +27,7 @@ export interface KeyIndexOptions {
 
 /** An immutable memtable. It stays in memory after its flush, because most conditions refer to recent records. */
 interface Sealed {
-  readonly keys: YoungKeys
+  readonly keys: KeyMemtable
   readonly end: number
   readonly chain: number
   isWritten: boolean
@@ -39,7 +39,7 @@ export class KeyIndex {
   readonly #tables: KeyTables
   readonly #options: KeyIndexOptions
   #sealed: Sealed | undefined
-  #young: YoungKeys
+  #memtable: KeyMemtable
   #next: number
   #committed: number
   /** The chain value of the last committed frame. */
@@ -53,7 +53,7 @@ export class KeyIndex {
     this.#options = options
     this.#next = tables.all.at(-1)?.end ?? logFirst
     this.#committed = this.#next
-    this.#young = new YoungKeys(this.#next)
+    this.#memtable = new KeyMemtable(this.#next)
   }
 
   /** The first offset that is not indexed. */
@@ -67,18 +67,19 @@ export class KeyIndex {
   }
 
   get memoryBytes(): number {
-    const entries = this.#young.memoryBytes + (this.#sealed?.keys.memoryBytes ?? 0)
+    const entries = this.#memtable.memoryBytes + (this.#sealed?.keys.memoryBytes ?? 0)
     return this.#tables.all.reduce((sum, { memoryBytes }) => sum + memoryBytes, entries)
   }
 
   /** Indexes the record set that begins at `next`, before it is committed. */
   accept(payload: Uint8Array, count: number): void {
-    const young = this.#young
+    const memtable = this.#memtable
     const first = this.#next
     const { seed } = this.#options
     try {
       const set = recordSetIndex(payload)
-      if (set.count === count) set.eachKey((i, from, to) => young.add(keyHashOf(set.keys, from, to, seed), first + i))
+      if (set.count === count)
+        set.eachKey((i, from, to) => memtable.add(keyHashOf(set.keys, from, to, seed), first + i))
     } catch (error) {
       // A set that no reader can open has no keys. It must not stop the replica.
       if (!(error instanceof MillraceError)) throw error
@@ -96,15 +97,15 @@ export class KeyIndex {
     if (this.#next === this.#committed) this.accept(framePayload(frame), header.recordCount)
     this.#committed = nextOffsetAfter(header)
     this.#chain = header.chain
-    if (visit !== undefined) this.#young.each(header.baseOffset, this.#committed, visit)
-    this.#young.logBytes += frame.bytes.length
-    const { count, logBytes } = this.#young
-    if (count >= this.#options.youngEntriesMax() || logBytes >= YOUNG_LOG_BYTES_MAX) this.#startWriting()
+    if (visit !== undefined) this.#memtable.each(header.baseOffset, this.#committed, visit)
+    this.#memtable.logBytes += frame.bytes.length
+    const { count, logBytes } = this.#memtable
+    if (count >= this.#options.memtableEntriesMax() || logBytes >= MEMTABLE_LOG_BYTES_MAX) this.#startWriting()
   }
 
   /** Forgets the records that are not committed. */
   takeBack(): void {
-    this.#young.truncate(this.#committed)
+    this.#memtable.truncate(this.#committed)
     this.#next = this.#committed
   }
 
@@ -128,8 +129,8 @@ export class KeyIndex {
   /** @returns the newest record with this hash in `from` ≤ offset < `below`; −1: none. @throws DamagedTable */
   newest(hash: number, from: number, below: number): Promise<number> {
     return this.#search(async () => {
-      const young = this.#newestInMemory(hash, from, below)
-      if (young >= 0) return young
+      const memtable = this.#newestInMemory(hash, from, below)
+      if (memtable >= 0) return memtable
       for (const table of this.#tablesWith(hash, from, below).toReversed()) {
         const offset = await table.newest(hash, from, below)
         if (offset >= 0) return offset
@@ -142,14 +143,14 @@ export class KeyIndex {
   oldest(hash: number, from: number, below: number, max: number): Promise<readonly number[]> {
     return this.#search(async () => {
       // Search memory before the first await, because it may be flushed meanwhile.
-      const young = [this.#sealed?.keys, this.#young].flatMap(keys => keys?.oldest(hash, from, below, max) ?? [])
+      const memtable = [this.#sealed?.keys, this.#memtable].flatMap(keys => keys?.oldest(hash, from, below, max) ?? [])
       const found: number[] = []
       // A merged table may overlap the range that is in memory.
       const end = Math.min(below, this.#memoryFirst)
       for (const table of this.#tablesWith(hash, from, end)) {
         if (found.length < max) found.push(...(await table.oldest(hash, from, end, max - found.length)))
       }
-      return [...found, ...young].slice(0, max)
+      return [...found, ...memtable].slice(0, max)
     })
   }
 
@@ -163,16 +164,16 @@ export class KeyIndex {
     await this.#tables.close()
     await this.#writing
     const isWritten = this.#sealed?.isWritten ?? true
-    if (isKept && isWritten && this.#committed > this.#young.first) await this.#write(this.#seal())
+    if (isKept && isWritten && this.#committed > this.#memtable.first) await this.#write(this.#seal())
   }
 
   get #memoryFirst(): number {
-    return (this.#sealed?.keys ?? this.#young).first
+    return (this.#sealed?.keys ?? this.#memtable).first
   }
 
   #newestInMemory(hash: number, from: number, below: number): number {
-    const young = this.#young.newest(hash, from, below)
-    return young >= 0 ? young : (this.#sealed?.keys.newest(hash, from, below) ?? -1)
+    const memtable = this.#memtable.newest(hash, from, below)
+    return memtable >= 0 ? memtable : (this.#sealed?.keys.newest(hash, from, below) ?? -1)
   }
 
   /** The tables that may have the hash in a range and that memory does not cover, oldest first. */
@@ -204,11 +205,11 @@ export class KeyIndex {
   /** Seals the memtable. Uncommitted entries move to the new one. */
   #seal(): Sealed {
     this.filledTables++
-    const keys = this.#young
+    const keys = this.#memtable
     const end = this.#committed
     // Size the new memtable like the old one, assuming a similar load.
-    this.#young = new YoungKeys(end, 2 ** Math.floor(Math.log2(Math.max(64, keys.count))))
-    keys.each(end, Number.POSITIVE_INFINITY, (hash, offset) => this.#young.add(hash, offset))
+    this.#memtable = new KeyMemtable(end, 2 ** Math.floor(Math.log2(Math.max(64, keys.count))))
+    keys.each(end, Number.POSITIVE_INFINITY, (hash, offset) => this.#memtable.add(hash, offset))
     keys.truncate(end)
     this.#sealed = { keys, end, chain: this.#chain, isWritten: false }
     return this.#sealed
@@ -221,7 +222,7 @@ export class KeyIndex {
       await this.#tables.add(table, { ...keys.sorted(), count: keys.count })
       sealed.isWritten = true
     } catch (error) {
-      this.#writeNotBeforeMs = this.#options.nowMs() + WRITE_AGAIN_MS
+      this.#writeNotBeforeMs = this.#options.nowMs() + WRITE_RETRY_MS
       this.#options.onProblem(error)
     }
   }

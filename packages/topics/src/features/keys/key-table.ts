@@ -24,7 +24,7 @@ import {
 export class DamagedTable extends Error {}
 
 /** Transient resource errors, which do not indicate a damaged file. */
-const PASSING_ERRORS: ReadonlySet<unknown> = new Set(['EMFILE', 'ENFILE', 'ENOMEM', 'EAGAIN'])
+const TRANSIENT_ERRORS: ReadonlySet<unknown> = new Set(['EMFILE', 'ENFILE', 'ENOMEM', 'EAGAIN'])
 
 export interface TableFile extends TableRange {
   readonly store: Pick<KeyStore, 'seed' | 'read'>
@@ -32,7 +32,7 @@ export interface TableFile extends TableRange {
 }
 
 /** The position of a table entry. `at` may be the end of the page. */
-interface Place {
+interface EntryPosition {
   readonly page: number
   readonly words: Uint32Array
   readonly at: number
@@ -125,7 +125,7 @@ export class KeyTable implements TableRange {
   }
 
   /** The position of the first entry at or after (hash, offset), within the last page that starts before it. */
-  async #seek(hash: number, offset: number): Promise<Place> {
+  async #seek(hash: number, offset: number): Promise<EntryPosition> {
     const isBefore = (words: Uint32Array, at: number): boolean =>
       words[at * 2]! < hash || (words[at * 2] === hash && words[at * 2 + 1]! < offset)
     // The page before the first one that starts with the hash may contain the hash too.
@@ -159,7 +159,7 @@ async function readWords(file: TableFile, at: number, count: number): Promise<Ui
     const aligned = bytes.byteOffset % 4 === 0 ? bytes : new Uint8Array(bytes)
     return new Uint32Array(aligned.buffer, aligned.byteOffset, count)
   } catch (error) {
-    if (PASSING_ERRORS.has((error as NodeJS.ErrnoException).code)) throw error
+    if (TRANSIENT_ERRORS.has((error as NodeJS.ErrnoException).code)) throw error
     throw damaged(file, `cannot be read: ${String(error)}`)
   }
 }

@@ -1,10 +1,10 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { useSmallKeyTables } from '../../testing/small-keys.ts'
+import { KeyMemtable } from './key-memtable.ts'
 import { DamagedTable } from './key-table.ts'
 import { KeyTables } from './key-tables.ts'
 import { MemoryKeyStore } from './memory-key-store.ts'
-import { YoungKeys } from './young-keys.ts'
 
 const HASHES = [0, 1, 2, 0x7fff_ffff, 0x8000_0000, 0xffff_ffff]
 
@@ -15,10 +15,16 @@ function open(store: MemoryKeyStore, logFirst = () => 0, isOfLog = async (_: { e
 
 /** Adds a table with a record for each hash, and waits for its merges. Undefined stands for a record without a key. */
 async function add(tables: KeyTables, hashes: readonly (number | undefined)[]) {
-  const young = new YoungKeys(tables.all.at(-1)?.end ?? 0)
-  for (const [i, hash] of hashes.entries()) if (hash !== undefined) young.add(hash, young.first + i)
-  const table = { first: young.first, end: young.first + hashes.length, chain: 0, level: 0, hashesMax: young.count }
-  await tables.add(table, { ...young.sorted(), count: young.count })
+  const memtable = new KeyMemtable(tables.all.at(-1)?.end ?? 0)
+  for (const [i, hash] of hashes.entries()) if (hash !== undefined) memtable.add(hash, memtable.first + i)
+  const table = {
+    first: memtable.first,
+    end: memtable.first + hashes.length,
+    chain: 0,
+    level: 0,
+    hashesMax: memtable.count,
+  }
+  await tables.add(table, { ...memtable.sorted(), count: memtable.count })
   await new Promise(resolve => setImmediate(resolve))
 }
 

@@ -34,7 +34,7 @@ export class LeaseWatch {
   #nowMs = 0
   #ending = 0
   #timer: { cancel(): void } | undefined
-  #isOver = false
+  #hasEnded = false
 
   constructor(options: LeaseWatchOptions) {
     this.#options = options
@@ -76,12 +76,12 @@ export class LeaseWatch {
   }
 
   end(): void {
-    this.#isOver = true
+    this.#hasEnded = true
     this.#timer?.cancel()
   }
 
   #tickLater(): void {
-    if (this.#isOver || this.#watched.size === 0) return
+    if (this.#hasEnded || this.#watched.size === 0) return
     this.#timer ??= this.#options.clock.setTimer(TICK_MS, () => this.#tick())
   }
 

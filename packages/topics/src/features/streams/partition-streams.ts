@@ -58,7 +58,7 @@ export class PartitionStreams {
     if (refusal !== undefined) throw refusal
     if (step.type === 'forks') return { stream, stored, forks: await readForks(partition, stream?.state.lastFork) }
     if (step.type !== 'read') return { stream, stored, producerSequence }
-    const from = ownPlace(stream!, step)
+    const from = ownPosition(stream!, step)
     const range = from && { ...step, from, end: stream!.state.end }
     return { stream, stored, chunks: range && (await readChunks(partition, name, range)) }
   }
@@ -150,7 +150,7 @@ function dataIn(name: string, step: StreamStep): StreamData {
 }
 
 /** The start position of a read; undefined unless it lies in the stream's own (not inherited) records. */
-function ownPlace({ state }: StreamView, { from }: ReadStep): StreamPlace | undefined {
+function ownPosition({ state }: StreamView, { from }: ReadStep): StreamPlace | undefined {
   const { generation, id, created, end } = state
   if (from === 'now') return { generation, id, offset: end }
   if (from === 'beginning') return generation === 0 ? { generation, id, offset: created } : undefined

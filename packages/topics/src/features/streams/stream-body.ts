@@ -46,7 +46,7 @@ export function isJsonType(contentType: string): boolean {
 /** @throws MillraceError INVALID_ARGUMENT, RECORD_TOO_LARGE */
 export function dataOf(name: string, contentType: string, body: Uint8Array): StreamData {
   if (body.length === 0) return NO_DATA
-  if (!isJsonType(contentType)) return { values: piecesOf(body), isPacked: false }
+  if (!isJsonType(contentType)) return { values: chunksOf(body), isPacked: false }
   const found = findMessages(body)
   const { starts, ends } = found
   const large = starts.findIndex((start, at) => ends[at]! - start > LIMITS.streamMessageBytesMax)
@@ -162,9 +162,9 @@ function packed({ json, starts, ends }: FoundMessages): Uint8Array[] {
 }
 
 /** Splits a body into record values, never inside a UTF-8 character. */
-function piecesOf(body: Uint8Array): Uint8Array[] {
+function chunksOf(body: Uint8Array): Uint8Array[] {
   if (body.length <= VALUE_BYTES_MAX) return [body]
   let end = VALUE_BYTES_MAX
   while (end > VALUE_BYTES_MAX - 3 && (body[end]! & 0xc0) === 0x80) end--
-  return [body.subarray(0, end), ...piecesOf(body.subarray(end))]
+  return [body.subarray(0, end), ...chunksOf(body.subarray(end))]
 }

@@ -38,14 +38,14 @@ export interface LedLog extends StreamLog {
   propose(set: EncodedRecordSet, done: { stored(): void; failed(error: unknown): void }): void
 }
 
-interface Asked extends Question {
-  readonly known: KnownStream<Asked>
+interface PendingStep extends Question {
+  readonly known: KnownStream<PendingStep>
   readonly resolve: (decision: Decision) => void
   readonly reject: (error: unknown) => void
 }
 
 interface Decided {
-  readonly asked: Asked
+  readonly pending: PendingStep
   readonly decision: Decision
 }
 
@@ -57,8 +57,8 @@ const SWEEP_MS = 30_000
 export class StreamLeader {
   readonly term: number
   readonly #log: LedLog
-  readonly #known = new KnownStreams<Asked>()
-  readonly #queue = new Fifo<Asked>()
+  readonly #known = new KnownStreams<PendingStep>()
+  readonly #queue = new Fifo<PendingStep>()
   /** Resolves when the proposals of an earlier `StreamLeader` have ended. Streams must not be loaded before that. */
   readonly #started: Promise<void> | undefined
   /** Resolves when the last entry with streams is applied or has failed. */
@@ -92,9 +92,9 @@ export class StreamLeader {
     known.open++
     this.#open++
     return new Promise((resolve, reject) => {
-      const asked = { name, step, data, known, resolve, reject }
-      if (known.waiting === undefined) this.#enqueue(asked)
-      else known.waiting.push(asked)
+      const pending = { name, step, data, known, resolve, reject }
+      if (known.waiting === undefined) this.#enqueue(pending)
+      else known.waiting.push(pending)
     })
   }
 
@@ -123,15 +123,21 @@ export class StreamLeader {
     this.#sweep?.cancel()
   }
 
-  #add(name: string): KnownStream<Asked> {
-    const known: KnownStream<Asked> = { key: Buffer.from(name), stream: undefined, usedAtMs: 0, waiting: [], open: 0 }
+  #add(name: string): KnownStream<PendingStep> {
+    const known: KnownStream<PendingStep> = {
+      key: Buffer.from(name),
+      stream: undefined,
+      usedAtMs: 0,
+      waiting: [],
+      open: 0,
+    }
     this.#known.add(name, known)
     this.#sweepLater()
     return known
   }
 
   /** Loads a stream from the log. The result is discarded if the stream is erased meanwhile. */
-  #load(name: string): KnownStream<Asked> {
+  #load(name: string): KnownStream<PendingStep> {
     const known = this.#add(name)
     const loaded = (stream: Stream | undefined): void => {
       if (known.waiting !== undefined) this.#resume(known, stream)
@@ -139,7 +145,7 @@ export class StreamLeader {
     const failed = (error: unknown): void => {
       if (known.waiting === undefined) return
       this.#known.delete(name)
-      for (const asked of known.waiting) this.#fail(asked, error)
+      for (const pending of known.waiting) this.#fail(pending, error)
     }
     Promise.resolve(this.#started)
       .then(() => loadStream(this.#log, known.key))
@@ -147,13 +153,13 @@ export class StreamLeader {
     return known
   }
 
-  #resume(known: KnownStream<Asked>, stream: Stream | undefined): void {
+  #resume(known: KnownStream<PendingStep>, stream: Stream | undefined): void {
     const { waiting = [] } = known
     known.stream = stream
     known.waiting = undefined
     if (stream !== undefined)
       known.usedAtMs = Math.min(this.#log.timeMs(), stream.updateTimeMs + useGraceMs(stream.state))
-    for (const asked of waiting) this.#enqueue(asked)
+    for (const pending of waiting) this.#enqueue(pending)
   }
 
   #sweepLater(): void {
@@ -165,8 +171,8 @@ export class StreamLeader {
     })
   }
 
-  #enqueue(asked: Asked): void {
-    this.#queue.push(asked)
+  #enqueue(pending: PendingStep): void {
+    this.#queue.push(pending)
     this.#workSoon()
   }
 
@@ -180,7 +186,7 @@ export class StreamLeader {
     })
   }
 
-  #work(queue: Fifo<Asked>): void {
+  #work(queue: Fifo<PendingStep>): void {
     const refusal = this.#refusal()
     if (refusal !== undefined) {
       while (queue.length > 0) this.#fail(queue.shift()!, refusal)
@@ -188,22 +194,22 @@ export class StreamLeader {
     }
     const nowMs = this.#log.timeMs()
     const entry = new StreamEntry(this.#log.acceptedOffset(), nowMs)
-    const newest = new Map<KnownStream<Asked>, Decision>()
+    const newest = new Map<KnownStream<PendingStep>, Decision>()
     const steps: Decided[] = []
     let set: EncodedRecordSet | undefined
     try {
       while (queue.length > 0 && steps.length < STEPS_PER_TURN) {
-        const asked = queue.first!
-        const decision = this.#decide(asked, newest.get(asked.known) ?? asked.known, entry.nextOffset, nowMs)
-        if (!entry.add(asked.known.key, decision.records)) break
+        const pending = queue.first!
+        const decision = this.#decide(pending, newest.get(pending.known) ?? pending.known, entry.nextOffset, nowMs)
+        if (!entry.add(pending.known.key, decision.records)) break
         queue.shift()
-        newest.set(asked.known, decision)
-        steps.push({ asked, decision })
+        newest.set(pending.known, decision)
+        steps.push({ pending, decision })
       }
       set = entry.build()
     } catch (error) {
       // Only a bug gets here. Fail the operations, so that it neither stops the node nor recurs in every turn.
-      for (const { asked } of steps) this.#fail(asked, error)
+      for (const { pending } of steps) this.#fail(pending, error)
       if (queue.length > 0) this.#fail(queue.shift()!, error)
       return
     }
@@ -219,10 +225,15 @@ export class StreamLeader {
     if (set === undefined) void this.#answerWhenCertain(steps)
   }
 
-  #decide(asked: Asked, before: Pick<Decision, 'stream' | 'usedAtMs'>, offset: number, nowMs: number): Decision {
+  #decide(
+    pending: PendingStep,
+    before: Pick<Decision, 'stream' | 'usedAtMs'>,
+    offset: number,
+    nowMs: number,
+  ): Decision {
     const stream = retained(before.stream, this.#log.logStartOffset())
-    const isLeaseLost = hasOpenLease(stream?.state) && this.#isLeaseLost(asked.name, stream.state)
-    return decideStep(asked, { stream, usedAtMs: before.usedAtMs, nowMs, offset, isLeaseLost })
+    const isLeaseLost = hasOpenLease(stream?.state) && this.#isLeaseLost(pending.name, stream.state)
+    return decideStep(pending, { stream, usedAtMs: before.usedAtMs, nowMs, offset, isLeaseLost })
   }
 
   /** A loss of entries empties the list of leases. */
@@ -246,7 +257,7 @@ export class StreamLeader {
         if (!isAccepted) return
         this.end()
         ended.resolve()
-        for (const { asked, decision } of steps) this.#fail(asked, decision.stored > 0 ? error : this.#refusal())
+        for (const { pending, decision } of steps) this.#fail(pending, decision.stored > 0 ? error : this.#refusal())
       },
     })
     isAccepted = problem === undefined
@@ -267,8 +278,8 @@ export class StreamLeader {
       return
     }
     this.#decideWithoutWriting(others, error, nowMs)
-    const again = new Fifo<Asked>()
-    for (const { asked } of endings) again.push(asked)
+    const again = new Fifo<PendingStep>()
+    for (const { pending } of endings) again.push(pending)
     while (again.length > 0) this.#work(again)
   }
 
@@ -278,22 +289,22 @@ export class StreamLeader {
    */
   #decideWithoutWriting(steps: readonly Decided[], error: unknown, nowMs: number): void {
     const answerable: Decided[] = []
-    const failed = new Set<KnownStream<Asked>>()
+    const failed = new Set<KnownStream<PendingStep>>()
     const isFull = isDiskFull(error)
-    for (const { asked } of steps) {
-      const { known, step } = asked
-      const decision = this.#decide(asked, known, this.#log.acceptedOffset(), nowMs)
+    for (const { pending } of steps) {
+      const { known, step } = pending
+      const decision = this.#decide(pending, known, this.#log.acceptedOffset(), nowMs)
       // This append may be refused only because the stream's previous operation failed.
       const isConsequence = failed.has(known) && step.type === 'append' && decision.refusal !== undefined
       if (isConsequence || (isFull ? decision.stored : decision.records.length) > 0) {
         failed.add(known)
-        this.#fail(asked, error)
+        this.#fail(pending, error)
         continue
       }
       known.usedAtMs = decision.usedAtMs
       const isUnchanged = decision.records.length === 0 || decision.stream?.state.isDeleted !== false
       const stream = isUnchanged ? decision.stream : retained(known.stream, this.#log.logStartOffset())
-      answerable.push({ asked, decision: { ...decision, stream } })
+      answerable.push({ pending, decision: { ...decision, stream } })
     }
     if (answerable.length > 0) void this.#answerWhenCertain(answerable)
   }
@@ -309,7 +320,7 @@ export class StreamLeader {
     }
     for (const step of steps) {
       if (error === undefined) this.#answer(step)
-      else this.#fail(step.asked, error)
+      else this.#fail(step.pending, error)
     }
   }
 
@@ -319,17 +330,17 @@ export class StreamLeader {
     return new MillraceError('LEADER_STARTING', 'the leader reads the state of its streams again')
   }
 
-  #answer({ asked, decision }: Decided): void {
-    this.#close(asked)
-    asked.resolve(decision)
+  #answer({ pending, decision }: Decided): void {
+    this.#close(pending)
+    pending.resolve(decision)
   }
 
-  #fail(asked: Asked, error: unknown): void {
-    this.#close(asked)
-    asked.reject(error)
+  #fail(pending: PendingStep, error: unknown): void {
+    this.#close(pending)
+    pending.reject(error)
   }
 
-  #close({ known }: Asked): void {
+  #close({ known }: PendingStep): void {
     known.open--
     this.#open--
   }

@@ -4,8 +4,8 @@ import { createHash } from 'node:crypto'
 import { crc32, type Frame, FrameRecords } from '@millrace/record'
 import { isErasure } from '../../../partition/frame-marks.ts'
 import { type HashSeed, keyHashOf } from '../../keys/key-hash.ts'
+import { KeyMemtable } from '../../keys/key-memtable.ts'
 import { encodeTable, tableTag } from '../../keys/table-format.ts'
-import { YoungKeys } from '../../keys/young-keys.ts'
 import { COMPACTION_LIMITS } from '../compaction-limits.ts'
 import type { KeptFile } from './manifest.ts'
 import { readableIndex } from './readable-index.ts'
@@ -28,7 +28,7 @@ export class FileBuilder {
   readonly #seed: HashSeed
   readonly #first: number
   readonly #parts: Uint8Array[] = []
-  readonly #keys: YoungKeys
+  readonly #keys: KeyMemtable
   readonly #directory: number[] = []
   /** The records whose timestamp is higher than that of all earlier records. */
   readonly #newer: { readonly offset: number; readonly timestamp: number }[] = []
@@ -45,7 +45,7 @@ export class FileBuilder {
     this.#seed = seed
     this.#first = first
     this.#end = first
-    this.#keys = new YoungKeys(first)
+    this.#keys = new KeyMemtable(first)
   }
 
   get isFull(): boolean {

@@ -22,7 +22,7 @@ export interface JobResults {
 
 /** The partition's outbox, as the leader of a consumer group sees it. */
 export interface GroupOutbox {
-  hasRoomFor(results: readonly AddressedRecords[], group: number): boolean
+  hasCapacityFor(results: readonly AddressedRecords[], group: number): boolean
   /** False while the node refuses records for lack of disk space. */
   hasSpace(): boolean
   /** Whether an acknowledgement with results took effect; undefined if unknown. */
@@ -36,7 +36,7 @@ const FIRST_EPOCH = 1
 const NO_JOBS = new JobsInTransit()
 
 export const NO_OUTBOX: GroupOutbox = {
-  hasRoomFor: () => false,
+  hasCapacityFor: () => false,
   hasSpace: () => true,
   hasCounted: () => false,
   inTransit: () => NO_JOBS,
@@ -83,7 +83,7 @@ export class QueuedResults {
   /** Whether the first results have to wait for capacity in the outbox, or for disk space. Call {@link dropStale} before. */
   get isBlocked(): boolean {
     const job = this.#queue.first
-    return job !== undefined && !(this.#outbox.hasSpace() && this.#outbox.hasRoomFor(job.results, this.#group))
+    return job !== undefined && !(this.#outbox.hasSpace() && this.#outbox.hasCapacityFor(job.results, this.#group))
   }
 
   /**

@@ -26,9 +26,9 @@ interface KeyQueue {
   /** Records to redeliver. They go first, because a group at its limit on open records can still hand them out. */
   again: PendingOffsets | undefined
   /** Number of postponed records that block the whole key. */
-  puttingOff: number
+  postponing: number
   held: number
-  turns: number
+  tickets: number
 }
 
 export interface KeyQueuesOptions {
@@ -40,7 +40,7 @@ export interface KeyQueuesOptions {
   /** The records that members hold now. */
   readonly held: Iterable<number>
   /** The postponed records for which their keys wait now. */
-  readonly puttingOff: readonly number[]
+  readonly postponing: readonly number[]
   /** Whether a record can still be handed out. */
   readonly isOpen: (offset: number) => boolean
 }
@@ -62,7 +62,7 @@ export class KeyQueues {
   readonly #uncounted: Set<number>
   readonly #toCount: number[]
   /** Offsets of the postponed records that block their whole key. */
-  readonly #puttingOff: Set<number>
+  readonly #postponing: Set<number>
   /** Whether members may hold records of postponed keys that have not been recalled yet. */
   #isRecallDue = false
   /** Queued records whose keys are not known yet. */
@@ -70,14 +70,14 @@ export class KeyQueues {
   #concurrency = Number.POSITIVE_INFINITY
 
   /** Takes over the records in `ready`. */
-  constructor({ state, rates, share, ready, held, puttingOff, isOpen }: KeyQueuesOptions) {
+  constructor({ state, rates, share, ready, held, postponing, isOpen }: KeyQueuesOptions) {
     this.#state = state
     this.#rates = rates
     this.#share = share
     this.#ready = ready
     this.#isOpen = isOpen
-    this.#puttingOff = new Set(puttingOff)
-    this.#uncounted = new Set([...held, ...puttingOff])
+    this.#postponing = new Set(postponing)
+    this.#uncounted = new Set([...held, ...postponing])
     this.#toCount = [...this.#uncounted].sort((a, b) => b - a)
     for (const offset of drain(ready).sort((a, b) => a - b)) this.#unknown.add(offset)
   }
@@ -101,7 +101,7 @@ export class KeyQueues {
       return
     }
     this.#hold(offset, key)
-    if (this.#puttingOff.has(offset)) this.#putOff(offset)
+    if (this.#postponing.has(offset)) this.#postponeKey(offset)
     this.#counted(offset)
   }
 
@@ -122,7 +122,7 @@ export class KeyQueues {
 
   /** Queues a record to be handed out once the limits of its key allow it. */
   offer(offset: number, knownKey?: number): void {
-    this.#endPutOff(offset)
+    this.#endPostponement(offset)
     const key = knownKey ?? this.#waitingKeys.get(offset)
     this.#waitingKeys.delete(offset)
     if (key === undefined) this.#unknown.add(offset)
@@ -133,7 +133,7 @@ export class KeyQueues {
         queue.again ??= new PendingOffsets()
         queue.again.add(offset)
       } else queue.fresh.add(offset)
-      this.#giveTurns(key, queue, this.#ready)
+      this.#issueTickets(key, queue, this.#ready)
     }
   }
 
@@ -153,7 +153,7 @@ export class KeyQueues {
     const queue = this.#queues.get(key)!
     const offset = this.#firstOpen(queue)
     if (this.#eligible(key, queue) > 0 && queue.held < this.#concurrency && this.#rates.allows(key)) return offset
-    queue.turns--
+    queue.tickets--
     this.#forgetIfIdle(key, queue)
     return undefined
   }
@@ -163,16 +163,16 @@ export class KeyQueues {
     this.#hold(offset, key)
     const queue = this.#queues.get(key)
     if (queue === undefined) return
-    queue.turns--
+    queue.tickets--
     // Removes the record from its queue.
     this.#firstOpen(queue)
-    this.#giveTurns(key, queue, this.#resumed)
+    this.#issueTickets(key, queue, this.#resumed)
   }
 
-  /** @param comesAgain whether the record will be offered again, unless it is {@link cancelled} */
-  letGo(offset: number, comesAgain: boolean): void {
-    if (this.#state.listed.get(offset)?.holdsKey === true) this.#putOff(offset)
-    else this.#release(offset, comesAgain)
+  /** @param isRedelivered whether the record will be offered again, unless it is {@link cancelled} */
+  releaseHeld(offset: number, isRedelivered: boolean): void {
+    if (this.#state.listed.get(offset)?.holdsKey === true) this.#postponeKey(offset)
+    else this.#release(offset, isRedelivered)
   }
 
   /** The records that members should return because their keys were postponed; undefined if nothing has changed. */
@@ -180,37 +180,37 @@ export class KeyQueues {
     if (!this.#isRecallDue || this.#uncounted.size > 0) return undefined
     this.#isRecallDue = false
     const offsets = new Set<number>()
-    for (const [offset, key] of this.#heldKeys) if ((this.#queues.get(key)?.puttingOff ?? 0) > 0) offsets.add(offset)
+    for (const [offset, key] of this.#heldKeys) if ((this.#queues.get(key)?.postponing ?? 0) > 0) offsets.add(offset)
     return offsets
   }
 
   /** Repeats the recall of records with postponed keys, which a reconnecting member may have missed. */
   recallAgain(): void {
-    this.#isRecallDue = this.#puttingOff.size > 0
+    this.#isRecallDue = this.#postponing.size > 0
   }
 
   /** If the key is not known yet, {@link learned} calls this again. */
-  #putOff(offset: number): void {
-    this.#puttingOff.add(offset)
+  #postponeKey(offset: number): void {
+    this.#postponing.add(offset)
     const queue = this.#queues.get(this.keyOf(offset) ?? NO_KEY)
-    if (queue !== undefined && queue.puttingOff++ === 0) this.#isRecallDue = true
+    if (queue !== undefined && queue.postponing++ === 0) this.#isRecallDue = true
   }
 
-  #endPutOff(offset: number): void {
-    if (!this.#puttingOff.delete(offset)) return
+  #endPostponement(offset: number): void {
+    if (!this.#postponing.delete(offset)) return
     const queue = this.#queues.get(this.keyOf(offset) ?? NO_KEY)
-    if (queue !== undefined) queue.puttingOff--
+    if (queue !== undefined) queue.postponing--
     this.#release(offset, true)
   }
 
-  #release(offset: number, comesAgain: boolean): void {
+  #release(offset: number, isRedelivered: boolean): void {
     const key = this.#heldKeys.get(offset)
     if (key === undefined) {
       this.#counted(offset)
       return
     }
     this.#heldKeys.delete(offset)
-    if (comesAgain) this.#waitingKeys.set(offset, key)
+    if (isRedelivered) this.#waitingKeys.set(offset, key)
     if (key === NO_KEY) return
     this.#queues.get(key)!.held--
     this.resume(key)
@@ -218,7 +218,7 @@ export class KeyQueues {
 
   /** Forgets a record whose pending retry was cancelled. */
   cancelled(offset: number): void {
-    this.#endPutOff(offset)
+    this.#endPostponement(offset)
     this.#waitingKeys.delete(offset)
   }
 
@@ -226,7 +226,7 @@ export class KeyQueues {
   resume(key: number): void {
     const queue = this.#queues.get(key)
     if (queue === undefined) return
-    this.#giveTurns(key, queue, this.#resumed)
+    this.#issueTickets(key, queue, this.#resumed)
     this.#forgetIfIdle(key, queue)
   }
 
@@ -234,13 +234,13 @@ export class KeyQueues {
   isAwaited(offset: number): boolean {
     if (this.#uncounted.has(offset)) return true
     const queue = this.#queues.get(this.#heldKeys.get(offset) ?? NO_KEY)
-    return queue !== undefined && queue.held + queue.turns >= this.#concurrency
+    return queue !== undefined && queue.held + queue.tickets >= this.#concurrency
   }
 
   /** Known records that wait for the limits of their keys. */
   countHeldBack(): number {
     let count = 0
-    for (const queue of this.#queues.values()) count += Math.max(0, lengthOf(queue) - queue.turns)
+    for (const queue of this.#queues.values()) count += Math.max(0, lengthOf(queue) - queue.tickets)
     return count
   }
 
@@ -282,15 +282,15 @@ export class KeyQueues {
     for (const key of this.#queues.keys()) this.resume(key)
   }
 
-  #giveTurns(key: number, queue: KeyQueue, to: Fifo<Ready>): void {
+  #issueTickets(key: number, queue: KeyQueue, to: Fifo<Ready>): void {
     if (this.#uncounted.size > 0) return
     const most = Math.min(this.#eligible(key, queue), this.#concurrency - queue.held)
-    for (; queue.turns < most && this.#rates.allows(key, queue.turns + 1); queue.turns++) to.push(-key)
+    for (; queue.tickets < most && this.#rates.allows(key, queue.tickets + 1); queue.tickets++) to.push(-key)
   }
 
   /** How many records of the key wait only for its concurrency and rate. */
   #eligible(key: number, queue: KeyQueue): number {
-    if (queue.puttingOff > 0) return 0
+    if (queue.postponing > 0) return 0
     return this.#share.allows(key, queue.held) ? lengthOf(queue) : (queue.again?.length ?? 0)
   }
 
@@ -307,14 +307,14 @@ export class KeyQueues {
   #queueOf(key: number): KeyQueue {
     let queue = this.#queues.get(key)
     if (queue === undefined) {
-      queue = { fresh: new PendingOffsets(), again: undefined, puttingOff: 0, held: 0, turns: 0 }
+      queue = { fresh: new PendingOffsets(), again: undefined, postponing: 0, held: 0, tickets: 0 }
       this.#queues.set(key, queue)
     }
     return queue
   }
 
   #forgetIfIdle(key: number, queue: KeyQueue): void {
-    if (queue.held + queue.turns + lengthOf(queue) === 0) this.#queues.delete(key)
+    if (queue.held + queue.tickets + lengthOf(queue) === 0) this.#queues.delete(key)
   }
 }
 

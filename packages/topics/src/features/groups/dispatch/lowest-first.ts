@@ -8,7 +8,7 @@ export interface QueuedItem {
 interface Entry extends QueuedItem {
   at: number
   /** Index in the heap array. */
-  place: number
+  index: number
 }
 
 /** A binary min-heap that supports removing any item. */
@@ -25,19 +25,19 @@ export class LowestFirst {
   }
 
   add(at: number, item: number): QueuedItem {
-    const entry = { at, item, queue: this, place: 0 }
+    const entry = { at, item, queue: this, index: 0 }
     this.#rise(entry, this.#entries.length)
     return entry
   }
 
   /** @param item must be in this queue */
   remove(item: QueuedItem): void {
-    const { place } = item as Entry
+    const { index } = item as Entry
     const last = this.#entries.pop()!
     if (last === item) return
     // The moved entry may need to sift either up or down.
-    this.#rise(last, place)
-    this.#sink(last, last.place)
+    this.#rise(last, index)
+    this.#sink(last, last.index)
   }
 
   /**
@@ -47,36 +47,36 @@ export class LowestFirst {
   raise(item: QueuedItem, at: number): void {
     const entry = item as Entry
     entry.at = at
-    this.#sink(entry, entry.place)
+    this.#sink(entry, entry.index)
   }
 
   #rise(entry: Entry, from: number): void {
     const entries = this.#entries
-    let place = from
-    for (; place > 0; ) {
-      const above = entries[(place - 1) >>> 1]!
+    let index = from
+    for (; index > 0; ) {
+      const above = entries[(index - 1) >>> 1]!
       if (above.at <= entry.at) break
-      this.#put(above, place)
-      place = (place - 1) >>> 1
+      this.#put(above, index)
+      index = (index - 1) >>> 1
     }
-    this.#put(entry, place)
+    this.#put(entry, index)
   }
 
   #sink(entry: Entry, from: number): void {
     const entries = this.#entries
-    let place = from
+    let index = from
     for (;;) {
-      let below = place * 2 + 1
+      let below = index * 2 + 1
       if (below + 1 < entries.length && entries[below + 1]!.at < entries[below]!.at) below++
       if (below >= entries.length || entries[below]!.at >= entry.at) break
-      this.#put(entries[below]!, place)
-      place = below
+      this.#put(entries[below]!, index)
+      index = below
     }
-    this.#put(entry, place)
+    this.#put(entry, index)
   }
 
-  #put(entry: Entry, place: number): void {
-    this.#entries[place] = entry
-    entry.place = place
+  #put(entry: Entry, index: number): void {
+    this.#entries[index] = entry
+    entry.index = index
   }
 }

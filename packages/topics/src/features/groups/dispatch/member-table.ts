@@ -11,7 +11,7 @@ import type { MillraceError } from '@millrace/record'
 import type { HandOutEnd, MemberDeadline } from '../state/consumer-change.ts'
 import type { ConsumerGroupState, HandOut, OpenRecord } from '../state/consumer-group-state.ts'
 import type { Dispatcher } from './dispatcher.ts'
-import type { MemberRoom } from './holders.ts'
+import type { MemberCapacity } from './holders.ts'
 import { CLOSED_MS, inheritedDeadline, SILENT_MS, type Takeover } from './member-deadlines.ts'
 
 /** Describes a member for operators. */
@@ -83,7 +83,7 @@ export interface Member {
   /** `awaited` means that the member holds records from an earlier leader and may reconnect. */
   connection: 'awaited' | 'open' | 'closed' | 'left'
   /** The value of `credit.grants` when the member was notified of a backlog; undefined if it was not. */
-  toldAtGrants: number | undefined
+  notifiedAtGrants: number | undefined
 }
 
 /** The member deadlines in an in-flight change. */
@@ -242,7 +242,7 @@ export class MemberTable {
     for (const { member } of proposed.values()) this.#unstored.add(member)
   }
 
-  /** Charges planned records to a member returned by {@link withRoom}. */
+  /** Charges planned records to a member returned by {@link withCredit}. */
   gave(member: number, records: number): void {
     const known = this.#members.get(member)!
     known.credit.left -= records
@@ -251,7 +251,7 @@ export class MemberTable {
   }
 
   /** Refunds the credit for planned records that were not handed out. */
-  returnRoom(member: number, records: number): void {
+  refundCredit(member: number, records: number): void {
     const known = this.#members.get(member)
     if (known !== undefined) known.credit.left += records
   }
@@ -268,7 +268,7 @@ export class MemberTable {
   }
 
   /** Queues a message, or drops it if the member is not connected. */
-  tell(member: number, message: MemberMessage): void {
+  notify(member: number, message: MemberMessage): void {
     const known = this.#members.get(member)
     if (known?.connection !== 'open') return
     if (known.withheld === undefined) this.#messages.push({ member, message })
@@ -279,19 +279,19 @@ export class MemberTable {
    * Notifies members without credit of a backlog, because their credit may sit unused on another node. Repeated once
    * per grant, since another partition may have used the grant or the member may have withdrawn it.
    */
-  tellOfWaiting(isWaiting: boolean): void {
+  notifyOfBacklog(isWaiting: boolean): void {
     for (const [member, known] of this.#members) {
       const { left, grants = 0 } = known.credit
-      if (left > 0 || !isWaiting) known.toldAtGrants = undefined
-      else if (known.toldAtGrants !== grants) {
-        known.toldAtGrants = grants
-        this.tell(member, { type: 'waiting' })
+      if (left > 0 || !isWaiting) known.notifiedAtGrants = undefined
+      else if (known.notifiedAtGrants !== grants) {
+        known.notifiedAtGrants = grants
+        this.notify(member, { type: 'waiting' })
       }
     }
   }
 
   /** The members that have credit, least recently served first. */
-  withRoom(): MemberRoom[] {
+  withCredit(): MemberCapacity[] {
     return [...this.#members]
       .filter(([, member]) => member.connection === 'open' && member.credit.left > 0 && !this.#isSilent(member))
       .sort(([, a], [, b]) => (a.servedMs ?? 0) - (b.servedMs ?? 0))
@@ -394,6 +394,6 @@ function newMember(leaseMs: number, credit: Credit, connection: Member['connecti
     servedMs: undefined,
     done: 0,
     connection,
-    toldAtGrants: undefined,
+    notifiedAtGrants: undefined,
   }
 }

@@ -1,17 +1,17 @@
 import { partitionOf } from '@millrace/record'
 import { expect, test } from 'vitest'
-import { KeyPlaces } from '../../../catalogue/key-places.ts'
+import { PartitionHistory } from '../../../catalogue/partition-history.ts'
 import { MovedKeys } from './moved-keys.ts'
 
 /** They have moved from partition 0 to partition 1. */
 const [KEY, OTHER_KEY] = [1, 2, 3, 4, 5, 6, 7, 8].filter(key => partitionOf(key, 2) === 1) as [number, number]
 
 test('a parked record that is released waits for a partition that was told that nothing is left here', () => {
-  const places = new KeyPlaces(2, [{ partitions: 1, timestamp: 1_000 }])
+  const places = new PartitionHistory(2, [{ partitions: 1, timestamp: 1_000 }])
   const view = { timeOf: () => 500, timeMs: places.settledMs + 1 }
   const moved = new MovedKeys(0, places)
   let next: number | undefined = 0
-  moved.begin({ turnOf: () => ({ hasBegun: false, next }), offerAgain: () => undefined, hasOpen: () => next === 0 })
+  moved.begin({ progressOf: () => ({ hasBegun: false, next }), offerAgain: () => undefined, hasOpen: () => next === 0 })
   expect(moved.mayStart(KEY, 0)).toBe(false)
   for (const question of moved.questions(0, 1, view)) moved.answered(question, { first: [], later: [], isOver: false })
   expect(moved.mayStart(KEY, 0)).toBe(true)

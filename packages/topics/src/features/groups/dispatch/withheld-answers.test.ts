@@ -46,7 +46,7 @@ test('with a dead target the member loses its further records, and is then answe
   const group = acknowledged(3)
   expect(group.take(3, STREAM_WAIT_MS)).toEqual([])
   expect(group.answers()).toEqual(['1,2 taken', '0 settled'])
-  expect(group.leader.dispatcher.turnOf(1).hasBegun).toBe(true)
+  expect(group.leader.dispatcher.progressOf(1).hasBegun).toBe(true)
 })
 
 test('a member cannot begin records that are being taken back, although the results have arrived', () => {

@@ -2,7 +2,7 @@
 import { keyHash, MillraceError, partitionOf, RecordSetBuilder } from '@millrace/record'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import type { ConsumerGroupInfo } from '../../../catalogue/consumer-group-info.ts'
-import { KeyPlaces } from '../../../catalogue/key-places.ts'
+import { PartitionHistory } from '../../../catalogue/partition-history.ts'
 import { batch, PartitionFixture } from '../../../testing/partition-fixture.ts'
 import type { MemberMessage } from '../dispatch/member-table.ts'
 import type { KeyAnswer, KeyQuestion } from '../dispatch/moved-keys.ts'
@@ -29,7 +29,7 @@ let host: ConsumerHost
 let nowMs: number
 let info: ConsumerGroupInfo | 'deleted'
 let logged: string[]
-let places: KeyPlaces | undefined
+let places: PartitionHistory | undefined
 let questions: KeyQuestion[]
 let answer: KeyAnswer | undefined
 let timers: Set<{ readonly dueMs: number; readonly run: () => void }>
@@ -639,7 +639,7 @@ const NOTHING: KeyAnswer = { first: [], later: [], isOver: false }
 async function lead(partition: number): Promise<void> {
   at = await PartitionFixture.create(undefined, {}, partition)
   at.group.lead()
-  places = new KeyPlaces(4, GROWTHS)
+  places = new PartitionHistory(4, GROWTHS)
   host = newHost()
 }
 

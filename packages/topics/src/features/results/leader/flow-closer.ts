@@ -16,8 +16,8 @@ import { targetKey } from '../state/outbox.ts'
 import { RESULT_LIMITS } from '../state/result-limits.ts'
 import { cancelledGroups, reachesInnerFlows } from './cancel-scope.ts'
 import { wasDeleted } from './flow-home.ts'
-import { Lanes } from './lanes.ts'
 import type { ResultsTerm } from './results-term.ts'
+import { SendQueues } from './send-queues.ts'
 
 const RETRY_MS = 250
 /** Interval for polling a partition until its inner flows are cancelled. */
@@ -30,18 +30,18 @@ const REFUSAL_MIN_MS = 5_000
  */
 const LATE_CALL_MS = 5_000
 /** Maximum consumer group names and grants per request. */
-const NAMES_AT_ONCE = 2_048
+const NAMES_PER_REQUEST = 2_048
 const ALL_REPORTS = BigInt(Number.MAX_SAFE_INTEGER)
 
 export class FlowCloser {
   readonly #term: ResultsTerm
-  readonly #lanes: Lanes<JobSource, string>
+  readonly #sendQueues: SendQueues<JobSource, string>
   /** The flows that are being closed, each with the callers that wait for it. */
   readonly #closing = new Map<string, PromiseWithResolvers<void> | undefined>()
 
   constructor(term: ResultsTerm) {
     this.#term = term
-    this.#lanes = new Lanes(term, (source, due) => this.#send(source, due))
+    this.#sendQueues = new SendQueues(term, (source, due) => this.#send(source, due))
     for (const id of term.tables.flows.counts.table.all.keys()) this.close(id)
   }
 
@@ -54,7 +54,7 @@ export class FlowCloser {
     const { flows } = this.#term.tables
     if (!flows.isClosing(id)) return
     if (!this.#closing.has(id)) this.#closing.set(id, undefined)
-    for (const source of flows.counts.sourcesOf(id)) this.#lanes.add(targetKey(source), source, id)
+    for (const source of flows.counts.sourcesOf(id)) this.#sendQueues.add(targetKey(source), source, id)
   }
 
   /** Resolves when all partitions have confirmed the end of the flow. @throws MillraceError LEADERSHIP_LOST */
@@ -105,7 +105,7 @@ export class FlowCloser {
     const flows = this.#take(key, due)
     if (flows.length === 0) return
     try {
-      const { index, pending } = await this.#tell({ topic, topicId, partition }, flows)
+      const { index, pending } = await this.#notify({ topic, topicId, partition }, flows)
       const ids = flows.map(({ id }) => id).filter(id => !pending.includes(id))
       if (ids.some(id => this.#expiresSoon(id))) await term.sleep(LATE_CALL_MS)
       term.assertCurrent()
@@ -137,7 +137,7 @@ export class FlowCloser {
     const taken: ClosedFlow[] = []
     let names = 0
     for (const id of due) {
-      if (taken.length >= RESULT_LIMITS.flowsAtOnce || names >= NAMES_AT_ONCE) break
+      if (taken.length >= RESULT_LIMITS.flowsAtOnce || names >= NAMES_PER_REQUEST) break
       due.delete(id)
       const source = this.#sourceOf(id, key)
       if (source === undefined) continue
@@ -162,7 +162,7 @@ export class FlowCloser {
     return flows.isClosing(id) ? flows.counts.sourcesOf(id).find(source => targetKey(source) === key) : undefined
   }
 
-  async #tell(
+  async #notify(
     target: Pick<JobSource, 'topic' | 'topicId' | 'partition'>,
     flows: ClosedFlow[],
   ): Promise<Pick<CloseJobsResponse, 'index' | 'pending'>> {

@@ -22,7 +22,7 @@ const RETRY_MS = 500
 /** How long the removal of expired flows waits to piggyback on an entry that ends other flows. */
 const FORGET_DELAY_MS = 60_000
 /** Maximum total of conditions, grants and partitions in one `endFlows` entry. */
-const ITEMS_AT_ONCE = 1_024
+const ITEMS_PER_ENTRY = 1_024
 
 export class FlowEnder {
   readonly #term: ResultsTerm
@@ -82,7 +82,7 @@ export class FlowEnder {
       for (const end of this.#dueEnds()) {
         ends.push(end)
         items += end.counts.length + end.rights.length + end.notified.length
-        if (ends.length >= RESULT_LIMITS.flowsAtOnce || items >= ITEMS_AT_ONCE) break
+        if (ends.length >= RESULT_LIMITS.flowsAtOnce || items >= ITEMS_PER_ENTRY) break
       }
       if (ends.length > 0 || hasExpired) await this.#propose(ends)
       // Yield to the event loop before checking the next batch of flows.

@@ -97,8 +97,8 @@ export class ReportReceiver {
   #keep(source: JobSource, report: JobsReport): JobsAnswer {
     const { tables, options } = this.#term
     const flow = tables.flows.get(report.id, options.timeMs())
-    const hasRoom = this.#unstored.table.all.size < UNSTORED_MAX || this.#unstored.has(report.id)
-    if (flow === undefined ? hasRoom : flow.state === FlowState.WAITING)
+    const hasCapacity = this.#unstored.table.all.size < UNSTORED_MAX || this.#unstored.has(report.id)
+    if (flow === undefined ? hasCapacity : flow.state === FlowState.WAITING)
       this.#unstored.add(source, { ...report, time: report.time || BigInt(Math.floor(options.timeMs())) })
     return create(
       JobsAnswerSchema,

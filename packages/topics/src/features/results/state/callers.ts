@@ -12,11 +12,11 @@ import type { CallPart } from './outbox.ts'
 import { RESULT_LIMITS } from './result-limits.ts'
 
 /** Sentinel offsets for records that are in transit or were dropped. */
-export const ON_ITS_WAY = -1
+export const IN_TRANSIT = -1
 export const DROPPED = -2
 
 /** The position of the first record of an `appendAll` call in one partition. */
-export interface PartPlace {
+export interface PartPosition {
   readonly offset: number
   readonly timestamp: number
 }
@@ -27,7 +27,7 @@ interface Caller {
   readonly timeMs: number
   readonly openFrom: number
   /** Record positions by call number. The deciding partition's position comes first. */
-  readonly calls: Map<number, PartPlace[]>
+  readonly calls: Map<number, PartPosition[]>
 }
 
 export function callerKey(caller: Uint8Array): string {
@@ -55,7 +55,7 @@ export class Callers {
     return this.#byAge.size * MEMORY_SIZES.caller + this.#calls * MEMORY_SIZES.call
   }
 
-  placesOf(caller: Uint8Array, number: number): readonly PartPlace[] | undefined {
+  placesOf(caller: Uint8Array, number: number): readonly PartPosition[] | undefined {
     return this.table.get(callerKey(caller))?.calls.get(number)
   }
 
@@ -69,10 +69,10 @@ export class Callers {
     const key = callerKey(caller)
     const before = this.table.get(key)
     const from = Math.max(before?.openFrom ?? 0, Number(openFrom))
-    const calls = before?.calls ?? new Map<number, PartPlace[]>()
+    const calls = before?.calls ?? new Map<number, PartPosition[]>()
     this.#calls -= calls.size
     if (from > (before?.openFrom ?? 0)) for (const call of calls.keys()) if (call < from) calls.delete(call)
-    const places = [{ offset: baseOffset, timestamp }, ...others.map(() => ({ offset: ON_ITS_WAY, timestamp: 0 }))]
+    const places = [{ offset: baseOffset, timestamp }, ...others.map(() => ({ offset: IN_TRANSIT, timestamp: 0 }))]
     if (number >= from) calls.set(Number(number), places)
     this.#calls += calls.size
     this.table.set(key, { index, timeMs: timestamp, openFrom: from, calls })
@@ -81,7 +81,7 @@ export class Callers {
     if (this.#byAge.size > RESULT_LIMITS.callers) this.#forgetOldest()
   }
 
-  place({ caller, call, part }: CallPart, place: PartPlace): void {
+  place({ caller, call, part }: CallPart, place: PartPosition): void {
     const key = callerKey(caller)
     const known = this.table.get(key)
     const places = known?.calls.get(call)
@@ -118,7 +118,7 @@ const CALLER_CODEC: RowCodec<Caller> = {
     ),
   decode: (bytes, key) => {
     const { index, time, openFrom, calls } = ROW.decode(bytes, key)
-    const places = calls.map(({ number, offsets, timestamps }): [number, PartPlace[]] => [
+    const places = calls.map(({ number, offsets, timestamps }): [number, PartPosition[]] => [
       Number(number),
       offsets.map((offset, i) => ({ offset: Number(offset), timestamp: Number(timestamps[i]) })),
     ])

@@ -11,10 +11,10 @@ export class JobIndex<F> {
   /** Ascending offset ranges. May include those of removed flows. */
   #ranges: Range<F>[]
   #gone = 0
-  readonly #isThere: (flow: F) => boolean
+  readonly #isLive: (flow: F) => boolean
 
-  constructor(flows: Iterable<F>, boundsOf: (flow: F) => readonly number[], isThere: (flow: F) => boolean) {
-    this.#isThere = isThere
+  constructor(flows: Iterable<F>, boundsOf: (flow: F) => readonly number[], isLive: (flow: F) => boolean) {
+    this.#isLive = isLive
     this.#ranges = []
     for (const flow of flows) {
       const bounds = boundsOf(flow)
@@ -40,13 +40,13 @@ export class JobIndex<F> {
   removed(ranges: number): void {
     this.#gone += ranges
     if (this.#gone * 2 < this.#ranges.length) return
-    this.#ranges = this.#ranges.filter(({ flow }) => this.#isThere(flow))
+    this.#ranges = this.#ranges.filter(({ flow }) => this.#isLive(flow))
     this.#gone = 0
   }
 
   flowOf(offset: number): F | undefined {
     const range = this.#ranges[this.#firstEndingAbove(offset)]
-    return range !== undefined && range.first <= offset && this.#isThere(range.flow) ? range.flow : undefined
+    return range !== undefined && range.first <= offset && this.#isLive(range.flow) ? range.flow : undefined
   }
 
   /** Visits the ranges of jobs in [from, end). */
@@ -54,7 +54,7 @@ export class JobIndex<F> {
     for (let at = this.#firstEndingAbove(from); at < this.#ranges.length; at++) {
       const range = this.#ranges[at]!
       if (range.first >= end) return
-      if (this.#isThere(range.flow)) visit(Math.max(range.first, from), Math.min(range.end, end), range.flow)
+      if (this.#isLive(range.flow)) visit(Math.max(range.first, from), Math.min(range.end, end), range.flow)
     }
   }
 

@@ -41,7 +41,7 @@ test('dead targets of one group leave a share for other groups and for calls, up
   const fill = (bytes: number): void =>
     results.tables.outbox.add(target(0, bytes), 0, { job: { group: 1, fence: 1, offset: 0, lock: 0 } })
   const admitted = (isNodeCrowded = false) =>
-    [1, 2, undefined].map(group => results.hasRoomFor([target(1)], group, isNodeCrowded))
+    [1, 2, undefined].map(group => results.hasCapacityFor([target(1)], group, isNodeCrowded))
   fill(RESULT_LIMITS.shareBytes)
   expect(admitted()).toEqual([true, true, true])
   expect(admitted(true)).toEqual([false, true, true])

@@ -201,13 +201,13 @@ test('after a loss of entries a replica takes the rows of its leader', async () 
   await leader.records(1, FLOW)
   await follower.records(1, undefined, transferMark(9, 1))
   for (const one of [leader, follower]) await one.apply({ kind: FrameKind.lostRange })
-  expect(leader.machine.results.hasRoomFor([to(0)])).toBe(false)
+  expect(leader.machine.results.hasCapacityFor([to(0)])).toBe(false)
   const rows = leader.machine.results.tables.rows()
   const value = { from: '', keys: rows.map(([key]) => key), values: rows.map(([, bytes]) => bytes) }
   for (const one of [leader, follower]) await one.command({ case: 'restate', value })
   expect(follower.machine.stateHash()).toBe(leader.machine.stateHash())
   expect(follower.machine.results.tables.jobs.flowOf(0)).toMatchObject(FLOW)
-  expect(leader.machine.results.hasRoomFor([to(0)])).toBe(true)
+  expect(leader.machine.results.hasCapacityFor([to(0)])).toBe(true)
 })
 
 test('a flow that is started between lost entries and the entry that says so is kept', async () => {

@@ -73,7 +73,7 @@ export class PartitionResults {
    * @param group the consumer group that produced the results
    * @param isNodeCrowded whether the node accepts only records within their group's and target's share
    */
-  hasRoomFor(targets: readonly AddressedRecords[], group?: number, isNodeCrowded = false): boolean {
+  hasCapacityFor(targets: readonly AddressedRecords[], group?: number, isNodeCrowded = false): boolean {
     const { outbox, isRestoring } = this.tables
     const { outboxBytes, shareBytes, targetBytes } = RESULT_LIMITS
     if (isRestoring || outbox.bytes >= 2 * outboxBytes) return false

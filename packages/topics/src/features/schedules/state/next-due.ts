@@ -1,9 +1,9 @@
 /** Finds the scheduled records that are due first. Rows are ordered by number, so all are scanned, in steps. */
 import { RowState } from './numbered-rows.ts'
-import type { WaitingRecords } from './waiting-records.ts'
+import type { ScheduleTable } from './schedule-table.ts'
 
 /** A scheduled record's position in due-time order. `dueMs` is 0 while its next occurrence is not set. */
-export interface DuePlace {
+export interface DuePosition {
   readonly dueMs: number
   readonly number: number
 }
@@ -11,8 +11,8 @@ export interface DuePlace {
 const ROWS_PER_STEP = 2_048
 
 /** @returns the row numbers of the first `count` records after `after`, by due time */
-export function* nextDue(waiting: WaitingRecords, after: DuePlace, count: number): Generator<undefined, number[]> {
-  let found: DuePlace[] = []
+export function* nextDue(waiting: ScheduleTable, after: DuePosition, count: number): Generator<undefined, number[]> {
+  let found: DuePosition[] = []
   // Fix the upper bound, or newly scheduled records could keep the scan from ending.
   const { lastNumber } = waiting.rows
   for (let last = 0; last < lastNumber; yield) {
@@ -28,6 +28,6 @@ export function* nextDue(waiting: WaitingRecords, after: DuePlace, count: number
   return found.map(({ number }) => number)
 }
 
-function compare(a: DuePlace, b: DuePlace): number {
+function compare(a: DuePosition, b: DuePosition): number {
   return a.dueMs - b.dueMs || a.number - b.number
 }

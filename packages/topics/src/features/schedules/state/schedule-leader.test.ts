@@ -2,19 +2,19 @@ import { expect, test } from 'vitest'
 import type { PartitionSchedules } from './partition-schedules.ts'
 import { recordHash } from './record-hash.ts'
 import { ScheduleLeader } from './schedule-leader.ts'
-import { WaitingRecords } from './waiting-records.ts'
+import { ScheduleTable } from './schedule-table.ts'
 
 test('a due record is not looked at again before the entry that may change it is applied', () => {
-  const waiting = new WaitingRecords()
+  const waiting = new ScheduleTable()
   const leader = new ScheduleLeader({ waiting } as PartitionSchedules, () => {})
   const hash = recordHash(Buffer.from('id'), null) as Uint8Array
   const record = { hash, dueMs: 100, index: 1, position: 0, bytes: 10, repetition: 0 }
   waiting.schedule(record, false, { rules: undefined, timeMs: 0 })
   const number = waiting.find(hash)!
   leader.changing([hash])
-  expect([leader.takeDue(100, 1), leader.mayCome(number)]).toEqual([[number], undefined])
+  expect([leader.takeDue(100, 1), leader.mayRelease(number)]).toEqual([[number], undefined])
   leader.awaitChange(number)
   expect([leader.nextMs, leader.isAwaiting]).toEqual([Number.POSITIVE_INFINITY, true])
   leader.changed([hash])
-  expect([leader.nextMs, leader.isAwaiting, leader.mayCome(number)]).toEqual([100, false, true])
+  expect([leader.nextMs, leader.isAwaiting, leader.mayRelease(number)]).toEqual([100, false, true])
 })

@@ -104,7 +104,7 @@ export function withoutLostNodes(topic: CatalogueTopicEntry, nodes: ReadonlySet<
 }
 
 /** Restarts the Raft groups with the replicas in `places`. Earlier replica ids are not reused. */
-export function withPlaces(
+export function withPlacement(
   topic: CatalogueTopicEntry,
   places: ReadonlyMap<number, readonly ReplicaPlace[]>,
 ): CatalogueTopicEntry {

@@ -1,7 +1,7 @@
 /** Limits the in-memory rows of one kind across all replicas of a node. The rows are recounted periodically. */
 import type { Clock } from '@millrace/raft-node'
 
-export class NodeRoom {
+export class NodeBudget {
   readonly #clock: Pick<Clock, 'monotonicMs'>
   readonly #max: number
   readonly #periodMs: number

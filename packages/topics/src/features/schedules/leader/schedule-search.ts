@@ -5,10 +5,10 @@ import { WORK_SIZES } from '../../../base/work-sizes.ts'
 import { isSameKey } from '../../keys/partition-keys.ts'
 import type { PartitionReplica } from '../../partition-replica.ts'
 import { RowState } from '../state/numbered-rows.ts'
-import type { WaitingRecords } from '../state/waiting-records.ts'
+import type { ScheduleTable } from '../state/schedule-table.ts'
 import { readContents, type WaitingContent } from './schedule-reader.ts'
 
-export type WaitingFilter = { readonly prefix: string } | { readonly key: Uint8Array }
+export type ScheduleFilter = { readonly prefix: string } | { readonly key: Uint8Array }
 
 export interface CancelledPortion {
   readonly cancelled: number
@@ -24,10 +24,10 @@ const ENTRIES_MAX = 256
  *
  * @returns the matches in row order and without values, and the row number after which to continue
  */
-export async function findWaiting(
+export async function findScheduled(
   replica: Pick<PartitionReplica, 'handle' | 'machine'>,
   clock: Pick<Clock, 'setTimer'>,
-  wanted: WaitingFilter,
+  wanted: ScheduleFilter,
   after: number,
 ): Promise<{ readonly found: readonly WaitingContent[]; readonly next: number | undefined }> {
   const { waiting } = replica.machine.schedules
@@ -52,7 +52,7 @@ export async function findWaiting(
   }
 }
 
-function inFewEntries(waiting: WaitingRecords, numbers: readonly number[]): readonly number[] {
+function inFewEntries(waiting: ScheduleTable, numbers: readonly number[]): readonly number[] {
   const entries = new Set<number>()
   const end = numbers.findIndex(number => entries.add(waiting.get(number).index).size > ENTRIES_MAX)
   return end < 0 ? numbers : numbers.slice(0, end)

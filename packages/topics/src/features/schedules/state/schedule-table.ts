@@ -11,10 +11,10 @@ import { HashIndex } from './hash-index.ts'
 import { NumberedRows, type RowContent, type RowPage, RowState } from './numbered-rows.ts'
 import { HASH_BYTES } from './record-hash.ts'
 import {
-  afterComing,
+  afterRelease,
   afterSkip,
-  isUsedUp,
-  type RecordPlace,
+  isExhausted,
+  type RecordPosition,
   type RuleState,
   RuleStates,
   type Scheduling,
@@ -22,7 +22,7 @@ import {
 } from './rule-states.ts'
 
 /** The log position of a scheduled record's content. */
-export interface LogPlace {
+export interface ContentPosition {
   readonly index: number
   /** Index within the entry's record set. */
   readonly position: number
@@ -30,7 +30,7 @@ export interface LogPlace {
   readonly bytes: number
 }
 
-export interface WaitingRecord extends LogPlace {
+export interface ScheduleRow extends ContentPosition {
   /** The hash of the record's id and key. */
   readonly hash: Uint8Array
   /**
@@ -45,12 +45,12 @@ export interface WaitingRecord extends LogPlace {
 }
 
 /** A page of scheduled records, with their `RuleState` rows. */
-export interface WaitingPage extends RowPage {
+export interface SchedulePage extends RowPage {
   readonly ruleStates?: RowPage | undefined
 }
 
 /** Notifies the leader of state changes that it must act on. */
-export interface WaitingObserver {
+export interface ScheduleObserver {
   /** A record must be released at `dueMs`. */
   waits(number: number, dueMs: number): void
   /** A recurring schedule needs its next occurrence set. */
@@ -60,11 +60,11 @@ export interface WaitingObserver {
 }
 
 /** The first byte of the keys in a checkpoint. */
-export const WAITING_KIND = 0x57 // ASCII 'W'
+export const SCHEDULED_KIND = 0x57 // ASCII 'W'
 const CONTENT_BYTES = HASH_BYTES + 26
 
-export class WaitingRecords {
-  observer: WaitingObserver | undefined
+export class ScheduleTable {
+  observer: ScheduleObserver | undefined
   /** Total size of the scheduled records in the log. */
   bytes = 0
   readonly #rows: NumberedRows
@@ -73,8 +73,8 @@ export class WaitingRecords {
 
   /** @param entries from a checkpoint; those of other kinds are ignored */
   constructor(entries: readonly StateEntry[] = [], lastNumber = 0) {
-    const own = entries.filter(({ key }) => key[0] === WAITING_KIND)
-    this.#rows = new NumberedRows(WAITING_KIND, CONTENT_BYTES, own, lastNumber)
+    const own = entries.filter(({ key }) => key[0] === SCHEDULED_KIND)
+    this.#rows = new NumberedRows(SCHEDULED_KIND, CONTENT_BYTES, own, lastNumber)
     this.#ruleStates = new RuleStates(entries, lastNumber)
     this.#rows.each((number, content, state) => {
       this.bytes += content.readUInt32LE(HASH_BYTES + 16)
@@ -92,7 +92,7 @@ export class WaitingRecords {
     return this.#rows
   }
 
-  /** The rows of {@link WaitingRecord.ruleState}. */
+  /** The rows of {@link ScheduleRow.ruleState}. */
   get ruleRows(): NumberedRows {
     return this.#ruleStates.rows
   }
@@ -103,13 +103,13 @@ export class WaitingRecords {
   }
 
   /** Up to `countMax` pages from `first` on, for resynchronizing other replicas. */
-  pagesFrom(first: number, countMax: number): readonly WaitingPage[] {
+  pagesFrom(first: number, countMax: number): readonly SchedulePage[] {
     const ruleStates = new Map(this.ruleRows.pagesFrom(first, countMax).map(page => [page.page, page]))
     return this.#rows.pagesFrom(first, countMax).map(page => ({ ...page, ruleStates: ruleStates.get(page.page) }))
   }
 
   /** Replaces the pages [first, end). Afterwards only `entries` may be called, to build a new instance. */
-  replacePages(first: number, end: number, pages: readonly WaitingPage[]): void {
+  replacePages(first: number, end: number, pages: readonly SchedulePage[]): void {
     this.#rows.replacePages(first, end, pages)
     this.ruleRows.replacePages(
       first,
@@ -123,7 +123,7 @@ export class WaitingRecords {
   }
 
   /** The row must be live. */
-  get(number: number): WaitingRecord {
+  get(number: number): ScheduleRow {
     return decode(this.#rows.content(number), this.#ruleStates.get(number))
   }
 
@@ -143,18 +143,18 @@ export class WaitingRecords {
    *
    * @param isPast whether the leader has yet to compute the first occurrence
    */
-  schedule(record: WaitingRecord, isPast: boolean, scheduling: Scheduling): void {
+  schedule(record: ScheduleRow, isPast: boolean, scheduling: Scheduling): void {
     const known = this.#byHash.get(record.hash)
     const replaced = known === undefined || this.state(known) === RowState.leaving ? undefined : known
     const before = replaced === undefined ? undefined : { ...this.get(replaced), state: this.state(replaced) }
     if (replaced !== undefined) this.#remove(replaced)
-    const isRepeatedAgain = record.repetition !== 0 && before?.repetition === record.repetition
-    const ruleState = scheduledState(scheduling, before?.ruleState, record.repetition !== 0, isRepeatedAgain)
-    const state = isRepeatedAgain ? before.state : isPast ? RowState.past : RowState.waiting
-    const dueMs = Math.min((isRepeatedAgain ? before : record).dueMs, ruleState?.latestMs ?? Number.POSITIVE_INFINITY)
+    const hasSameRecurrence = record.repetition !== 0 && before?.repetition === record.repetition
+    const ruleState = scheduledState(scheduling, before?.ruleState, record.repetition !== 0, hasSameRecurrence)
+    const state = hasSameRecurrence ? before.state : isPast ? RowState.past : RowState.waiting
+    const dueMs = Math.min((hasSameRecurrence ? before : record).dueMs, ruleState?.latestMs ?? Number.POSITIVE_INFINITY)
     if (state === RowState.past) this.#add({ ...record, dueMs, ruleState }, state)
     // `times` may have changed, so the leader must recompute the next occurrence.
-    else if (isRepeatedAgain && (isUsedUp(before.ruleState) || isUsedUp(ruleState)))
+    else if (hasSameRecurrence && (isExhausted(before.ruleState) || isExhausted(ruleState)))
       this.#add({ ...record, dueMs: scheduling.timeMs, ruleState }, RowState.past)
     else if (dueMs <= (scheduling.rules?.untilMs ?? dueMs)) this.#add({ ...record, dueMs, ruleState }, state)
   }
@@ -168,7 +168,7 @@ export class WaitingRecords {
   }
 
   /** Points a record to the copy of its content. Does nothing if the record has changed since. */
-  move(number: number, place: LogPlace): void {
+  move(number: number, place: ContentPosition): void {
     const state = this.state(number)
     if (state !== RowState.waiting && state !== RowState.past) return
     const record = this.get(number)
@@ -182,7 +182,7 @@ export class WaitingRecords {
    */
   release(number: number, offset: number): boolean {
     if (this.state(number) !== RowState.waiting) return false
-    this.#hasCome(number, { offset })
+    this.#markReleased(number, { offset })
     return true
   }
 
@@ -210,8 +210,8 @@ export class WaitingRecords {
    * Completes the forwarding of a record.
    * @param place its position in the target partition, if known
    */
-  left(number: number, place: RecordPlace | undefined): void {
-    if (this.state(number) === RowState.leaving) this.#hasCome(number, place)
+  left(number: number, place: RecordPosition | undefined): void {
+    if (this.state(number) === RowState.leaving) this.#markReleased(number, place)
   }
 
   /** @param dueMs 0 ends the recurring schedule */
@@ -231,14 +231,14 @@ export class WaitingRecords {
     return first
   }
 
-  #hasCome(number: number, place: RecordPlace | undefined): void {
+  #markReleased(number: number, place: RecordPosition | undefined): void {
     if (this.#rows.content(number).readUInt32LE(HASH_BYTES + 20) === 0) {
       this.#remove(number)
       return
     }
     const ruleState = this.#ruleStates.get(number)
     if (ruleState !== undefined) {
-      this.#pass(number, afterComing(ruleState, place))
+      this.#pass(number, afterRelease(ruleState, place))
       return
     }
     this.#rows.setState(number, RowState.past)
@@ -253,7 +253,7 @@ export class WaitingRecords {
     if (this.find(record.hash) === undefined) this.#add({ ...record, ruleState }, RowState.past)
   }
 
-  #add(record: WaitingRecord, state: RowState): void {
+  #add(record: ScheduleRow, state: RowState): void {
     const number = this.#rows.add(encode(record), state)
     this.#ruleStates.add(record.ruleState)
     this.#byHash.set(record.hash, number)
@@ -274,7 +274,7 @@ export class WaitingRecords {
   }
 }
 
-function encode({ hash, dueMs, index, bytes, repetition, position }: WaitingRecord): Uint8Array {
+function encode({ hash, dueMs, index, bytes, repetition, position }: ScheduleRow): Uint8Array {
   const content = Buffer.allocUnsafe(CONTENT_BYTES)
   content.set(hash, 0)
   content.writeDoubleLE(dueMs, HASH_BYTES)
@@ -285,7 +285,7 @@ function encode({ hash, dueMs, index, bytes, repetition, position }: WaitingReco
   return content
 }
 
-function decode(content: RowContent, ruleState: RuleState | undefined): WaitingRecord {
+function decode(content: RowContent, ruleState: RuleState | undefined): ScheduleRow {
   return {
     hash: Uint8Array.from(content.subarray(0, HASH_BYTES)),
     dueMs: content.readDoubleLE(HASH_BYTES),

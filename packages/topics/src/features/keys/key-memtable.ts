@@ -2,7 +2,7 @@
  * The memtable of the key index: hashes and offsets of the newest records in log order, with a hash table over them.
  * The tail can be truncated, because a leader adds records before they are committed.
  */
-export class YoungKeys {
+export class KeyMemtable {
   /** The first offset that this memtable covers. */
   readonly first: number
   /** Log bytes that a restart would reread to rebuild these entries. */

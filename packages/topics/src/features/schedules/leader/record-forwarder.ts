@@ -14,7 +14,7 @@ import type { PartitionSchedules } from '../state/partition-schedules.ts'
 import { movedRecordId } from './moved-record-id.ts'
 import { readContents, type WaitingContent } from './schedule-reader.ts'
 
-interface LeavingOptions {
+interface ForwarderOptions {
   readonly clock: Pick<Clock, 'setTimer'>
   readonly appendTo: (replica: PartitionReplica, partition: number, batch: AppendBatch) => Promise<Appended>
   readonly log: (event: NodeEvent) => void
@@ -24,14 +24,14 @@ type Propose = (command: NewPartitionCommand, hashes?: readonly Uint8Array[]) =>
 
 const RETRY_MS = 500
 
-export class LeavingRecords {
+export class RecordForwarder {
   readonly #replica: PartitionReplica
-  readonly #options: LeavingOptions
+  readonly #options: ForwarderOptions
   readonly #propose: Propose
   /** Partitions with a batch in flight or waiting for a retry. One batch at a time keeps the order of the records. */
   readonly #sending = new Set<number>()
 
-  constructor(replica: PartitionReplica, options: LeavingOptions, propose: Propose) {
+  constructor(replica: PartitionReplica, options: ForwarderOptions, propose: Propose) {
     this.#replica = replica
     this.#options = options
     this.#propose = propose

@@ -9,7 +9,7 @@ import type { ResultsTerm } from './results-term.ts'
  * No other entry that adds rows may be proposed meanwhile.
  * @throws MillraceError if a proposal fails
  */
-export async function restateRows(term: ResultsTerm): Promise<void> {
+export async function resyncResults(term: ResultsTerm): Promise<void> {
   // An empty command acts as a barrier for the entries in flight.
   await term.propose({ case: undefined })
   const rows = term.replica.machine.results.tables.rows().toSorted(([a], [b]) => compareIds(a, b))

@@ -11,7 +11,7 @@ import type { PartitionSchedules } from '../state/partition-schedules.ts'
 export const LOST_NUMBERS_MAX = 4_194_304
 
 /** Replicates the leader's scheduled records to all replicas. Rethrows errors from `propose`. */
-export async function tellWaiting(
+export async function resyncSchedules(
   { waiting }: PartitionSchedules,
   propose: (command: NewPartitionCommand) => Promise<unknown>,
 ): Promise<void> {

@@ -1,5 +1,5 @@
 /** Serializes tasks with the same key. A task that need not wait starts synchronously. */
-export class OneAtATime {
+export class KeyedMutex {
   readonly #last = new Map<string, Promise<unknown>>()
 
   async run<T>(key: string, task: () => Promise<T>): Promise<T> {

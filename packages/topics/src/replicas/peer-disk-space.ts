@@ -6,17 +6,17 @@
 import type { Clock } from '@millrace/raft-node'
 
 /** How long a response is cached. */
-const ROOM_KNOWN_MS = 2_000
-const NO_ROOM_KNOWN_MS = 10_000
+const SPACE_TTL_MS = 2_000
+const NO_SPACE_TTL_MS = 10_000
 /** A node that did not answer is asked again after this time, because it may be starting. */
-const NO_ANSWER_KNOWN_MS = 500
+const NO_RESPONSE_TTL_MS = 500
 
 interface Answer {
-  readonly hasRoom: boolean
+  readonly hasSpace: boolean
   readonly untilMs: number
 }
 
-export class PeerRoom {
+export class PeerDiskSpace {
   readonly #clock: Pick<Clock, 'monotonicMs'>
   readonly #ask: (node: number) => Promise<boolean>
   readonly #answers = new Map<number, Answer>()
@@ -31,7 +31,7 @@ export class PeerRoom {
   /** Whether the node has free space. If that is unknown, returns false and queries the node. */
   has(node: number): boolean {
     const answer = this.#answers.get(node)
-    if (answer !== undefined && this.#clock.monotonicMs() < answer.untilMs) return answer.hasRoom
+    if (answer !== undefined && this.#clock.monotonicMs() < answer.untilMs) return answer.hasSpace
     void this.#learn(node)
     return false
   }
@@ -41,9 +41,9 @@ export class PeerRoom {
     if (this.#asked.has(node)) return
     this.#asked.add(node)
     // A node that does not answer should not lead.
-    const hasRoom = await this.#ask(node).catch(() => undefined)
+    const hasSpace = await this.#ask(node).catch(() => undefined)
     this.#asked.delete(node)
-    const knownMs = hasRoom === undefined ? NO_ANSWER_KNOWN_MS : hasRoom ? ROOM_KNOWN_MS : NO_ROOM_KNOWN_MS
-    this.#answers.set(node, { hasRoom: hasRoom === true, untilMs: this.#clock.monotonicMs() + knownMs })
+    const knownMs = hasSpace === undefined ? NO_RESPONSE_TTL_MS : hasSpace ? SPACE_TTL_MS : NO_SPACE_TTL_MS
+    this.#answers.set(node, { hasSpace: hasSpace === true, untilMs: this.#clock.monotonicMs() + knownMs })
   }
 }

@@ -1,16 +1,16 @@
 /** What a node knows about the room on other nodes, and how often it asks. */
 import { beforeEach, expect, test } from 'vitest'
-import { PeerRoom } from './peer-room.ts'
+import { PeerDiskSpace } from './peer-disk-space.ts'
 
 let now: number
 let asked: number
 let answer: () => Promise<boolean>
-let room: PeerRoom
+let room: PeerDiskSpace
 
 beforeEach(() => {
   now = 0
   asked = 0
-  room = new PeerRoom({ monotonicMs: () => now }, () => {
+  room = new PeerDiskSpace({ monotonicMs: () => now }, () => {
     asked++
     return answer()
   })

@@ -9,7 +9,7 @@ export interface Growth {
   readonly timestamp: number
 }
 
-export class KeyPlaces {
+export class PartitionHistory {
   /** The time by which every producer knows the current partition count. */
   readonly settledMs: number
   readonly #growths: readonly Growth[]

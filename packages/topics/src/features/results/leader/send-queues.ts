@@ -7,7 +7,7 @@ const PAUSE_MS = 10
 /** Sends some of the items and removes them from `due`. Must not reject. */
 type Send<Target, Item> = (target: Target, due: Set<Item>) => Promise<void>
 
-export class Lanes<Target, Item> {
+export class SendQueues<Target, Item> {
   readonly #term: ResultsTerm
   readonly #send: Send<Target, Item>
   readonly #due = new Map<string, Set<Item>>()

@@ -1,12 +1,12 @@
 import { partitionOf } from '@millrace/record'
 import { expect, test } from 'vitest'
-import { KeyPlaces } from './key-places.ts'
+import { PartitionHistory } from './partition-history.ts'
 
 const GROWTHS = [
   { partitions: 3, timestamp: 1_000 },
   { partitions: 5, timestamp: 9_000 },
 ]
-const places = new KeyPlaces(8, GROWTHS, 100)
+const places = new PartitionHistory(8, GROWTHS, 100)
 const KEYS = Array.from({ length: 500 }, (_, i) => i * 8_589_934)
 const pathOf = (key: number): number[] => [3, 5, 8].map(count => partitionOf(key, count))
 
