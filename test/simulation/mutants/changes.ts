@@ -79,7 +79,11 @@ export const CHANGES: readonly Mutant[] = [
     description: 'a new replica waits indefinitely where an old one of its group runs on the same node',
     simulation: 'changes',
     edits: [
-      { file: MEMBERS, from: 'inTheWay(node, desiredReplicas, view) ?? catchUp(joining)', to: 'catchUp(joining)' },
+      {
+        file: MEMBERS,
+        from: 'blockingRemoval(node, desiredReplicas, view) ?? catchUp(joining)',
+        to: 'catchUp(joining)',
+      },
     ],
   },
 ]

@@ -83,8 +83,8 @@ export const FLOW_IDS: readonly Mutant[] = [
     edits: [
       {
         file: 'topics/features/results/leader/flow-leader.ts',
-        from: 'in flight.\n    this.#assertKey(id, recordSet)',
-        to: 'in flight.',
+        from: 'with another key.\n    this.#assertKey(id, recordSet)',
+        to: 'with another key.',
       },
     ],
   },

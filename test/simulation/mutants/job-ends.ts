@@ -37,13 +37,13 @@ export const JOB_ENDS: readonly Mutant[] = [
     name: 'prefetched-job-begins-at-the-acknowledgement',
     description: 'a member that holds further records of the key is answered at once',
     simulation,
-    edits: [{ file: GROUP_LEADER, from: 'this.#answer(member, exact)', to: 'this.#members.tell(member, exact)' }],
+    edits: [{ file: GROUP_LEADER, from: 'this.#answer(member, exact)', to: 'this.#members.notify(member, exact)' }],
   },
   {
     name: 'repeated-acknowledgement-is-answered-at-once',
     description: 'a member that has joined again goes on with a key whose results are in transit',
     simulation,
-    edits: [{ file: GROUP_LEADER, from: 'this.#answer(member, { type', to: 'this.#members.tell(member, { type' }],
+    edits: [{ file: GROUP_LEADER, from: 'this.#answer(member, { type', to: 'this.#members.notify(member, { type' }],
   },
   {
     name: 'job-ends-with-one-target-missing',

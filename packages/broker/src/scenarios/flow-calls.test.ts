@@ -219,7 +219,7 @@ test('jobs wait in the outbox while their partition has no room for flows', asyn
   const others = [{ topic: 'rows', recordSet: setOf(1, { ...FLOW, id: 'next' }) }]
   const appended = call(appendAll, { topic: FLOW.topic, recordSet: setOf(1), others })
   const outbox = async () => (await call(describeOutbox, { topic: FLOW.topic })).targets
-  await expect.poll(outbox, SOON).toMatchObject([{ error: expect.stringContaining('no room') }])
+  await expect.poll(outbox, SOON).toMatchObject([{ error: expect.stringContaining('memory limit') }])
   await schedule(0n)
   expect((await appended).appended[1]).toMatchObject({ baseOffset: 1n })
 })

@@ -30,11 +30,11 @@ export interface Contradiction {
 }
 
 const CONSEQUENCES: Readonly<Record<PartitionPart, string>> = {
-  producers: 'programs that append begin again, and learn of nothing that they have sent just now whether it is stored',
+  producers: 'producers are reset, and the outcome of their recent appends is unknown',
   groups: 'consumer groups continue at the first record that is not settled, so records may be handled again',
   schedules:
-    'the ids of records are forgotten, so what comes a second time within their window is stored again; the leader says which records wait',
-  results: 'what this entry did to the outbox or to a flow may be missing; the leader says what holds',
+    'record ids are forgotten, so a duplicate within their window is stored again; the leader resyncs the scheduled records',
+  results: 'its effect on the outbox or a flow may be missing; the leader resyncs both',
   leases: 'open streams with a lease are closed as abandoned when they are next used',
   compaction: 'the replicas ignore this fold',
   erasures: 'the replicas ignore this entry; erase the key again',

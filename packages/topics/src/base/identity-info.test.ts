@@ -73,7 +73,7 @@ test.each([
 })
 
 test.each([
-  [NOW_MS, /would end at 2026-01-31T00:00:00.000Z, which is over/],
+  [NOW_MS, /expiry time 2026-01-31T00:00:00.000Z is in the past/],
   [-1, /must be milliseconds since 1970/],
   [Number.NaN, /must be milliseconds since 1970/],
   [2 ** 53 - 1, /must be milliseconds since 1970/],

@@ -118,7 +118,7 @@ function checkEnd(name: string, expireTimeMs: number, nowMs: number): void {
     throw invalid(`identity ${name}: expireTime ${expireTimeMs}: must be milliseconds since 1970`)
   if (expireTimeMs > nowMs) return
   const [end, now] = [expireTimeMs, nowMs].map(timeMs => new Date(timeMs).toISOString())
-  throw invalid(`identity ${name}: it would end at ${end}, which is over: it is ${now}`)
+  throw invalid(`identity ${name}: its expiry time ${end} is in the past: it is ${now}`)
 }
 
 /**

@@ -21,7 +21,7 @@ export function haltOf(handle: Pick<GroupHandle, 'status'>, name: string): Repli
   const isEverywhere = serves ? applyFailure?.isEverywhere : configuration.voters.every(voter => voter === replica)
   if (isEverywhere) return { refusal: new MillraceError('PARTITION_HALTED', `${name} has halted: ${reason}`), serves }
   const otherLeader = role === 'leader' ? 0 : leaderNode
-  const message = `${name} has halted on this node, and another replica may go on: ${reason}`
+  const message = `${name} has halted on this node, and another replica may take over: ${reason}`
   const details = { leaderNode: otherLeader, term }
   return { refusal: new MillraceError(otherLeader === 0 ? 'NO_LEADER' : 'NOT_LEADER', message, { details }), serves }
 }

@@ -185,7 +185,7 @@ export function changeRefusal({ name, config }: TopicInfo, next: TopicConfig, ha
   const refusal = compactionRefusal(name, next)
   if (refusal !== undefined || next.keys !== true) return refusal
   const advice = 'create a new topic with keys and enough partitions, and copy the records'
-  if (hasGrown) return `topic ${name} cannot have keys: it has got more partitions, which moved its keys; ${advice}`
+  if (hasGrown) return `topic ${name} cannot have keys: partitions were added, which moved its keys; ${advice}`
   if (next.partitions === config.partitions) return undefined
   return `topic ${name} cannot have both keys and more than its ${config.partitions} partitions: more would move its keys; ${advice}`
 }

@@ -75,9 +75,9 @@ test('of keys and more partitions the later one is refused, and both are in one 
   expect(reason(alter('keyed', { partitions: 3 }))).toMatch(/both keys and more .* create a new topic/)
   expect(groupsOf('keyed')).toHaveLength(2)
   alter('grown', { partitions: 3 })
-  expect(reason(alter('grown', { keys: true }))).toMatch(/has got more partitions.* create a new topic/)
+  expect(reason(alter('grown', { keys: true }))).toMatch(/partitions were added.* create a new topic/)
   expect(reason(alter('keyed', { keys: false, partitions: 3 }))).toBe('topic')
-  expect(reason(alter('keyed', { keys: true }))).toMatch(/has got more partitions/)
+  expect(reason(alter('keyed', { keys: true }))).toMatch(/partitions were added/)
 })
 
 test('a topic is not both compact and kept until consumed', () => {

@@ -82,7 +82,7 @@ describe('create', () => {
     await machine.checkpoint()
     machine = machineOn(stateStore)
     expect(machine.state.identities.list()).toEqual([])
-    const message = 'identity init was to be the first one, and the cluster has, or had, another one'
+    const message = 'identity init cannot be the first one: the cluster has, or had, another one'
     expect(run(creating('init', HASH, { onlyFirst: true }))).toMatchObject({ type: 'refused', error: { message } })
     expect(run(creating('init', HASH))).toMatchObject({ identity: { id: 2 } })
   })

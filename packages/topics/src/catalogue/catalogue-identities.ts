@@ -116,7 +116,7 @@ export class CatalogueIdentities {
     const { identity, tokenHash, onlyFirst } = command
     const { name } = identity
     if (onlyFirst && this.#nextId > 1)
-      return refused(`identity ${name} was to be the first one, and the cluster has, or had, another one`)
+      return refused(`identity ${name} cannot be the first one: the cluster has, or had, another one`)
     if (this.#byName.has(name)) return refused(`identity ${name} exists: revoke it first, or choose another name`)
     if (this.#byTokenHash.has(tokenHash)) return refused(`identity ${name}: its token is in use: make a new one`)
     if (this.#byId.size >= TOPIC_LIMITS.identitiesMax) {

@@ -88,7 +88,7 @@ test('names the nodes that hold it when an operator raises it too early', async 
   heard.set(2, OLD)
   await expect(levels.raise()).rejects.toMatchObject({
     code: 'CHANGE_IN_PROGRESS',
-    message: expect.stringMatching(/node 2 knows 1, node 3 was not heard yet/),
+    message: expect.stringMatching(/node 2 knows 1, node 3 has not connected yet/),
   })
   expect(currentLevel).toBe(1)
 })

@@ -96,7 +96,7 @@ export class FeatureLevels {
     const missing = nodes.filter(({ known }) => known < FEATURE_LEVEL)
     if (missing.length === 0) return
     const text = missing.map(
-      ({ node, known }) => `node ${node} ${known === 0 ? 'was not heard yet' : `knows ${known}`}`,
+      ({ node, known }) => `node ${node} ${known === 0 ? 'has not connected yet' : `knows ${known}`}`,
     )
     throw new MillraceError(
       'CHANGE_IN_PROGRESS',

@@ -121,7 +121,7 @@ export class CheckpointCheck {
     const meta = this.#meta
     if (meta === undefined) {
       if (this.#entries === 0) return undefined
-      throw corrupt(this.#group, `${this.#entries} entries without the record about them`)
+      throw corrupt(this.#group, `${this.#entries} entries without their summary record`)
     }
     if (meta.entries !== this.#entries || meta.digest !== this.#digest)
       throw corrupt(this.#group, `${this.#entries} entries of ${meta.entries} were found, or one of them is stale`)
@@ -145,7 +145,7 @@ function encodeMeta(checkpoint: Checkpoint, entries: number, digest: number): Bu
 
 function decodeMeta(group: number, stored: Uint8Array): CheckpointMeta {
   const bytes = stored.subarray(CHECKSUM_BYTES)
-  if (checksumIn(group, stored) !== crc32(bytes)) throw corrupt(group, 'the record about its entries is damaged')
+  if (checksumIn(group, stored) !== crc32(bytes)) throw corrupt(group, 'its summary record is damaged')
   const meta = fromBinary(CheckpointMetaSchema, bytes)
   if (meta.format === CHECKPOINT_FORMAT) return meta
   throw new StateStoreError(

@@ -108,7 +108,7 @@ export abstract class CheckpointedMachine implements StateMachine {
       const { index, term } = frame.header
       // A checkpoint may be ahead of what the log knew to be committed when it was opened.
       if (index < this.#nextIndex) continue
-      if (index !== this.#nextIndex) throw this.broken(frame, `comes where ${this.#nextIndex} is due`)
+      if (index !== this.#nextIndex) throw this.broken(frame, `arrived where ${this.#nextIndex} was expected`)
       const result = this.applyFrame(frame)
       if (result !== undefined) {
         results ??= new Array<unknown>(frames.length)
@@ -158,7 +158,7 @@ export abstract class CheckpointedMachine implements StateMachine {
 
   /** @throws InvariantError if a frame was only partly applied */
   #assertWhole(): void {
-    if (this.#isApplying) throw new InvariantError(`${this.#name}: entry ${this.#nextIndex} was not applied as a whole`)
+    if (this.#isApplying) throw new InvariantError(`${this.#name}: entry ${this.#nextIndex} was only partly applied`)
   }
 
   /** After a failed apply, serves the checkpoint: it is the newest consistent state, and the log continues from it. */

@@ -30,7 +30,7 @@ export function openLmdbStateStore(folder: string): StateStore {
   } catch (error) {
     if (isOutOfFiles(error)) throw error
     const reason = error instanceof Error ? error.message : String(error)
-    const what = `${folder} cannot be opened (${reason}); it holds only what the log can bring back: move the folder away and start again`
+    const what = `${folder} cannot be opened (${reason}); it can be rebuilt from the log: move the folder away and start again`
     throw new StateStoreError('UNREADABLE', -1, what, error)
   }
 }

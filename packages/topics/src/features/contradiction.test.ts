@@ -75,7 +75,7 @@ async function replayed(): Promise<PartitionMachine> {
 test('a replica halts at entries of earlier feature levels', () => {
   group.level = 7
   schedule('a')
-  expect(() => release(7)).toThrow('records 7 have come and did not wait')
+  expect(() => release(7)).toThrow('records 7 were released but not scheduled')
 })
 
 describe('from feature level 8 on', () => {
@@ -83,7 +83,7 @@ describe('from feature level 8 on', () => {
     for (const id of ['a', 'b', 'c']) schedule(id)
     storeWithId('x')
     const { index } = release(1, 7, 2).header
-    expect(heard).toEqual([{ part: 'schedules', index, reason: 'records 7 have come and did not wait' }])
+    expect(heard).toEqual([{ part: 'schedules', index, reason: 'records 7 were released but not scheduled' }])
     expect([waiting(), isKnown('x'), machine.nextOffset]).toEqual([[3], false, 4])
     expect(machine.schedules.isInterrupted).toBe(true)
     storeWithId('y')

@@ -149,7 +149,8 @@ export class TreeWalk {
     const wanted = isLeaf ? PageFlag.leaf : PageFlag.branch
     if (header.page !== page) return `it says that it is page ${header.page}`
     if (header.flags !== wanted) return `flags ${header.flags}, not those of a ${isLeaf ? 'leaf' : 'branch'}`
-    if (header.transaction > this.#context.transaction) return `of transaction ${header.transaction}, which never was`
+    if (header.transaction > this.#context.transaction)
+      return `of transaction ${header.transaction}, which was never committed`
     const content = bytes.subarray(PAGE_HEADER_BYTES)
     const { lower, upper } = header
     if (lower === 0 || lower % 2 !== 0 || lower > upper || upper > content.length)

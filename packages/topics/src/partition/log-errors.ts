@@ -15,7 +15,7 @@ export function readError(
   if (error instanceof LogDamaged) {
     const { before, last } = error.hole
     const [firstOffset, nextOffset] = [before.nextOffset, last.nextOffset]
-    const records = `they hold the records from offset ${firstOffset} to before ${nextOffset}, where reading can go on`
+    const records = `they hold the records from offset ${firstOffset} to before ${nextOffset}, where reading can continue`
     const message = `${topic}/${partition}: ${error.message}, which are asked for them; ${records}`
     return new MillraceError('RANGE_DAMAGED', message, {
       cause: error,

@@ -57,7 +57,10 @@ export class NoticedGroups {
       } catch (error) {
         // The next change of the catalogue tries again; until then no replica is removed.
         this.#wanted = this.#next
-        this.#log({ level: 'warn', message: `the groups of this folder could not be noted: ${String(error)}` })
+        this.#log({
+          level: 'warn',
+          message: `the data folder's list of Raft groups could not be saved: ${String(error)}`,
+        })
       }
     }
     this.#isSaving = false

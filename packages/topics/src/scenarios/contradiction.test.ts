@@ -50,7 +50,7 @@ test('records wait as before, and appends go on', async () => {
   expect(cluster.ids.map(id => cluster.topics(id).contradictions.get('schedules'))).toEqual([1, 1, 1])
   const said = cluster.events.filter(({ level }) => level === 'error').map(({ message }) => message)
   expect(said).toHaveLength(3)
-  expect(said[0]).toMatch(/^t\/0: entry \d+ contradicts .*the ids of records are forgotten/)
+  expect(said[0]).toMatch(/^t\/0: entry \d+ contradicts .*record ids are forgotten/)
 })
 
 /** @returns whether it was there before. Repeats what is refused for now, as the SDK does */

@@ -27,7 +27,7 @@ export class CopyRetention implements Workload {
     this.#group = group
     cluster.onCommitted.push(committed => this.#committed(committed))
     // The regular passes would seldom meet results in transit.
-    cluster.world.repeat(PASS_MS, () => void cluster.partitions[0]!.leader.process.features.retention.look())
+    cluster.world.repeat(PASS_MS, () => void cluster.partitions[0]!.leader.process.features.retention.runPass())
   }
 
   unfinished(): string | undefined {

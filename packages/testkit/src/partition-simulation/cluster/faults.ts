@@ -151,13 +151,13 @@ async function loseRange(cluster: SimCluster, partition: SimPartition): Promise<
   if (!cluster.allPartitions.includes(partition)) return
   await crash(cluster, nodes.find(({ process }) => process === partition.leader.process)!, partition)
   if (world.random.chance(0.5)) await removeRecords(cluster, partition)
-  else await partition.leader.process.features.retention.look()
+  else await partition.leader.process.features.retention.runPass()
 }
 
 /** An operator removes the records so far, or those below an offset, and retention has its next pass. */
 async function removeRecords(_: SimCluster, { leader }: SimPartition, below?: number): Promise<void> {
   await leader.replica.startLogAt(below ?? leader.replica.highWatermark).catch(ignoreRefusal)
-  await leader.process.features.retention.look()
+  await leader.process.features.retention.runPass()
 }
 
 /** At most one of them is wrong. */

@@ -98,7 +98,7 @@ export class Reminders implements Workload {
         const meetsTrim = world.random.chance(0.2)
         if (meetsTrim) await to.replica.startLogAt(to.replica.highWatermark)
         const cancelled = to.schedules.cancel(hash)
-        if (meetsTrim) void to.process.features.retention.look()
+        if (meetsTrim) void to.process.features.retention.runPass()
         answered(await cancelled)
         return true
       })

@@ -327,7 +327,7 @@ export class StreamLeader {
   #refusal(): MillraceError | undefined {
     const refusal = this.#log.notLeading(this.term)
     if (refusal !== undefined || !this.#isOver) return refusal
-    return new MillraceError('LEADER_STARTING', 'the leader reads the state of its streams again')
+    return new MillraceError('LEADER_STARTING', 'the leader is reloading its streams; try again')
   }
 
   #answer({ pending, decision }: Decided): void {

@@ -54,6 +54,6 @@ export function parseStreamOffset(text: string): ReadStart {
 }
 
 export function foreignOffset(name: string, place: StreamPlace): MillraceError {
-  const message = `offset ${streamOffset(place, place.offset, place.timeline)} is none of stream ${name}: it belongs to another stream, to an earlier one with this name, or to data that a restore has lost. Read from -1 to get all that it holds`
+  const message = `offset ${streamOffset(place, place.offset, place.timeline)} is not in stream ${name}: it belongs to another stream, to an earlier one with this name, or to data that a restore has lost. Read from -1 to get all that it holds`
   return new MillraceError('INVALID_ARGUMENT', message, { details: { stream: name } })
 }

@@ -58,7 +58,7 @@ test('an error about what a fork has inherited names the fork, since its reader 
   await write('PUT', 'shared', { 'stream-forked-from': 'secret' })
   const answer = await send('GET', `shared?offset=${start.split('_')[0]}_${other.split('_')[1]}`)
   const error = await answer.text()
-  expect([answer.status, error]).toEqual([400, expect.stringContaining('none of stream shared')])
+  expect([answer.status, error]).toEqual([400, expect.stringContaining('not in stream shared')])
   expect(error).not.toContain('secret')
 })
 

@@ -74,10 +74,7 @@ export class QueuedResults {
   /** The error for new results while the queue is full. */
   get refusal(): MillraceError | undefined {
     if (this.#bytes < this.#outbox.limits.queuedBytes) return undefined
-    return new MillraceError(
-      'THROTTLED',
-      `${this.#bytes} bytes of results wait for room in the outbox of the partition`,
-    )
+    return new MillraceError('THROTTLED', `${this.#bytes} bytes of results are queued for the partition's full outbox`)
   }
 
   /** Whether the first results have to wait for capacity in the outbox, or for disk space. Call {@link dropStale} before. */

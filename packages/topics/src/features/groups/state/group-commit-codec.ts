@@ -17,7 +17,7 @@ export function decodeCommit({
   skippedFrom,
   $unknown,
 }: CommitMessage): GroupCommit {
-  if ($unknown !== undefined) throw new Error('a commit says more than this version knows')
+  if ($unknown !== undefined) throw new Error('a commit has fields that this version does not know')
   const skipped = skippedFrom !== undefined && { skippedFrom: Number(skippedFrom) }
   return { offset: Number(offset), metadata, term: Number(term), generation, ...skipped }
 }

@@ -95,7 +95,7 @@ export class FlowCloser {
   #lost(): MillraceError {
     return new MillraceError(
       'LEADERSHIP_LOST',
-      `the leader of ${this.#term.name} has changed; the next one goes on cancelling the jobs`,
+      `the leader of ${this.#term.name} has changed; the next one continues cancelling the jobs`,
     )
   }
 
@@ -116,7 +116,7 @@ export class FlowCloser {
         })
       else await term.sleep(PENDING_MS)
     } catch (error) {
-      term.warn(`${topic}/${partition} cannot be told that flows are over`, error)
+      term.warn(`${topic}/${partition} cannot be notified of ended flows`, error)
       await term.sleep(RETRY_MS)
     }
     for (const { id } of flows) {

@@ -89,7 +89,7 @@ export class FlowLeader {
     const bytes = flows.bytes + Math.max(0, outbox.bytes - RESULT_LIMITS.outboxBytes)
     const growth = flowBytes(id, flow) - (known === undefined ? 0 : flowBytes(id, known))
     if (bytes >= RESULT_LIMITS.flowBytes && growth > 0)
-      throw new MillraceError('SCHEDULE_FULL', `as many flows wait in ${term.name} as it has room for`)
+      throw new MillraceError('SCHEDULE_FULL', `${term.name} has reached its memory limit for waiting flows`)
     // A flow that has jobs may use the memory reserve, because they hold their memory until it ends.
     const mayUseReserve = this.reports.has(id)
     const endRequest = term.replica.takeMemory({

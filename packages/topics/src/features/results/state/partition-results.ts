@@ -89,7 +89,10 @@ export class PartitionResults {
     if (isRestoring)
       return new MillraceError('LEADER_STARTING', 'the partition is restoring its flows, after a loss of entries')
     if (jobs.bytes < bytesMax) return undefined
-    return new MillraceError('SCHEDULE_FULL', `the partition has jobs of ${jobs.size} open flows, and no room for more`)
+    return new MillraceError(
+      'SCHEDULE_FULL',
+      `the partition has jobs of ${jobs.size} open flows, which is its memory limit`,
+    )
   }
 
   /** Refuses records that are jobs of a flow which was cancelled with its jobs. */

@@ -78,7 +78,7 @@ export class RecordForwarder {
       }
       if (failure !== undefined) throw failure.error
     } catch (error) {
-      const message = `${topic}/${own}: scheduled records are due and belong to partition ${partition} now, which does not take them: ${String(error)}; trying again`
+      const message = `${topic}/${own}: scheduled records are due and belong to partition ${partition} now, which does not accept them: ${String(error)}; trying again`
       if (!(error instanceof MillraceError && error.retryable)) this.#options.log({ level: 'warn', group, message })
       await new Promise<void>(resolve => void this.#options.clock.setTimer(RETRY_MS, resolve))
     } finally {

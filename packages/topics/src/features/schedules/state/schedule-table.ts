@@ -196,7 +196,8 @@ export class ScheduleTable {
    * @throws InvariantError if it is not scheduled
    */
   leave(number: number): void {
-    if (this.state(number) !== RowState.waiting) throw new InvariantError(`record ${number} leaves and does not wait`)
+    if (this.state(number) !== RowState.waiting)
+      throw new InvariantError(`record ${number} is forwarded but not scheduled`)
     this.#rows.setState(number, RowState.leaving)
   }
 
